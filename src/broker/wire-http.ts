@@ -14,6 +14,7 @@ import { parsePrincipalRules } from "../security/principal-mapping.ts";
 import type { Mechanisms } from "../security/sasl/exchange.ts";
 import { PasswordHasher } from "../security/sasl/password-hasher.ts";
 import { PlainExchange } from "../security/sasl/plain-exchange.ts";
+import { findLoginObjection } from "../security/tenants/member-logins.ts";
 import { CertificateWatch } from "../server/certificate-watch.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
 import type { World } from "./world.ts";
@@ -120,6 +121,7 @@ export function enableHttpLogins(
     startLogin: () => new PlainExchange({ store: credentials, hasher, listed: new Map() }),
     startTokenLogins: () =>
       takingTokens.flatMap(({ name }) => mechanisms.get("OAUTHBEARER")?.({ listener: name, host: "", isTls: true }) ?? []),
+    findObjection: (principal) => findLoginObjection(metadata.image, authorizer.isEnabled, principal),
     getUsersToken: () => CREDENTIALS.getToken(metadata.image),
   });
 }

@@ -5,13 +5,14 @@
 
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
-import { toTenantPrefix } from "../metadata/tables/tenants.ts";
+import { findTenantOfMember, TENANTS, toTenantPrefix } from "../metadata/tables/tenants.ts";
 import { AclAuthorizer } from "../security/acl-authorizer.ts";
 import { ALLOW_ALL, type Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, CredentialStore } from "../security/credential-store.ts";
 import { Quotas } from "../security/quotas.ts";
 import type { MechanismFactory } from "../security/sasl/exchange.ts";
 import { makeMechanisms } from "../security/sasl/mechanisms.ts";
+import { findLoginObjection } from "../security/tenants/member-logins.ts";
 import { TokenExpiry } from "../security/token-expiry.ts";
 import { TOKENS, TokenStore } from "../security/token-store.ts";
 import type { RegisteredParts } from "./parts.ts";
@@ -46,6 +47,19 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
   return { credentials, tokens, close: () => expiry.close() };
 }
 
+function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Authorizer): void {
+  server.findObjection = (principal) => findLoginObjection(metadata.image, isEnabled, principal);
+  let known = new Set(TENANTS.resources(metadata.image));
+  const endLogins = (): void => {
+    const added = new Set(TENANTS.resources(metadata.image)).difference(known);
+    known = known.union(added);
+    server.endMemberLogins((principal) => added.has(findTenantOfMember(metadata.image, principal)?.name ?? ""));
+  };
+  // Clients may have shown their certificates while the broker started.
+  endLogins();
+  TENANTS.onChange(metadata, endLogins);
+}
+
 /** Once: at the start, or when the cluster gets its first user with a password. */
 function warnOfHttpPasswords({ config, world, metadata }: RegisteredParts, logins: Logins): void {
   const listeners = listLastPasswordListeners(config);
@@ -76,6 +90,7 @@ export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
   const authorizer = settings === undefined ? ALLOW_ALL : new AclAuthorizer({ settings, metadata, logger, metrics });
   if (authenticator !== undefined)
     enableHttpLogins(authenticator, { config, metadata, credentials, authorizer, mechanisms: server.mechanisms });
+  followTenants(parts, authorizer);
   warnOfHttpPasswords(parts, logins);
   const quotas = new Quotas({ config, clock, metrics, metadata });
   server.limitAddresses((host) => quotas.countConnection(host));

@@ -82,6 +82,8 @@ export interface HttpAccessRules {
   startLogin(): SaslExchange;
   /** By OAUTHBEARER: one for each listener that takes tokens. */
   startTokenLogins(): readonly SaslExchange[];
+  /** Why a caller that has proved who it is may not log in. */
+  findObjection?(principal: string): string | undefined;
   /** Another object after any change of a user. */
   getUsersToken(): object;
 }
@@ -133,7 +135,20 @@ export class HttpAuthenticator {
     return refuse(403, `${name} may not describe the cluster. An administrator can allow it: weir acl grant viewer --user ${name}`);
   }
 
-  async identify({ remote, authorization, peerSubject }: HttpCaller): Promise<Identity | Refused> {
+  async identify(caller: HttpCaller): Promise<Identity | Refused> {
+    return this.#admit(await this.#identify(caller));
+  }
+
+  async checkPassword(remote: string, user: string, password: string): Promise<Identity | Refused> {
+    return this.#admit(await this.#checkPassword(remote, user, password));
+  }
+
+  #admit(identity: Identity | Refused): Identity | Refused {
+    const objection = identity.kind === "known" ? this.#rules?.findObjection?.(identity.principal) : undefined;
+    return objection === undefined ? identity : refuse(401, objection);
+  }
+
+  async #identify({ remote, authorization, peerSubject }: HttpCaller): Promise<Identity | Refused> {
     if (this.#rules === undefined) return STARTING;
     if (authorization === undefined) {
       const name = peerSubject === undefined ? undefined : this.#options.toName(peerSubject);
@@ -143,10 +158,10 @@ export class HttpAuthenticator {
     }
     if (/^bearer /i.test(authorization)) return this.#checkToken(remote, authorization, this.#rules);
     const { user = "", password = "" } = parseBasic(authorization) ?? {};
-    return this.checkPassword(remote, user, password);
+    return this.#checkPassword(remote, user, password);
   }
 
-  async checkPassword(remote: string, user: string, password: string): Promise<Identity | Refused> {
+  async #checkPassword(remote: string, user: string, password: string): Promise<Identity | Refused> {
     const rules = this.#rules;
     if (rules === undefined) return STARTING;
     if (this.#options.takesPasswords === false) return NO_PASSWORDS;

@@ -21,6 +21,7 @@ import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
 import { endedEpochNote } from "../metadata/tables/ended-epochs.ts";
 import { topicIdOf } from "../metadata/tables/partition-key.ts";
 import { TABLE_HOLDS } from "../metadata/tables/table-holds.ts";
+import { findPartitionExcess, isTenantObstructed } from "../metadata/tables/tenant-rules.ts";
 import { forgetPasts, inheritPast, noteGrowth } from "../metadata/tables/topic-past.ts";
 import { FORMER_WAL_PLACES } from "../metadata/tables/wal-places.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
@@ -157,12 +158,19 @@ export class Evaluation implements DraftEditor {
     }
   }
 
-  #createTopic({ topicId, topic, retention }: Extract<Change, { kind: "create-topic" }>, asker: BrokerState): ChangeOutcome {
+  /** `isResync`: it replaces a topic, and cannot be refused halfway. */
+  #createTopic(
+    { topicId, topic, retention }: Extract<Change, { kind: "create-topic" }>,
+    asker: BrokerState,
+    isResync = false,
+  ): ChangeOutcome {
     const { name, partitionCount, replicationFactor, configs } = topic;
     if (this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
     if (this.draft.getTopicOrHidden(topicId) !== undefined) return refused("topic-id-taken", `topic id ${topicId} is taken`);
     if (partitionCount < 1) return topicOutcome("invalid-partitions", "Number of partitions was set to an invalid non-positive value.");
     if (partitionCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(partitionCount);
+    const excess = isResync ? undefined : findPartitionExcess(this.draft, name, partitionCount);
+    if (excess !== undefined) return topicOutcome("limit-exceeded", excess);
     const { fork } = topic;
     const forkError = fork === undefined ? undefined : findForkError(this.draft, fork, partitionCount);
     if (forkError !== undefined) return topicOutcome("invalid-fork", forkError);
@@ -188,7 +196,8 @@ export class Evaluation implements DraftEditor {
   #editLinks({ edit, retention }: Extract<Change, { kind: "edit-links" }>, asker: BrokerState): ChangeOutcome {
     return editLinks(this, edit, {
       nodeId: asker.nodeId,
-      create: (topicId, topic) => this.#createTopic({ kind: "create-topic", topicId, topic, retention }, asker),
+      create: (topicId, topic) =>
+        this.#createTopic({ kind: "create-topic", topicId, topic, retention }, asker, edit.op === "finish-resync"),
       delete: (topicId) => this.#deleteTopic(topicId, undefined),
     });
   }
@@ -220,6 +229,8 @@ export class Evaluation implements DraftEditor {
       return topicOutcome("invalid-partitions", message);
     }
     if (totalCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(totalCount);
+    const excess = findPartitionExcess(this.draft, topic.name, added);
+    if (excess !== undefined) return topicOutcome("limit-exceeded", excess);
     for (const record of noteGrowth(topic, totalCount)) this.add(record);
     this.add({ type: "partitions-added", topicId, placements: this.#place(added, asker, getHomeZone(topic), owners, topicId) });
     raiseFirstTerms(this, topicId, totalCount - added);
@@ -390,6 +401,8 @@ export class Evaluation implements DraftEditor {
     if (topic?.name === SCHEMAS_TOPIC && topic.partitionCount > 1) {
       if (isRegistryTopic({ name: topic.name, configs: new Map(sets.map(({ name, value }) => [name, value ?? ""])) })) return "conflict";
     }
+    // The asker finds the cause in its own image when it tries again.
+    if (isTenantObstructed(this.draft, { resource, sets })) return "conflict";
     // A release that does not know ACLs would serve everybody.
     if (!isTopic && resource.type === OwnResourceType.ACL && !tryRaiseFormat(this, FORMAT_LEVELS.acls)) return "old-release";
     for (const { name, expected, value } of sets) {

@@ -105,6 +105,10 @@ export interface ImageView {
   readonly controllerNodeId: number;
   readonly controllerEpoch: number;
   getTopic(name: string): TopicView | undefined;
+  /** The name of a topic that is equal to `name` if '.' and '_' count as the same. */
+  findCollidingTopic(name: string): string | undefined;
+  /** Of the topics with the tenant's prefix, also before the tenant exists. */
+  countTenantPartitions(tenant: string): number;
   getTopicById(topicId: string): TopicView | undefined;
   getPartition(topicId: string, partition: number): PartitionView | undefined;
   /** The last time at which log compaction is known not to have passed `offset`. It is known for `replaced.object.retention.ms` at most. */

@@ -175,6 +175,10 @@ export class ImageDraft {
     return this.#topics.getByName(name);
   }
 
+  countTenantPartitions(tenant: string): number {
+    return this.#topics.dotted.countPartitions(tenant);
+  }
+
   getObject(key: string): ObjectState | undefined {
     return this.#objects.get(key);
   }

@@ -7,6 +7,7 @@
 import { allows, formatLevelOf, isOwnFeature } from "./cluster-format.ts";
 import type { ImageView, PartitionView, TopicView } from "./cluster-metadata.ts";
 import { CowMap } from "./cow-map.ts";
+import { type DottedNames, NO_DOTTED_NAMES, unifyCollisionChars } from "./edits/dotted-names.ts";
 import { ObjectTable } from "./edits/object-table.ts";
 import {
   type BrokerState,
@@ -41,6 +42,8 @@ export interface ImageParts {
   /** By topic id. */
   readonly topicsById: CowMap<TopicState>;
   readonly topicIdsByName: CowMap<string>;
+  /** Derived, not hashed. */
+  readonly dotted: DottedNames;
   /** Hidden forks, by their own id. They refer to objects like topics, and are no topics in any other way. */
   readonly hiddenById: CowMap<TopicState>;
   /** Of topics and hidden forks, with the uncleaned ones. Derived, not hashed. */
@@ -71,6 +74,7 @@ export function emptyParts(clusterId: string): ImageParts {
     configs: new Map(),
     topicsById: CowMap.empty(),
     topicIdsByName: CowMap.empty(),
+    dotted: NO_DOTTED_NAMES,
     hiddenById: CowMap.empty(),
     rangeCount: 0,
     changedPartitions: new Map(),
@@ -124,6 +128,15 @@ export class ClusterImage implements ImageView {
   getTopic(name: string): TopicView | undefined {
     const topicId = this.parts.topicIdsByName.get(name);
     return topicId === undefined ? undefined : this.parts.topicsById.get(topicId);
+  }
+
+  findCollidingTopic(name: string): string | undefined {
+    const unified = unifyCollisionChars(name);
+    return this.getTopic(unified)?.name ?? this.parts.dotted.byUnified.get(unified)?.[0];
+  }
+
+  countTenantPartitions(tenant: string): number {
+    return this.parts.dotted.partitionCounts.get(tenant) ?? 0;
   }
 
   getTopicById(topicId: string): TopicView | undefined {

@@ -188,12 +188,13 @@ export class Connection implements ConnectionEvents, ConnectionView {
     const subject = this.transport.peerSubject;
     const name = subject === undefined ? undefined : this.toName?.(subject);
     if (name !== undefined) this.principal = `User:${name}`;
-    if (name !== undefined || subject === undefined) {
+    const objection = this.shared.logins.findObjection?.(this.principal);
+    if (objection === undefined && (name !== undefined || subject === undefined)) {
       failures.rememberSuccess(this.host);
       return;
     }
     failures.remember(this.remoteAddress, this.listenerName);
-    const message = `no rule of ssl.principal.mapping.rules matches the client's certificate: ${subject}`;
+    const message = objection ?? `no rule of ssl.principal.mapping.rules matches the client's certificate: ${subject}`;
     this.shared.logClosed(this, { reason: "tls", message, clientId: null });
     this.transport.terminate();
   }

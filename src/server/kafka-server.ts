@@ -87,6 +87,8 @@ export class KafkaServer {
   private readonly strangers: StrangerWatch;
   /** How clients may log in, where listeners ask for it. Set before `startServing`. */
   mechanisms: Mechanisms = new Map();
+  /** Why a principal may not log in. Set before `startServing`. */
+  findObjection: (principal: string) => string | undefined = () => undefined;
   private readonly closing = new AbortController();
   private readonly closes: ReadonlyMap<CloseReason, Counter>;
   private readonly accepted: Counter;
@@ -151,6 +153,7 @@ export class KafkaServer {
         clock,
         gate: new MemoryGate(Math.min(STRANGERS_MEMORY_BYTES, options.requestMemoryBytes / 4)),
         failures: this.failures,
+        findObjection: (principal) => this.findObjection(principal),
         get mechanisms() {
           return getMechanisms();
         },
@@ -275,6 +278,17 @@ export class KafkaServer {
       connection.endInvalidLogin();
     }
     this.options.logger.info("login.ended", "users were deleted, or delegation tokens removed or expired; their connections were closed", {
+      closed: ended.length,
+    });
+  }
+
+  /** Tenants have changed. Ends the connections that may not log in now, and those of new members, whose names have another meaning now. */
+  endMemberLogins(isNewMember: (principal: string) => boolean): void {
+    const ended = [...this.connections].filter(({ principal }) => isNewMember(principal) || this.findObjection(principal) !== undefined);
+    if (ended.length === 0) return;
+    this.closes.get("tenant")?.add(ended.length);
+    for (const connection of ended) connection.terminate();
+    this.options.logger.info("login.ended", "a tenant was closed or created; the connections of its members were closed", {
       closed: ended.length,
     });
   }

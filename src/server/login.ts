@@ -29,6 +29,8 @@ export interface LoginRules {
   readonly failureDelayMs: number;
   readonly failures: LoginFailures;
   readonly mechanisms: Mechanisms;
+  /** Why a client that has proved who it is may not log in. Also for certificates. */
+  findObjection?(principal: string): string | undefined;
 }
 
 /** What a listener asks for. */
@@ -161,7 +163,9 @@ export class Login implements LoginPort {
       const answer = `Cannot change principals during re-authentication from ${from}: ${to}`;
       return this.#fail({ kind: "failed", reason: "the client logs in again as another user", answer });
     }
-    return this.#begin(mechanism, step);
+    const reason = this.#rules.findObjection?.(step.principal);
+    if (reason === undefined) return this.#begin(mechanism, step);
+    return this.#fail({ kind: "failed", reason, user: step.principal.slice("User:".length), answer: `Authentication failed: ${reason}` });
   }
 
   /** False: the session has no end, or was renewed a moment ago. The handshake is refused then, and the session goes on. */

@@ -35,6 +35,7 @@ export const CLOSE_REASONS = [
   "login",
   "failed-logins",
   "user-deleted",
+  "tenant",
   "tls",
   "cut-off",
 ] as const;

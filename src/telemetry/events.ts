@@ -172,7 +172,10 @@ export const EVENTS = {
   "oauth.keys-failed":
     "The keys that sign tokens for OAUTHBEARER cannot be read. The broker tries again. Keys that were read before stay in force. Without any, these logins are refused.",
   "oauth.keys-loaded": "The keys for OAUTHBEARER were read, after attempts that had failed.",
-  "login.ended": "Users were deleted, or delegation tokens have expired or were removed. Their connections were closed.",
+  "login.ended":
+    "Users were deleted, delegation tokens have expired or were removed, or a tenant was closed or created. Their connections were closed.",
+  "tenant.changed": "A client has created, changed, closed or reopened a tenant. The line has its administrators and limits.",
+  "tenant.change-failed": "A tenant could not be changed, because the metadata log could not be written in time.",
   "token.created": "A client created a delegation token. The line names its id and its owner.",
   "token.renewed": "A client renewed a delegation token, or changed when it expires.",
   "token.removed": "A client removed a delegation token.",

@@ -24,7 +24,15 @@ import { isAllowed, RIGHTS, refusalOf } from "../rights.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
-import { ABOVE_MUTATION_QUOTA, allFenced, findAssignmentError, findCountError, findOwner, outcomeError } from "../topics/topic-creation.ts";
+import {
+  ABOVE_MUTATION_QUOTA,
+  allFenced,
+  findAssignmentError,
+  findCountError,
+  findOwner,
+  findTenantLimitError,
+  outcomeError,
+} from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
@@ -88,9 +96,9 @@ export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest
       const message = `The topic ${name} currently has ${topic.partitionCount} partition(s); ${count} would not be an increase.`;
       return { code: ErrorCodes.INVALID_PARTITIONS, message };
     }
-    const refusal = findChangeError(this.services.metadata, topic, "grow");
-    if (refusal !== undefined) return refusal;
     const additional = count - topic.partitionCount;
+    const refusal = findChangeError(this.services.metadata, topic, "grow") ?? findTenantLimitError(image, name, additional);
+    if (refusal !== undefined) return refusal;
     if (assignments !== null && assignments.length !== additional) {
       return {
         code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT,

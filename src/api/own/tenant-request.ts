@@ -1,6 +1,10 @@
-/** The commands of `weir tenant`. A change needs ALTER on the cluster. */
+/** The commands of `weir tenant`. A change needs ALTER on the cluster, and succeeds when every running broker has applied it. */
+import { readAuthorizerSettings, STANDARD_AUTHORIZER } from "../../config/security/authorizer-settings.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
-import { findTenantOfName, listTenants, TENANT_NAME, TENANTS, type Tenant } from "../../metadata/tables/tenants.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import { findObstacle } from "../../metadata/tables/tenant-rules.ts";
+import { findTenantOfMember, findTenantOfName, listTenants, TENANTS, type Tenant, toTenantPrefix } from "../../metadata/tables/tenants.ts";
+import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import {
   TENANT_CALL,
   type TenantAnswer,
@@ -8,40 +12,102 @@ import {
   type TenantReport,
   type TenantSettings,
 } from "../../protocol/tenants/tenant-call.ts";
+import type { ApiError } from "../answers.ts";
+import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";
 import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import { CHANGE_TENANTS, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
+import { findQuestionError, MAX_ADMINS, refuse } from "./tenant-question.ts";
+
+type TenantChange = Exclude<TenantQuestion, { readonly verb: "list" }>;
+
+/** Tenants are never removed, so they could fill the image. */
+const MAX_TENANTS = 10_000;
+/** Shorter than the patience of clients, so that they receive UNCONFIRMED. */
+const CHANGE_WITHIN_MS = 15_000;
+const UNCONFIRMED: ApiError = {
+  code: ErrorCodes.REQUEST_TIMED_OUT,
+  message: "The change is stored, but a broker has not confirmed it, and may still follow the former rules. See `weir cluster describe`.",
+};
 
 export const TENANT_SERVICE: OwnService<TenantQuestion, TenantAnswer> = {
   call: TENANT_CALL,
   permission: "per-resource",
   isBare: true,
-  answer(services, question, context) {
+  async answer(services, question, context) {
     if (question.verb === "list") return report(services, listVisible(services, context));
     if (!isAllowedOnCluster(services, context, CHANGE_TENANTS)) return refusalOf(CHANGE_TENANTS);
-    const { metadata } = services;
-    const { verb, name, settings } = question;
-    if (!allows(metadata.image, "tenants")) return refuse("cluster-format-old", describeFormatNeed("tenants", "A tenant"), "");
-    if (!TENANT_NAME.test(name))
-      return refuse("tenant-name-invalid", "The name is not valid.", "Use up to 32 lower-case letters and digits.");
-    return retryConflicts(services, { subject: "tenant", failedEvent: "acl.change-failed" }, async ({ deadlineMs, endMs }) => {
-      const before = TENANTS.get(metadata.image, name);
-      if (verb === "create" && before !== undefined) return refuse("tenant-exists", `The tenant ${name} exists already.`, "");
-      if (verb === "set" && before === undefined) return refuse("tenant-unknown", `There is no tenant ${name}.`, "");
-      const tenant = applySettings(before ?? { name, admins: [], limits: {}, isClosed: false }, settings);
-      const [outcome] = await metadata.alterConfigs([TENANTS.change(metadata.image, name, [[name, tenant]])], deadlineMs);
-      if (outcome === "conflict") return outcome;
-      await awaitPropagation(services, endMs);
-      return report(services, [tenant]);
-    });
+    const error = findQuestionError(question);
+    if (error !== undefined) return error;
+    const answer = await change(services, question, context.connection.principal);
+    const result = "code" in answer ? errorInfo(answer.code)!.name : answer.kind === "refused" ? answer.reason : "NONE";
+    const subject = `${question.name} ${JSON.stringify(question.settings)}`;
+    logAction(services.logger, context.connection, subject, { api: `tenant ${question.verb}`, count: 1, result });
+    return answer;
   },
 };
 
-function refuse(reason: string, message: string, remedy: string): TenantAnswer {
-  return { kind: "refused", reason, message, remedy };
+function change(services: ApiServices, question: TenantChange, asker: string): Promise<TenantAnswer | ApiError> {
+  const { metadata, logger } = services;
+  const { name, settings } = question;
+  const attempts = {
+    subject: "tenant",
+    failedEvent: "tenant.change-failed",
+    fields: { tenant: name },
+    timeoutMs: CHANGE_WITHIN_MS,
+  } as const;
+  return retryConflicts(services, attempts, async ({ deadlineMs, endMs }) => {
+    const { image } = metadata;
+    const before = TENANTS.get(image, name);
+    const isNew = question.verb === "create";
+    if (isNew && before !== undefined) {
+      const remedy = before.isClosed ? `Its name stays reserved. Run \`weir tenant reopen ${name}\`.` : "Change it with `weir tenant set`.";
+      return refuse("tenant-exists", `The tenant ${name} exists already.`, remedy);
+    }
+    if (!isNew && before === undefined) return refuse("tenant-unknown", `There is no tenant ${name}.`, "See `weir tenant list`.");
+    const base = before ?? { name, admins: [], limits: {}, isClosed: false, adopts: isNew && question.adopts === true };
+    const tenant = applySettings(base, settings);
+    const refusal = (isNew ? findCreationError(services, tenant, asker) : undefined) ?? findAdminError(image, base, tenant, settings);
+    if (refusal !== undefined) return refusal;
+    const [outcome] = await metadata.alterConfigs([TENANTS.change(image, name, [[name, tenant]])], deadlineMs);
+    if (outcome !== "done") return "conflict";
+    const fields = { tenant: name, admins: tenant.admins.join(","), isClosed: tenant.isClosed, ...tenant.limits };
+    logger.info("tenant.changed", `${JSON.stringify(asker)} ${isNew ? "created" : "changed"} the tenant ${name}`, fields);
+    return (await awaitPropagation(services, endMs)) ? report(services, [tenant]) : UNCONFIRMED;
+  });
+}
+
+function findCreationError({ config, metadata: { image } }: ApiServices, tenant: Tenant, asker: string): TenantAnswer | undefined {
+  const settings = readAuthorizerSettings(config);
+  if (settings === undefined) {
+    const remedy = `Restart all brokers with authorizer.class.name=${STANDARD_AUTHORIZER} and super.users.`;
+    return refuse("authorizer-missing", "Tenants need an authorizer, and this broker has none.", remedy);
+  }
+  if (!allows(image, "tenants")) return refuse("cluster-format-old", describeFormatNeed("tenants", "A tenant"), "");
+  if (TENANTS.resources(image).toArray().length >= MAX_TENANTS)
+    return refuse("tenants-too-many", `The cluster has ${MAX_TENANTS} tenants, which is the limit.`, "Reopen a closed one.");
+  const prefix = toTenantPrefix(tenant.name);
+  const operator = [...settings.superUsers, asker].find((principal) => principal.startsWith(`User:${prefix}`));
+  const obstacle =
+    operator === undefined ? findObstacle(image, tenant) : { what: `the operator ${JSON.stringify(operator)}`, isAdoptable: false };
+  if (obstacle === undefined) return undefined;
+  const message = `The prefix ${prefix} is in use by ${obstacle.what}.`;
+  return obstacle.isAdoptable
+    ? refuse("tenant-prefix-used", message, "Choose another name, or give such topics and groups to the tenant with --adopt.")
+    : refuse("tenant-principal-exists", message, "That user would become a member. Choose another name, or remove it first.");
+}
+
+function findAdminError(image: ImageView, before: Tenant, after: Tenant, settings: TenantSettings): TenantAnswer | undefined {
+  const invalid = (message: string, remedy: string) => refuse("tenant-admin-invalid", message, remedy);
+  const unknown = settings.removeAdmins?.find((admin) => !before.admins.includes(admin));
+  if (unknown !== undefined) return invalid(`${JSON.stringify(unknown)} is no administrator of ${before.name}.`, "See `weir tenant list`.");
+  const foreign = settings.addAdmins?.find((admin) => (findTenantOfMember(image, admin)?.name ?? after.name) !== after.name);
+  if (foreign !== undefined)
+    return invalid(`${JSON.stringify(foreign)} is a member of another tenant.`, `Name a user such as ${after.name}.alice, or a group.`);
+  return after.admins.length > MAX_ADMINS ? invalid(`A tenant has at most ${MAX_ADMINS} administrators.`, "Name a group.") : undefined;
 }
 
 function applySettings(tenant: Tenant, { addAdmins = [], removeAdmins = [], limits, isClosed = tenant.isClosed }: TenantSettings): Tenant {

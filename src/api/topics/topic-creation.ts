@@ -8,12 +8,13 @@ import { findTopicConfigError } from "../../config/topic-settings.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import { findTopicFormatError } from "../../metadata/cluster-format.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-metadata.ts";
+import { findPartitionExcess } from "../../metadata/tables/tenant-rules.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
 import { findRegistryTopicError } from "./registry-topic.ts";
 import { findTableChangeError, type TopicRights } from "./table-topic.ts";
-import { findInternalSettingError, findTopicNameError, hasCollisionChars, unifyCollisionChars } from "./topic-names.ts";
+import { findInternalSettingError, findTopicNameError } from "./topic-names.ts";
 
 export interface TopicRequest {
   readonly name: string;
@@ -41,7 +42,7 @@ export function planTopic(
   const nameError = findTopicNameError(request.name);
   if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
   if (image.getTopic(request.name) !== undefined) return topicExists(request.name);
-  const colliding = findColliding(image, request.name);
+  const colliding = image.findCollidingTopic(request.name);
   if (colliding !== undefined) {
     const what = isVisible(colliding) ? `existing topic: ${colliding}` : "an existing topic";
     return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: `Topic '${request.name}' collides with ${what}` };
@@ -52,7 +53,10 @@ export function planTopic(
   if ("code" in shape) return shape;
   const topic = { name: request.name, ...shape, configs };
   return (
-    findRegistryTopicError(topic, new Map(), mayAdopt) ?? findTableChangeError(image, topic, new Map(), { isVisible, mayRead }) ?? topic
+    findRegistryTopicError(topic, new Map(), mayAdopt) ??
+    findTableChangeError(image, topic, new Map(), { isVisible, mayRead }) ??
+    findTenantLimitError(image, topic.name, topic.partitionCount) ??
+    topic
   );
 }
 
@@ -63,16 +67,10 @@ export function planOwnTopic(services: PlanSources, name: string, settings: Read
   return "code" in planned ? (planned.message ?? `error ${planned.code}`) : planned;
 }
 
-function findColliding(image: ImageView, name: string): string | undefined {
-  if (!hasCollisionChars(name)) return undefined;
-  const unified = unifyCollisionChars(name);
-  // The plain form is what most collisions are with: no scan for it.
-  const direct = image.getTopic(unified);
-  if (direct !== undefined) return direct.name;
-  for (const topic of image.topics()) {
-    if (hasCollisionChars(topic.name) && unifyCollisionChars(topic.name) === unified) return topic.name;
-  }
-  return undefined;
+/** Before the controller decides, so that a dry run is answered too, and a client that keeps asking writes nothing to the metadata log. */
+export function findTenantLimitError(image: ImageView, topic: string, addedCount: number): ApiError | undefined {
+  const message = findPartitionExcess(image, topic, addedCount);
+  return message === undefined ? undefined : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 
 function planConfigs(services: PlanSources, request: TopicRequest): ReadonlyMap<string, string> | ApiError {

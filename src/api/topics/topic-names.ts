@@ -19,15 +19,6 @@ export function isInternalTopicName(name: string): boolean {
   return INTERNAL_TOPICS.has(name);
 }
 
-/** Names that differ only in '.' and '_' collide in metric names. */
-export function unifyCollisionChars(name: string): string {
-  return name.replaceAll(".", "_");
-}
-
-export function hasCollisionChars(name: string): boolean {
-  return name.includes(".") || name.includes("_");
-}
-
 /** Names given more than once. */
 export function findRepeated(names: Iterable<string>): Set<string> {
   const seen = new Set<string>();

@@ -10,6 +10,7 @@ import type { CredentialStore } from "../../security/credential-store.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
 import { UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
 import { isSameSecret } from "../../security/scram.ts";
+import { findLoginObjection } from "../../security/tenants/member-logins.ts";
 import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { ANONYMOUS, type HttpAuthenticator, type HttpCaller, type Refused } from "../http-authenticator.ts";
@@ -99,12 +100,22 @@ export class Logins {
 
   /** Throws an ApiProblem for a wrong password or token. */
   async identify(request: Request, caller: HttpCaller): Promise<Login> {
+    const login = await this.#identify(request, caller);
+    return { ...login, isValid: () => login.isValid() && this.findObjection(login.principal) === undefined };
+  }
+
+  /** Why a member of a tenant may not log in. Its sessions do not count either. */
+  findObjection(principal: string): string | undefined {
+    return findLoginObjection(this.#services.metadata.image, this.#services.authorizer.isEnabled, principal);
+  }
+
+  async #identify(request: Request, caller: HttpCaller): Promise<Login> {
     const remoteAddress = caller.remote;
     const nobody: Login = { by: "nothing", principal: ANONYMOUS, remoteAddress, isValid: () => this.access.mode === "open" };
     if (!this.takesLogins) return nobody;
     const cookie = this.#readCookie(request);
     const session = this.singleSignOn?.tryOpen(cookie) ?? (this.takesPasswords ? this.#cookies.tryOpen(cookie) : undefined);
-    if (session !== undefined) return toLogin(session, caller);
+    if (session !== undefined && this.findObjection(`User:${session.user}`) === undefined) return toLogin(session, caller);
     const { authenticator, credentials } = this.#parts;
     const identity = await authenticator.identify(this.#takesCertificates ? caller : { ...caller, peerSubject: undefined });
     if (identity.kind === "refused") throw this.#toProblem(request, identity);
@@ -167,6 +178,8 @@ export class Logins {
     if (session === undefined) throw this.#toProblem(request, { kind: "refused", status: 401, message: "the user has just been changed" });
     const login = toLogin(session, caller);
     const { principal } = login;
+    const objection = this.findObjection(principal);
+    if (objection !== undefined) throw this.#toProblem(request, { kind: "refused", status: 401, message: objection });
     this.#services.logger.info("console.login", `${JSON.stringify(principal)} logged in`, { principal, host: hostOf(caller.remote), by });
     return login;
   }

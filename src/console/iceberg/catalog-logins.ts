@@ -41,10 +41,11 @@ export class CatalogLogins {
       return login;
     }
     const session = this.#tokens.tryOpen(value);
-    if (session !== undefined)
+    const objection = session && logins.findObjection(`User:${session.user}`);
+    if (session !== undefined && objection === undefined)
       return { by: "token", principal: `User:${session.user}`, remoteAddress: caller.remote, isValid: session.isValid };
     const headers = { "www-authenticate": 'Bearer realm="weir", error="invalid_token"' };
-    throw new ApiProblem(401, "login-failed", ENDED, { remedy: "log in again", headers });
+    throw new ApiProblem(401, "login-failed", objection ?? ENDED, { remedy: "log in again", headers });
   }
 
   /** Answers in OAuth's form. Throws an ApiProblem if the caller should try again. */
@@ -99,6 +100,9 @@ export class CatalogLogins {
   #renew(token: string, endsAtMs: number): string {
     const value = this.#unwrap(token);
     if (value === undefined) throw new ApiProblem(400, "invalid_grant", "this catalog exchanges only the tokens that it has issued");
+    const session = this.#tokens.tryOpen(value);
+    const objection = session && this.#logins.findObjection(`User:${session.user}`);
+    if (objection !== undefined) throw new ApiProblem(400, "invalid_grant", objection);
     const renewed = this.#tokens.tryRenew(value, endsAtMs);
     if (renewed === undefined) throw new ApiProblem(400, "invalid_grant", ENDED);
     return renewed;

@@ -6,12 +6,14 @@ import { countRangesOf, ENTITY, type HiddenFork, type PartitionState, type Topic
 import type { ImageParts } from "../image.ts";
 import type { ImageHash } from "../image-hash.ts";
 import type { RangeEntry } from "../range-run.ts";
+import { DottedNamesEdit } from "./dotted-names.ts";
 
-type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "hiddenById" | "rangeCount" | "changedPartitions">;
+type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "dotted" | "hiddenById" | "rangeCount" | "changedPartitions">;
 
 export class TopicTable {
   /** Without hidden forks. */
   readonly changedIds = new Set<string>();
+  readonly dotted: DottedNamesEdit;
   readonly #hash: ImageHash;
   readonly #topics: CowMapEdit<TopicState>;
   readonly #idsByName: CowMapEdit<string>;
@@ -21,11 +23,12 @@ export class TopicTable {
   readonly #changedPartitions = new Map<string, Set<number>>();
   #rangeCount: number;
 
-  constructor({ topicsById, topicIdsByName, hiddenById, rangeCount }: TopicParts, hash: ImageHash) {
+  constructor({ topicsById, topicIdsByName, dotted, hiddenById, rangeCount }: TopicParts, hash: ImageHash) {
     this.#rangeCount = rangeCount;
     this.#hash = hash;
     this.#topics = topicsById.edit();
     this.#idsByName = topicIdsByName.edit();
+    this.dotted = new DottedNamesEdit(dotted);
     this.#hidden = hiddenById.edit();
   }
 
@@ -33,6 +36,7 @@ export class TopicTable {
     return {
       topicsById: this.#topics.done(),
       topicIdsByName: this.#idsByName.done(),
+      dotted: this.dotted.done(),
       hiddenById: this.#hidden.done(),
       rangeCount: this.#rangeCount,
       changedPartitions: this.#changedPartitions,
@@ -172,6 +176,7 @@ export class TopicTable {
     const forkOf = (topic: TopicState | undefined) => topic?.fork && { topicId: topic.topicId, fork: topic.fork };
     const hiddenOf = (topic: TopicState | undefined) => topic?.hidden && { topicId: topic.topicId, hidden: topic.hidden };
     const retentionOf = (topic: TopicState | undefined) => topic?.retention && { topicId: topic.topicId, retention: topic.retention };
+    this.dotted.replace(before, after);
     this.#hash.replace(ENTITY.topic, before, after);
     this.#hash.replace(ENTITY.retention, retentionOf(before), retentionOf(after));
     this.#hash.replace(ENTITY.fork, forkOf(before), forkOf(after));

@@ -7,6 +7,7 @@ import { FORMAT_FEATURE, refuseNewerFormat } from "../cluster-format.ts";
 import type { HiddenState, TopicRetention, TopicView } from "../cluster-metadata.ts";
 import { addCount } from "../counts.ts";
 import { CowMap } from "../cow-map.ts";
+import { indexDottedNames } from "../edits/dotted-names.ts";
 import { ObjectTable } from "../edits/object-table.ts";
 import {
   type BrokerState,
@@ -222,6 +223,7 @@ export class ImageLoader {
       takeovers: { custodies: this.#custodies, suspicions: this.#suspicions, removedNodeId: this.#removedNodeId },
       wals: this.#wals,
       configs: this.#configs,
+      dotted: indexDottedNames(topicsById.values()),
       topicsById: topicsById.done(),
       topicIdsByName: topicIdsByName.done(),
       hiddenById: hiddenById.done(),

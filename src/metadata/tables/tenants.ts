@@ -22,6 +22,8 @@ export interface Tenant {
   readonly limits: TenantLimits;
   /** Its members cannot log in, and have no rights. Its data stays. */
   readonly isClosed: boolean;
+  /** Its creation was allowed to take over topics and groups that had the prefix already. */
+  readonly adopts?: boolean;
 }
 
 export const TENANT_NAME = /^[a-z0-9]{1,32}$/;

@@ -53,6 +53,8 @@ const getUsedMs = (nowMs: number): number => Math.floor(nowMs / (2 * PERIOD_MS))
 
 /** How this run's brokers are sized: small, so that rings and volumes lap and snapshots are taken within minutes. */
 export interface Sizes {
+  /** Of a second listener, with SASL. */
+  readonly loginPort?: number;
   readonly ringBytes: number;
   readonly diskBytes: number;
   readonly uploadIntervalMs: number;
@@ -278,7 +280,7 @@ export function makeSimConfig(
 ): Config {
   const overrides = [
     ...(nodeId === undefined ? [] : [`node.id=${nodeId}`]),
-    `listeners=PLAINTEXT://${host}:${port}`,
+    `listeners=PLAINTEXT://${host}:${port}${sizes.loginPort === undefined ? "" : `,SASL_PLAINTEXT://${host}:${sizes.loginPort}`}`,
     "http.listener=",
     "wal=memory:",
     "object.store=memory:",

@@ -18,6 +18,7 @@ import type {
   TopicOutcome,
   TopicView,
 } from "../../../src/metadata/cluster-metadata.ts";
+import { unifyCollisionChars } from "../../../src/metadata/edits/dotted-names.ts";
 import { planAssignments } from "../../../src/metadata/replica-assignments.ts";
 
 export class FakeMetadata implements ClusterMetadata {
@@ -65,6 +66,9 @@ export class FakeMetadata implements ClusterMetadata {
       controllerNodeId: this.nodeId,
       controllerEpoch: 1,
       getTopic: (name) => topics.get(name),
+      findCollidingTopic: (name) => topics.keys().find((each) => unifyCollisionChars(each) === unifyCollisionChars(name)),
+      countTenantPartitions: (tenant) =>
+        topics.values().reduce((sum, { name, partitionCount }) => sum + (name.startsWith(`${tenant}.`) ? partitionCount : 0), 0),
       getTopicById: (id) => [...topics.values()].find((topic) => topic.topicId === id),
       getPartition: (topicId, partition) => partitions.get(topicId)?.[partition],
       findCompactionMs: (_topicId, _partition, offset) => this.findPassedMs(offset),

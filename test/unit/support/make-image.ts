@@ -2,6 +2,7 @@
 
 import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { CowMap } from "../../../src/metadata/cow-map.ts";
+import { indexDottedNames } from "../../../src/metadata/edits/dotted-names.ts";
 import type { BrokerState, PartitionState, TopicState } from "../../../src/metadata/entities.ts";
 import { ClusterImage, emptyParts } from "../../../src/metadata/image.ts";
 import { RangeRun } from "../../../src/metadata/range-run.ts";
@@ -57,6 +58,7 @@ export function makeImage(plan: ImagePlan): ClusterImage {
       brokers.map(({ nodeId, brokerEpoch = 1, member }) => [nodeId, { nodeId, brokerEpoch, member: { ...MEMBER, ...member } }]),
     ),
     configs: configs.reduce((current, record) => changeResource(current, empty.configs, record).configs, empty.configs),
+    dotted: indexDottedNames(topicsById.values()),
     topicsById: topicsById.done(),
     topicIdsByName: topicIdsByName.done(),
     partitionCounts,

@@ -3,6 +3,7 @@ import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { invalidValue } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import { askTenants } from "../../../client/admin/tenants.ts";
+import { toTenantPrefix, tryReadUserName } from "../../../metadata/tables/tenants.ts";
 import type { TenantQuestion, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { toPrincipal } from "../../../security/acl.ts";
 import { renderJson, renderTable } from "../../output.ts";
@@ -35,8 +36,9 @@ export function listTenants(session: BrokerSession): Promise<number> {
   return show(session, { verb: "list" });
 }
 
-async function show({ client, output, print }: BrokerSession, question: TenantQuestion): Promise<number> {
+async function show({ client, output, print, warn }: BrokerSession, question: TenantQuestion): Promise<number> {
   const tenants = await askTenants(client, question);
+  if (question.verb !== "list") for (const note of explainAdmins(question.name, question.settings)) warn(note);
   const rate = (bytes: number | null) => (bytes === null ? null : `${renderBytes(bytes)}/s`);
   const rows = tenants.map(({ name, isClosed, topics, partitions, users, admins, limits }) => [
     ...[name, isClosed ? "closed" : "open", topics, partitions, limits.partitions, users],
@@ -45,6 +47,16 @@ async function show({ client, output, print }: BrokerSession, question: TenantQu
   const header = ["tenant", "state", "topics", "partitions", "limit", "users", "produce rate", "fetch rate", "admins"];
   await print(output === "json" ? renderJson(question.verb === "list" ? tenants : tenants[0]) : renderTable(header, rows));
   return 0;
+}
+
+/** An ordinary user may be an administrator, but the prefix is easily forgotten. */
+function explainAdmins(tenant: string, { addAdmins = [] }: TenantSettings): readonly string[] {
+  const users = addAdmins.flatMap((admin) => tryReadUserName(admin) ?? []).filter((user) => !user.startsWith(toTenantPrefix(tenant)));
+  return users.map(
+    (user) =>
+      `${user} administers ${tenant}, but is no member: its Kafka clients see stored names, and no limit of the tenant applies to them. ` +
+      `For a member, run: weir tenant set ${tenant} --remove-admin ${user} --admin ${toTenantPrefix(tenant)}${user}`,
+  );
 }
 
 function toSettings({ admin, removeAdmin = [], partitions, produceRate, fetchRate, requestPercentage }: TenantFlags): TenantSettings {

@@ -1,0 +1,46 @@
+/** Checks the question of `weir tenant`, for which any client can send any bytes. A field that is not known is refused, not ignored. */
+import { TENANT_NAME } from "../../metadata/tables/tenants.ts";
+import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
+
+export const MAX_ADMINS = 100;
+/** Wildcards match only in ACLs. */
+const ADMIN = /^(?:User|Group):(?!\*$)\P{Cc}{1,255}$/u;
+const LIMITS = ["partitions", "produceBytesPerSecond", "fetchBytesPerSecond", "requestPercentage"];
+
+export function refuse(reason: string, message: string, remedy: string): TenantAnswer {
+  return { kind: "refused", reason, message, remedy };
+}
+
+/** For a question that changes a tenant. Undefined: it has the type that it claims. */
+export function findQuestionError(question: unknown): TenantAnswer | undefined {
+  const invalid = (what: string) => refuse("tenant-question-invalid", `The request has ${what}.`, "Use a client of the broker's release.");
+  if (!hasOnly(question, ["verb", "name", "settings", "adopts"])) return invalid("an unknown field");
+  const { verb, name, settings, adopts = false } = question;
+  if (verb !== "create" && verb !== "set") return invalid("an unknown verb");
+  if (typeof name !== "string" || !TENANT_NAME.test(name))
+    return refuse("tenant-name-invalid", "The tenant's name is not valid.", "Use 1 to 32 lower-case letters and digits.");
+  if (!hasOnly(settings, ["addAdmins", "removeAdmins", "limits", "isClosed"])) return invalid("an unknown setting");
+  const { addAdmins = [], removeAdmins = [], limits = {}, isClosed } = settings;
+  if (typeof adopts !== "boolean" || (adopts && verb === "set")) return invalid("a wrong value of adopts");
+  if (isClosed !== undefined && typeof isClosed !== "boolean") return invalid("a wrong value of isClosed");
+  if (!Array.isArray(addAdmins) || !Array.isArray(removeAdmins)) return invalid("administrators that are no list");
+  if (!hasOnly(limits, LIMITS)) return invalid("an unknown limit");
+  const admins: unknown[] = [...addAdmins, ...removeAdmins];
+  if (admins.length > 2 * MAX_ADMINS || !admins.every((admin) => typeof admin === "string" && ADMIN.test(admin))) {
+    const remedy = `Name up to ${MAX_ADMINS} users or groups, such as User:${name}.alice or Group:${name}-admins, without wildcards.`;
+    return refuse("tenant-admin-invalid", "The administrators are not valid.", remedy);
+  }
+  if (addAdmins.some((admin) => removeAdmins.includes(admin)))
+    return refuse("tenant-admin-invalid", "An administrator is both added and removed.", "Choose one.");
+  for (const [limit, value] of Object.entries(limits)) {
+    if (value !== null && (typeof value !== "number" || !Number.isSafeInteger(value) || value < 1))
+      return refuse("tenant-limit-invalid", `The limit ${limit} is not valid.`, "Use a whole number of at least 1, or none.");
+  }
+  if (verb === "set" && admins.length + Object.keys(limits).length === 0 && isClosed === undefined)
+    return refuse("tenant-unchanged", "No change was given.", "Name a limit or an administrator. See `weir tenant set --help`.");
+  return undefined;
+}
+
+function hasOnly(value: unknown, keys: readonly string[]): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value) && Object.keys(value).every((key) => keys.includes(key));
+}

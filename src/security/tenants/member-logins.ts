@@ -1,0 +1,12 @@
+/** Which members of tenants may not log in, whichever way they prove who they are. */
+import type { ConfigSource } from "../../metadata/tables/metadata-table.ts";
+import { findTenantOfMember } from "../../metadata/tables/tenants.ts";
+
+/** Why the principal may not log in, for the log and for the client. Undefined: it may. */
+export function findLoginObjection(image: ConfigSource, hasAuthorizer: boolean, principal: string): string | undefined {
+  const tenant = findTenantOfMember(image, principal);
+  if (tenant === undefined) return undefined;
+  if (tenant.isClosed) return `the tenant ${tenant.name} is closed; an operator can reopen it`;
+  // Only the authorizer keeps a member inside its tenant.
+  return hasAuthorizer ? undefined : "this broker serves no members of tenants, because it has no authorizer.class.name";
+}
