@@ -4,20 +4,27 @@ package main
 import (
 	"bufio"
 	"encoding/binary"
+	"flag"
 	"io"
+	"log"
 	"net"
 	"slices"
+	"strings"
 )
 
 const (
 	produceKey      = 0
 	fetchKey        = 1
 	listOffsetsKey  = 2
+	handshakeKey    = 17
 	apiVersionsKey  = 18
 	createTopicsKey = 19
+	authenticateKey = 36
 )
 
 var be = binary.BigEndian
+
+var login = flag.String("login", "", "USER:PASSWORD, for SASL PLAIN")
 
 type frame []byte
 
@@ -60,7 +67,19 @@ func connect() *connection {
 	check(err)
 	c := &connection{socket, bufio.NewReader(socket), make([]byte, 4)}
 	c.call(newFrame(apiVersionsKey, 0))
+	if *login != "" {
+		c.logIn()
+	}
 	return c
+}
+
+func (c *connection) logIn() {
+	c.call(newFrame(handshakeKey, 1).text("PLAIN"))
+	token := "\x00" + strings.Replace(*login, ":", "\x00", 1)
+	response := c.call(append(newFrame(authenticateKey, 0).i32(len(token)), token...))
+	if code := response.i16(); code != 0 {
+		log.Fatalf("the login failed: error code %d: %s", code, response.text())
+	}
 }
 
 func (c *connection) send(request frame) {
