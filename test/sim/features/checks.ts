@@ -12,7 +12,8 @@ import { LakeReader } from "../checkers/lake-reader.ts";
 import { readLog } from "../links/link-reads.ts";
 import type { Region } from "../links/two-regions.ts";
 import { notYet, type Stage } from "./stage.ts";
-import { getEnd, keepNewest, listRequired, type TopicModel } from "./topic-model.ts";
+import { checkBoundary } from "./tenants.ts";
+import { getEnd, keepNewest, listRequired, type TopicModel, toStoredName } from "./topic-model.ts";
 
 export const GROUPS = ["billing", "search"];
 
@@ -36,7 +37,7 @@ export function checkRecords(stage: Stage, region: Region, topic: TopicModel, na
 export function checkOffsets(stage: Stage, region: Region, topic: TopicModel): void {
   for (const group of GROUPS) {
     const difference = stage.insist(region, `${group} has its offsets of ${topic.name}`, async (client) => {
-      const found = flattenCommitted(await readCommitted(client, group)).filter((each) => each.topic === topic.name);
+      const found = flattenCommitted(await readCommitted(client, toStoredName(topic, group))).filter((each) => each.topic === topic.name);
       const offsets = topic.partitions.map(({ partition }) => Number(found.find((each) => each.partition === partition)?.offset ?? -1));
       const wanted = topic.partitions.map(({ committed }) => committed.get(group) ?? -1);
       if (offsets.join() === wanted.join()) return undefined;
@@ -52,7 +53,7 @@ export function checkTable(stage: Stage, region: Region, topic: TopicModel): voi
   if (topic.table === undefined || topic.partitions.every(({ records }) => records.length === 0)) return;
   const where = `the table of ${topic.name} in ${region.name}`;
   const rows = stage.insist(region, `${where} is current`, async () => {
-    const pointer = TABLE_POINTERS.get(region.image, topic.name) ?? notYet("there is none");
+    const pointer = TABLE_POINTERS.get(region.image, topic.name.replace(".", "_")) ?? notYet("there is none");
     if (pointer.topicId !== region.image.getTopic(topic.name)?.topicId) notYet("it belongs to a former topic");
     const version = await new LakeReader(region.brokers.bucket).read(pointer).catch((error: Error) => {
       stage.history.find("unreadable-table", `${where}: ${error.message}`);
@@ -78,4 +79,5 @@ export function checkTopic(stage: Stage, topic: TopicModel): void {
     checkOffsets(stage, region, topic);
     checkTable(stage, region, topic);
   }
+  if (topic.tenant !== undefined) checkBoundary(stage, topic);
 }

@@ -10,7 +10,8 @@ import type { Region } from "../links/two-regions.ts";
 import { commit, drainQueue, getQueueName, transact, write } from "./applications.ts";
 import { checkRecords, checkTopic } from "./checks.ts";
 import { type Feature, notYet, PARTITIONS, type Stage } from "./stage.ts";
-import { getEnd, makePartitions, type TopicModel } from "./topic-model.ts";
+import { closeAndReopen, reachLimit } from "./tenants.ts";
+import { getEnd, makePartitions, type TopicModel, toStoredName } from "./topic-model.ts";
 
 export interface Command {
   readonly weight: number;
@@ -30,8 +31,10 @@ export function makeTopic(stage: Stage, name: string): TopicModel {
   const isCompacted = features.has("compaction") && random.chance(50);
   const mode = isCompacted || random.chance(30) ? "upsert" : "append";
   const hasLinks = features.has("links");
+  const [shortName, tenant] = name.split(".").reverse();
   const topic: TopicModel = {
-    ...{ name, isCompacted, partitions: makePartitions(name), table: features.has("tables") && random.chance(70) ? mode : undefined },
+    tenant,
+    ...{ name, isCompacted, partitions: makePartitions(shortName!), table: features.has("tables") && random.chance(70) ? mode : undefined },
     ...{ home: hasLinks && random.chance(30) ? regions.west : regions.east, away: hasLinks ? "copy" : "nothing" },
   };
   const { home } = topic;
@@ -39,7 +42,7 @@ export function makeTopic(stage: Stage, name: string): TopicModel {
   stage.insist(home, `${name} exists`, async (client) => {
     if (home.image.getTopic(name) === undefined) await createTopic(client, { name, partitions: PARTITIONS, settings });
   });
-  const queue = { title: "the queue", resourceType: GROUP_RESOURCE, resourceName: getQueueName(topic) };
+  const queue = { title: "the queue", resourceType: GROUP_RESOURCE, resourceName: toStoredName(topic, getQueueName(topic)) };
   const ofQueue = Object.entries({ "share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed" });
   for (const region of hasLinks ? [home, stage.getOther(home)] : [home]) {
     if (features.has("queues")) stage.insist(region, "the queue has its settings", (client) => changeConfigs(client, queue, ofQueue));
@@ -76,7 +79,7 @@ function resync(stage: Stage, topic: TopicModel): void {
 
 function fork(stage: Stage, topic: TopicModel): void {
   const region = topic.away === "copy" && stage.random.chance(50) ? stage.getOther(topic.home) : topic.home;
-  const name = `fork-${stage.history.operationCount}`;
+  const name = toStoredName(topic, `fork-${stage.history.operationCount}`);
   checkRecords(stage, region, topic);
   stage.insist(region, `${name} exists`, async (client) => {
     if (region.image.getTopic(name) !== undefined) return;
@@ -132,6 +135,8 @@ export const COMMANDS = {
   promotion: { weight: 5, isPossible: isCopied, run: (stage, topic) => switchHome(stage, topic, "promote") },
   failover: { weight: 3, isPossible: isCopied, run: (stage, topic) => switchHome(stage, topic, "failover") },
   resync: { weight: 10, isPossible: ({ away }) => away === "former", run: resync },
+  close: { weight: 4, isPossible: ({ tenant }) => tenant !== undefined, run: closeAndReopen },
+  limit: { weight: 4, isPossible: ({ tenant }) => tenant !== undefined, run: reachLimit },
 } satisfies Record<string, Command>;
 
 export const COMMAND_NAMES = Object.keys(COMMANDS);

@@ -10,7 +10,8 @@ import { type LinkResult, summarizeRegions } from "../links/link-simulation.ts";
 import type { SimOptions } from "../simulation.ts";
 import { checkTopic } from "./checks.ts";
 import { COMMANDS, type Command, makeTopic } from "./commands.ts";
-import { type Feature, Stage, TOPIC_NAMES } from "./stage.ts";
+import { type Feature, Stage } from "./stage.ts";
+import { createTenants } from "./tenants.ts";
 import type { TopicModel } from "./topic-model.ts";
 
 const NEW_TOPIC_PERCENT = 8;
@@ -32,12 +33,14 @@ function run(stage: Stage, forMs: number): void {
   const { random, history, regions } = stage;
   const { east, west } = regions;
   east.scheduler.remember(`FEATURES: ${[...stage.features]}`);
+  const hasTenants = stage.features.has("tenants");
+  if (hasTenants) createTenants(stage);
   if (stage.features.has("links"))
-    for (const region of [east, west]) region.linkFrom(stage.getOther(region), { topics: ["t?"], forwards: true });
-  const topics = [makeTopic(stage, TOPIC_NAMES[0]!)];
+    for (const region of [east, west]) region.linkFrom(stage.getOther(region), { topics: ["t?", "*.t?"], forwards: true });
+  const topics = stage.topicNames.slice(0, hasTenants ? 2 : 1).map((name) => makeTopic(stage, name));
   for (let count = 0; history.nowMs < forMs && history.findings.length === 0; count++) {
     if (count % 10 === 0) stage.setFaults(!random.chance(CALM_PERCENT));
-    const name = TOPIC_NAMES[topics.length];
+    const name = stage.topicNames[topics.length];
     if (name !== undefined && random.chance(NEW_TOPIC_PERCENT)) topics.push(makeTopic(stage, name));
     giveCommand(stage, random.pick(topics));
     east.run(random.nextInt(1_500));

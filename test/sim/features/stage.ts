@@ -6,13 +6,24 @@ import type { History } from "../checkers/history.ts";
 import { LinkNemesis } from "../links/link-nemesis.ts";
 import { type Region, TwoRegions } from "../links/two-regions.ts";
 import { SCRIPTED_SIZES } from "../scripted-world.ts";
+import { addLogins, openMember } from "../tenants/member-clients.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
-export const FEATURES = ["links", "tables", "forks", "undelete", "pages", "relays", "queues", "transactions", "compaction"] as const;
+export const FEATURES = [
+  "links",
+  "tables",
+  "forks",
+  "undelete",
+  "pages",
+  "relays",
+  "queues",
+  "transactions",
+  "compaction",
+  "tenants",
+] as const;
 export type Feature = (typeof FEATURES)[number];
 
-export const TOPIC_NAMES = ["t0", "t1", "t2"];
 export const PARTITIONS = 2;
 
 const FEATURE_PERCENT = 70;
@@ -59,19 +70,24 @@ export function notYet(message: string): never {
 export class Stage {
   readonly random: SeededRandom;
   readonly features: ReadonlySet<Feature>;
+  /** As they are stored. */
+  readonly topicNames: readonly string[];
   readonly regions: TwoRegions;
   readonly history: History;
   readonly #nemesis: LinkNemesis;
-  readonly #clients = new Map<Region, { readonly process: SimProcess; readonly client: KafkaClient }>();
+  /** By region and tenant. */
+  readonly #clients = new Map<string, { readonly process: SimProcess; readonly client: KafkaClient }>();
   #isStormy = false;
 
   constructor(seed: number, random: SeededRandom, features = FEATURES.filter(() => random.chance(FEATURE_PERCENT))) {
     this.random = random;
     this.features = new Set(features);
-    const sizes = pickSizes(random, this.features);
+    const [hasTenants, plain] = [this.features.has("tenants"), pickSizes(random, this.features)];
+    const sizes = hasTenants ? addLogins(plain) : plain;
+    this.topicNames = hasTenants ? ["shop.t0", "bank.t0", "t0"] : ["t0", "t1", "t2"];
     this.regions = new TwoRegions({ seed, sizes, brokers: 2, westBrokers: this.features.has("links") ? random.pick([1, 2]) : 1 });
     this.history = this.regions.east.history;
-    const places = TOPIC_NAMES.flatMap((topic) => Array.from({ length: PARTITIONS }, (_, partition) => ({ topic, partition })));
+    const places = this.topicNames.flatMap((topic) => Array.from({ length: PARTITIONS }, (_, partition) => ({ topic, partition })));
     this.#nemesis = new LinkNemesis(this.regions, random, sizes, places);
   }
 
@@ -85,10 +101,10 @@ export class Stage {
     this.#isStormy = isStormy;
   }
 
-  /** Lets time pass until `attempt` ends without a Trouble. */
-  insist<Answer>(region: Region, what: string, attempt: (client: KafkaClient) => Promise<Answer> | Answer): Answer {
+  /** Lets time pass until `attempt` ends without a Trouble. With `tenant`, the client is a member and uses short names. */
+  insist<Answer>(region: Region, what: string, attempt: (client: KafkaClient) => Promise<Answer> | Answer, tenant?: string): Answer {
     for (const startMs = region.scheduler.nowMs; ; region.run(1_000)) {
-      const outcome = this.#try(region, attempt);
+      const outcome = this.#try(region, attempt, tenant);
       if (outcome.status === "fulfilled") {
         this.history.done("request");
         return outcome.value;
@@ -103,16 +119,17 @@ export class Stage {
         this.#isStormy = false;
       }
       if (outcome.reason.code === "not-yet") continue;
-      this.#clients.get(region)!.process.kill("starts again");
-      this.#clients.delete(region);
+      this.#clients.get(`${region.name} ${tenant}`)!.process.kill("starts again");
+      this.#clients.delete(`${region.name} ${tenant}`);
     }
   }
 
-  #try<Answer>(region: Region, attempt: (client: KafkaClient) => Promise<Answer> | Answer): PromiseSettledResult<Answer> {
-    const { process, client } = this.#clients.getOrInsertComputed(region, () => {
+  #try<Answer>(region: Region, attempt: (client: KafkaClient) => Promise<Answer> | Answer, tenant?: string): PromiseSettledResult<Answer> {
+    const { process, client } = this.#clients.getOrInsertComputed(`${region.name} ${tenant}`, () => {
       // The name is the client id, which tells relays the zone.
       const process = region.brokers.makeProcess(`zone=zone-${this.random.pick([1, 2])},operator`, "client");
-      return { process, client: region.openClient(process, REQUEST_TIMEOUT_MS) };
+      const operator = region.openClient(process, REQUEST_TIMEOUT_MS);
+      return { process, client: tenant === undefined ? operator : openMember(operator, tenant, true) };
     });
     const outcomes: PromiseSettledResult<Answer>[] = [];
     process.post(0, "test.ask", async () => outcomes.push(...(await Promise.allSettled([(async () => attempt(client))()]))));

@@ -10,6 +10,7 @@ export interface ModelRecord {
 }
 
 export interface PartitionModel {
+  /** As applications name it. */
   readonly topic: string;
   readonly partition: number;
   /** All committed records, also those below `startOffset`. */
@@ -24,7 +25,10 @@ export interface PartitionModel {
 }
 
 export interface TopicModel {
+  /** As it is stored. */
   readonly name: string;
+  /** Its applications are members of it. */
+  readonly tenant: string | undefined;
   readonly isCompacted: boolean;
   readonly table: "append" | "upsert" | undefined;
   readonly partitions: readonly PartitionModel[];
@@ -39,6 +43,15 @@ export function makePartitions(topic: string): readonly PartitionModel[] {
     ...{ topic, partition, records: [], startOffset: 0 },
     ...{ committed: new Map(), delivered: new Set(), accepted: new Set() },
   }));
+}
+
+export function getShortName({ partitions }: TopicModel): string {
+  return partitions[0]!.topic;
+}
+
+/** Of a group or another topic of the same applications. */
+export function toStoredName({ tenant }: TopicModel, name: string): string {
+  return tenant === undefined ? name : `${tenant}.${name}`;
 }
 
 export function keepNewest<Each extends { readonly key: string }>(records: readonly Each[]): readonly Each[] {

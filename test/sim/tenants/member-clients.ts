@@ -19,9 +19,14 @@ export function addLogins(sizes: Sizes, hasAuthorizer = true): Sizes {
 }
 
 /** The application of a tenant, in the process of `operator`. */
-export function openMember({ options }: KafkaClient, tenant: string): KafkaClient {
+export function openMember({ options }: KafkaClient, tenant: string, usesShortNames = false): KafkaClient {
   const login = passwordLogin({ mechanism: "PLAIN", user: `${tenant}.app`, password: "secret" });
-  return new KafkaClient({ ...options, login, bootstrap: options.bootstrap.map(({ host }) => ({ host, port: LOGIN_PORT })) });
+  return new KafkaClient({
+    ...options,
+    login,
+    usesShortNames,
+    bootstrap: options.bootstrap.map(({ host }) => ({ host, port: LOGIN_PORT })),
+  });
 }
 
 /** Its application is its administrator. */
