@@ -1,6 +1,7 @@
 /** What `weir backup` and `weir restore --from` have in common: the backup's store, their world, and parts of their output. */
 import type { BackupWorld } from "../../backup/backup-world.ts";
 import type { PartialTransactions, Point } from "../../backup/point-format.ts";
+import type { Clock } from "../../base/clock.ts";
 import { invalidValue, mistake, Trouble } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
 import { parseObjectStore } from "../../config/places.ts";
@@ -11,6 +12,9 @@ import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
 import { explainZone, parseTime } from "../remote/records/places.ts";
 import { writeLine } from "../terminal.ts";
 import { type OpenStore, withStores } from "./bucket-session.ts";
+
+const COLLECT_ABOVE_BYTES = 200e6;
+const COLLECT_EVERY_MS = 250;
 
 export interface BackupPlace {
   /** In the syntax of `object.store`. */
@@ -52,7 +56,12 @@ export function withBackup<T>({ url, profile }: BackupPlace, body: (session: Bac
       description = store.description;
       return store;
     };
-    return body({ world: { ...world, onProgress: makeProgress(world.clock, LOG_EVERY_MS) }, place, openBackup, open, blame });
+    const [showProgress, collect] = [makeProgress(world.clock, LOG_EVERY_MS), makeCollector(world.clock)];
+    const onProgress = (text: () => string): void => {
+      showProgress(text);
+      collect();
+    };
+    return body({ world: { ...world, onProgress }, place, openBackup, open, blame });
   }).catch((error: unknown) => {
     throw error instanceof Trouble ? blame(error) : error;
   });
@@ -102,4 +111,15 @@ export function describePartial(transactions: readonly PartialTransactions[]): s
   ]);
   const table = renderTable(["transactional id", "producer id", "first commit", "last commit", "may lack records in"], rows);
   return `these committed transactions may be partial, because a broker had not uploaded them in time\n${table}`;
+}
+
+/** The runtime lets garbage grow with the image. The result collects it when the process is large, in a twentieth of the time at most. */
+function makeCollector(clock: Clock): () => void {
+  let nextMs = 0;
+  return () => {
+    const startMs = clock.monotonicMs();
+    if (startMs < nextMs) return;
+    if (process.memoryUsage.rss() > COLLECT_ABOVE_BYTES) Bun.gc(true);
+    nextMs = startMs + Math.max(COLLECT_EVERY_MS, 20 * (clock.monotonicMs() - startMs));
+  };
 }

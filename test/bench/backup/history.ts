@@ -7,7 +7,7 @@
  * - `create` and `restore` continue an interrupted command. The target claims to have everything, except the pages of `OPEN_PARTITIONS` and a
  *   few objects. It forgets what it receives of the past.
  * - `prune` is a second `create`, with --keep. It reads all pages. Its listing does not show the objects of the past.
- * - `verify` is stopped after `VERIFIED_OBJECTS`.
+ * - `verify` and `restore` are stopped after `READ_OBJECTS`.
  */
 import { isPageKey } from "../../../src/storage/upload/object-keys.ts";
 import { BUCKET_ENVIRONMENT } from "../../chaos/hosts/bucket.ts";
@@ -25,7 +25,7 @@ const PARTITIONS = 1_000;
 const OPEN_PARTITIONS = 1;
 /** So many of the objects that a command asks for are there before one is missing. A prime, so that it hits all partitions. */
 const MISSING_EVERY = 2_003;
-const VERIFIED_OBJECTS = 20;
+const READ_OBJECTS = 20;
 
 async function createCluster(store: string): Promise<void> {
   using folder = new TemporaryFolder("backup");
@@ -68,17 +68,13 @@ export async function* measureHistory(executables: readonly string[], terabytes:
     const row = `${name}, ${terabytes} TB${isStopped ? ", stopped" : ""}`;
     return { row, s: seconds.toFixed(1), "peak MB": peakMB, read, "looked up": counts.asked };
   };
+  const hasReadEnough = () => counts.bytes >= READ_OBJECTS * OBJECT_BYTES;
   for (const [index, executable] of executables.entries()) {
     const backup = toUrl(s3.endpoint, `backup-${index}`);
     yield await measure("create", [executable, "backup", "create", backup], store);
-    yield await measure(
-      "verify",
-      [executable, "backup", "verify", backup],
-      undefined,
-      () => counts.bytes >= VERIFIED_OBJECTS * OBJECT_BYTES,
-    );
+    yield await measure("verify", [executable, "backup", "verify", backup], undefined, hasReadEnough);
     const target = toUrl(s3.endpoint, `restored-${index}`);
-    yield await measure("restore", [executable, "restore", "--from", backup, "--accept-data-loss"], target);
+    yield await measure("restore", [executable, "restore", "--from", backup, "--accept-data-loss"], target, hasReadEnough);
     const endMs = performance.now() + 1000 * pruneSeconds;
     yield await measure("prune", [executable, "backup", "create", backup, "--keep", "1s"], store, () => performance.now() > endMs);
   }
