@@ -1,5 +1,5 @@
 /** What a steady load costs in a month, with Weir and with Kafka. ../README.md explains the model, and `../cost-model.ts` prints it. */
-import { findExpressBreakEven } from "../../src/client/admin/zone-bucket-costs.ts";
+import { findExpressBreakEven } from "../../src/client/admin/zones/zone-bucket-costs.ts";
 import { FAST_BUCKET_PACE } from "../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
 

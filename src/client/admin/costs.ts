@@ -5,8 +5,8 @@ import { COSTS_CALL, type CostReportFields, GIGABYTE, perMonth } from "../../pro
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
-import { type Spent, sumZoneBucketCosts } from "./zone-bucket-costs.ts";
-import { sumZoneCosts } from "./zone-costs.ts";
+import { type Spent, sumZoneBucketCosts } from "./zones/zone-bucket-costs.ts";
+import { sumZoneCosts } from "./zones/zone-costs.ts";
 
 /** One of each broker. Tries once, and rejects with a Trouble. It needs DESCRIBE on the cluster. */
 export async function readCostReports(client: KafkaClient): Promise<readonly CostReportFields[]> {

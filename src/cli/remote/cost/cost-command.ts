@@ -3,7 +3,7 @@
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";
 import { type Bill, readTenantCosts, type TenantCosts } from "../../../client/admin/tenant-costs.ts";
-import type { Spent, ZoneBucketCosts } from "../../../client/admin/zone-bucket-costs.ts";
+import type { Spent, ZoneBucketCosts } from "../../../client/admin/zones/zone-bucket-costs.ts";
 import { renderDollars, renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { renderZoneCosts } from "./render-zone-costs.ts";

@@ -1,8 +1,8 @@
 /** The tables of `weir cluster cost` about zones. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
-import type { WalChoice } from "../../../client/admin/zone-bucket-costs.ts";
-import type { Relaying, ZoneCosts } from "../../../client/admin/zone-costs.ts";
+import type { WalChoice } from "../../../client/admin/zones/zone-bucket-costs.ts";
+import type { Relaying, ZoneCosts } from "../../../client/admin/zones/zone-costs.ts";
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderDollars, renderFields, renderTable } from "../../output.ts";
 

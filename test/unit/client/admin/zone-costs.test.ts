@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { renderZoneCosts } from "../../../../src/cli/remote/cost/render-zone-costs.ts";
 import { sumCosts } from "../../../../src/client/admin/costs.ts";
-import { sumZoneCosts } from "../../../../src/client/admin/zone-costs.ts";
+import { sumZoneCosts } from "../../../../src/client/admin/zones/zone-costs.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
 import { type CostReportFields, MONTH_MS, type TopicZoneFields, type ZoneCostFields } from "../../../../src/protocol/cost-report.ts";
 

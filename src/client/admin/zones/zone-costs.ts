@@ -14,7 +14,7 @@ import {
   type RecordPathFields,
   type TopicZoneFields,
   UNKNOWN_ZONE,
-} from "../../protocol/cost-report.ts";
+} from "../../../protocol/cost-report.ts";
 import { compareWals, type WalChoice } from "./zone-bucket-costs.ts";
 
 /** A topic counts as keyed from this share of its bytes on. Rack-aware producers would let those bytes cross. */

@@ -1,12 +1,12 @@
 /** The part of `weir cluster cost` about `zone.buckets`: what they cost, and whether a WAL is cheaper there or on a peer. */
-import { FAST_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
+import { FAST_BUCKET_PACE } from "../../../config/zones/zone-buckets.ts";
 import {
   type CostReportFields,
   GIGABYTE,
   perMonth,
   type ZoneBucketFields,
   type ZoneBucketPriceFields,
-} from "../../protocol/cost-report.ts";
+} from "../../../protocol/cost-report.ts";
 
 export interface Spent {
   readonly count: number;
