@@ -135,7 +135,7 @@ export const WEIR_SETTINGS = [
     "console.oidc.users",
     "list",
     "",
-    "The names that may log in by single sign-on. * stands for all, except the names of super users and of users with a password. Empty: as *, if ACLs refuse what they do not allow. Otherwise it must be set.",
+    "The names that may log in by single sign-on, and groups as Group:NAME. * stands for all, except the names of super users and of users with a password. Empty: as *, if ACLs refuse what they do not allow. Otherwise it must be set.",
   ),
   ours("console.oidc.scopes", "list", "openid,profile,email", "The scopes that a login asks the provider for.", {}, "low"),
   ours(
@@ -381,6 +381,12 @@ export const WEIR_SETTINGS = [
     "boolean",
     "false",
     "ACLs are kept and checked, and what they would refuse is logged, but nothing is refused. For the time in which ACLs are introduced on a running cluster.",
+  ),
+  ours(
+    "authorizer.groups.claims",
+    "list",
+    "groups,roles,realm_access.roles",
+    "The claims that have the groups of an OAUTHBEARER token or of single sign-on. Each value NAME gives the principal Group:NAME. A dot leads into an object, as in resource_access.CLIENT.roles. Empty: logins have no groups.",
   ),
   ours(
     "audit.log",

@@ -3,8 +3,11 @@
  * would have been is in the log.
  *
  * Tenants come before all of that (`tenants/tenant-boundary.ts`). What was read and decided counts until ACLs change.
+ *
+ * The groups of a login count only in a cluster format that no earlier release can serve. Such a broker would ignore their DENY.
  */
 import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
+import { allows, type FormatSource } from "../metadata/cluster-format.ts";
 import type { TableSource } from "../metadata/tables/metadata-table.ts";
 import type { Tenant } from "../metadata/tables/tenants.ts";
 import type { Counter, Gauge, Logger, Metrics } from "../telemetry/telemetry.ts";
@@ -12,6 +15,7 @@ import { type Acl, Permission } from "./acl.ts";
 import { AclIndex } from "./acl-index.ts";
 import { ACLS } from "./acl-store.ts";
 import { AclResource, type Authorizer, nameOf, Operation, type StatedVerdict, type Who } from "./authorizer.ts";
+import { GROUPS_IGNORED, isGroup, UNKNOWN_GROUPS } from "./sasl/token-groups.ts";
 import { TenantBoundary } from "./tenants/tenant-boundary.ts";
 import { VerdictCache } from "./verdict-cache.ts";
 
@@ -19,10 +23,20 @@ import { VerdictCache } from "./verdict-cache.ts";
 const MAX_LOGGED = 10_000;
 /** A resource that nobody names. As in Kafka, who may use it may use some resource. */
 const ANY_NAME = "hardcode";
+/** A refusal names so many groups. */
+const MAX_LOGGED_GROUPS = 20;
+
+/** The groups of a login that ACLs or `super.users` name. */
+interface NamedGroups {
+  readonly groups: readonly string[];
+  /** Logins of one user share their verdicts only if this is the same. */
+  readonly key: string;
+  readonly hasSuperUser: boolean;
+}
 
 export interface AclAuthorizerDependencies {
   readonly settings: AuthorizerSettings;
-  readonly metadata: { readonly image: TableSource };
+  readonly metadata: { readonly image: TableSource & FormatSource };
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
@@ -37,10 +51,14 @@ export class AclAuthorizer implements Authorizer {
   readonly #reported = new WeakSet<Acl>();
   readonly #index = new AclIndex();
   readonly #verdicts = new VerdictCache();
+  /** By `Who.groups`, which is the same object for all requests of a login. */
+  #namedGroups = new WeakMap<readonly string[], NamedGroups>();
   readonly #follow = ACLS.derive((image) => {
     this.#index.follow(image);
     this.#verdicts.clear();
+    this.#namedGroups = new WeakMap();
     this.#reportHostless();
+    this.#reportIgnoredGroups();
   });
 
   constructor(deps: AclAuthorizerDependencies) {
@@ -67,14 +85,14 @@ export class AclAuthorizer implements Authorizer {
   isAllowedOnAny(who: Who, operation: Operation, type: AclResource, isQuiet = false): boolean {
     if (this.findTenant(who)?.isClosed === true) return this.#refuse(who, operation, type, undefined, isQuiet, undefined, true);
     if (this.listAdministered(who).length > 0) return true;
-    if (this.#decide(who, operation, type, ANY_NAME) || this.#current().isAllowedOnAny(who, operation, type)) return true;
+    if (this.#decide(who, operation, type, ANY_NAME) || this.#current().isAllowedOnAny(this.#toCounted(who), operation, type)) return true;
     return this.#refuse(who, operation, type, undefined, isQuiet);
   }
 
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral = false): StatedVerdict {
     const verdict = this.#boundary.judge(who, type, name);
     if (verdict !== "undecided") return verdict === "outside" ? "denied" : "allowed";
-    return this.#current().findStated(who, operation, type, name, isLiteral);
+    return this.#current().findStated(this.#toCounted(who), operation, type, name, isLiteral);
   }
 
   findTenant(who: Pick<Who, "principal">): Tenant | undefined {
@@ -88,15 +106,43 @@ export class AclAuthorizer implements Authorizer {
   #decide(who: Who, operation: Operation, type: AclResource, name: string): boolean {
     const { superUsers, isAllowedWithoutAcl } = this.#deps.settings;
     const index = this.#current();
-    if (superUsers.has(who.principal)) return true;
+    const named = this.#findNamedGroups(who);
+    if (superUsers.has(who.principal) || named?.hasSuperUser === true) return true;
     // Few clusters have ACLs for certain hosts. Without any, all connections of a user share its verdicts.
-    const asker = index.hasHosts ? who : { principal: who.principal, host: "" };
+    const host = index.hasHosts ? who.host : "";
+    const asker = { principal: who.principal, host: named === undefined ? host : host + named.key };
     const known = this.#verdicts.get(asker, operation, type, name);
     if (known !== undefined) return known;
-    const verdict = index.judge(who, operation, type, name);
+    const verdict = index.judge(this.#toCounted(who), operation, type, name);
     const isAllowed = verdict === "none" ? isAllowedWithoutAcl : verdict === "allowed";
     this.#verdicts.set(asker, operation, type, name, isAllowed);
     return isAllowed;
+  }
+
+  /** With only the groups that count. */
+  #toCounted(who: Who): Who {
+    return who.groups === undefined ? who : { principal: who.principal, host: who.host, groups: this.#findNamedGroups(who)?.groups };
+  }
+
+  #findNamedGroups({ groups: all }: Who): NamedGroups | undefined {
+    if (all === undefined || !allows(this.#deps.metadata.image, "tenants")) return undefined;
+    const index = this.#current();
+    const known = this.#namedGroups.get(all);
+    if (known !== undefined) return known;
+    const groups = all.filter((group) => group === UNKNOWN_GROUPS || index.groups.has(group));
+    const hasSuperUser = all.some((group) => this.#deps.settings.superUsers.has(group));
+    const named = { groups, key: JSON.stringify(groups), hasSuperUser };
+    this.#namedGroups.set(all, named);
+    return named;
+  }
+
+  #areGroupsIgnored(): boolean {
+    const { metadata, settings } = this.#deps;
+    return !allows(metadata.image, "tenants") && (this.#index.groups.size > 0 || [...settings.superUsers].some(isGroup));
+  }
+
+  #reportIgnoredGroups(): void {
+    if (this.#areGroupsIgnored()) this.#deps.logger.warn("acl.groups-ignored", GROUPS_IGNORED);
   }
 
   #current(): AclIndex {
@@ -142,6 +188,7 @@ export class AclAuthorizer implements Authorizer {
     if (isLogOnly && !this.#isNews(JSON.stringify([who.principal, operation, type, name]))) return true;
     const fields = {
       principal: who.principal,
+      ...(who.groups && { groups: this.#describeGroups(who.groups) }),
       host: who.host,
       api: request,
       operation: nameOf(Operation, operation),
@@ -149,9 +196,17 @@ export class AclAuthorizer implements Authorizer {
       resourceName: name,
     };
     const what = `${fields.operation} on ${fields.resourceType} ${name === undefined ? "(any)" : JSON.stringify(name)}`;
-    const message = `${JSON.stringify(who.principal)} ${isLogOnly ? "would be refused" : "was refused"} ${what}`;
+    const hint = who.groups !== undefined && this.#areGroupsIgnored() ? `. ${GROUPS_IGNORED}` : "";
+    const message = `${JSON.stringify(who.principal)} ${isLogOnly ? "would be refused" : "was refused"} ${what}${hint}`;
     logger.info(isLogOnly ? "acl.would-refuse" : "acl.refused", message, fields);
     return isLogOnly;
+  }
+
+  /** Those that can have decided come first. */
+  #describeGroups(groups: readonly string[]): string {
+    const rank = (group: string): number => (group === UNKNOWN_GROUPS ? 0 : this.#index.groups.has(group) ? 1 : 2);
+    const shown = groups.toSorted((left, right) => rank(left) - rank(right)).slice(0, MAX_LOGGED_GROUPS);
+    return shown.join(";") + (shown.length < groups.length ? ` and ${groups.length - shown.length} more` : "");
   }
 
   #isNews(refusal: string): boolean {

@@ -6,6 +6,8 @@
  * - A DENY that applies wins over every ALLOW.
  * - Once a resource has an ACL, of whatever principal and operation, what nobody allows is denied there.
  * - ALLOW of READ, WRITE, DELETE or ALTER implies DESCRIBE, and ALTER_CONFIGS implies DESCRIBE_CONFIGS. DENY implies nothing.
+ *
+ * Beyond Kafka, the ACLs of the asker's groups count as its own. With `UNKNOWN_GROUPS`, so does the DENY of every group.
  */
 import { assert } from "../base/assert.ts";
 import { isInNetwork, tryParseAddress } from "../base/ip-address.ts";
@@ -14,6 +16,7 @@ import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "./acl.t
 import { type AclHost, parseAclHost } from "./acl-host.ts";
 import { ACLS, parseEntry, parsePattern } from "./acl-store.ts";
 import { type AclResource, Operation, type StatedVerdict, type Who } from "./authorizer.ts";
+import { isGroup, UNKNOWN_GROUPS } from "./sasl/token-groups.ts";
 
 const IMPLIES_DESCRIBE: ReadonlySet<number> = new Set([
   Operation.DESCRIBE,
@@ -33,6 +36,7 @@ interface IndexedAcl extends Acl {
 /** Who asks. `address` is undefined where no ACL needs it, and for a connection that was reset before its address was known. */
 interface Asker {
   readonly principal: string;
+  readonly groups: Who["groups"];
   readonly address: Uint8Array | undefined;
 }
 
@@ -60,6 +64,8 @@ export class AclIndex {
   readonly #byType = new Map<number, TypeIndex>();
   readonly #read = new Map<string, ReadResource>();
   readonly #hostless = new Set<Acl>();
+  /** How many ACLs each group has. */
+  readonly #groupCounts = new Map<string, number>();
   #hostCount = 0;
 
   constructor(acls: Iterable<Acl> = []) {
@@ -74,6 +80,11 @@ export class AclIndex {
   /** Whether an ACL is for some hosts only. */
   get hasHosts(): boolean {
     return this.#hostCount > 0;
+  }
+
+  /** The groups that have an ACL. */
+  get groups(): Pick<ReadonlySet<string>, "has" | "size"> {
+    return this.#groupCounts;
   }
 
   /** Takes over what has changed in the metadata image: a resource without changes has the same settings object as before. */
@@ -112,6 +123,7 @@ export class AclIndex {
     if (acl.hosts === "none") this.#hostless.add(acl);
     if (acl.host !== WILDCARD) this.#hostCount++;
     const { resourceType, resourceName, principal } = acl;
+    if (isGroup(principal)) this.#countGroup(principal, 1);
     const index = this.#byType.getOrInsertComputed(resourceType, makeTypeIndex);
     const patterns = patternsOf(index, acl);
     if (patterns === index.prefixed && !patterns.has(resourceName)) {
@@ -131,6 +143,7 @@ export class AclIndex {
     const ofPrincipal = ofPattern?.get(principal);
     assert(index !== undefined && patterns !== undefined && ofPattern !== undefined && ofPrincipal !== undefined, "an ACL is indexed");
     if (acl.host !== WILDCARD) this.#hostCount--;
+    if (isGroup(principal)) this.#countGroup(principal, -1);
     this.#hostless.delete(acl);
     index.byPrincipal.get(principal)?.delete(acl);
     ofPrincipal.splice(ofPrincipal.indexOf(acl), 1);
@@ -141,6 +154,12 @@ export class AclIndex {
     const others = (index.prefixLengths.get(resourceName.length) ?? 0) - 1;
     if (others > 0) index.prefixLengths.set(resourceName.length, others);
     else index.prefixLengths.delete(resourceName.length);
+  }
+
+  #countGroup(group: string, change: number): void {
+    const count = (this.#groupCounts.get(group) ?? 0) + change;
+    if (count > 0) this.#groupCounts.set(group, count);
+    else this.#groupCounts.delete(group);
   }
 
   judge(who: Who, operation: Operation, type: AclResource, name: string): AclVerdict {
@@ -177,8 +196,8 @@ export class AclIndex {
     const index = this.#byType.get(type);
     if (index === undefined) return false;
     const asker = this.#identify(who);
-    const applying = [who.principal, EVERY_USER]
-      .flatMap((principal) => [...(index.byPrincipal.get(principal) ?? [])])
+    const applying = [who.principal, EVERY_USER, ...(who.groups ?? [])]
+      .flatMap((principal) => [...(findAcls(index.byPrincipal, principal) ?? [])])
       .filter((acl) => isForHost(acl, asker) && (acl.operation === operation || acl.operation === Operation.ALL));
     const denied = applying.filter(({ permission }) => permission === Permission.DENY);
     const namesOf = (patternType: number) =>
@@ -195,8 +214,8 @@ export class AclIndex {
     });
   }
 
-  #identify({ principal, host }: Who): Asker {
-    return { principal, address: this.hasHosts ? tryParseAddress(host) : undefined };
+  #identify({ principal, groups, host }: Who): Asker {
+    return { principal, groups, address: this.hasHosts ? tryParseAddress(host) : undefined };
   }
 }
 
@@ -206,10 +225,17 @@ type PatternVerdict = AclVerdict | "unmatched";
 function judgePattern(acls: ByPrincipal | undefined, who: Asker, operation: Operation): PatternVerdict {
   if (acls === undefined) return "none";
   const own = judgeList(acls.get(who.principal), who, operation);
-  return own === "denied" ? own : join(own, judgeList(acls.get(EVERY_USER), who, operation));
+  let verdict = own === "denied" ? own : join(own, judgeList(acls.get(EVERY_USER), who, operation));
+  if (who.groups !== undefined) for (const group of who.groups) verdict = join(verdict, judgeList(findAcls(acls, group), who, operation));
+  return verdict;
 }
 
-function judgeList(acls: readonly IndexedAcl[] | undefined, who: Asker, operation: Operation): PatternVerdict {
+function findAcls(byPrincipal: ReadonlyMap<string, Iterable<IndexedAcl>>, principal: string): Iterable<IndexedAcl> | undefined {
+  if (principal !== UNKNOWN_GROUPS) return byPrincipal.get(principal);
+  return [...byPrincipal].flatMap(([each, acls]) => (isGroup(each) ? [...acls] : [])).filter((acl) => acl.permission === Permission.DENY);
+}
+
+function judgeList(acls: Iterable<IndexedAcl> | undefined, who: Asker, operation: Operation): PatternVerdict {
   let verdict: PatternVerdict = "unmatched";
   if (acls === undefined) return verdict;
   for (const acl of acls) {

@@ -13,7 +13,7 @@ export class VerdictCache {
   readonly #byPrincipal = new Map<string, Map<string, Verdicts>>();
   #count = 0;
 
-  /** `host` "": of every one. */
+  /** `host`: all that tells the connections of one principal apart, which may be nothing. */
   get({ principal, host }: Who, operation: Operation, type: AclResource, name: string): boolean | undefined {
     return this.#byPrincipal.get(principal)?.get(host)?.[type * OPERATIONS + operation]?.get(name);
   }

@@ -131,6 +131,7 @@ export const EVENTS = {
     "A client has changed topics, groups, settings, users, ACLs or the cluster, or tried to. The line says who, from where, what and with which result. Logged where there is an authorizer, or with `audit.log`, to which it belongs.",
   "audit.log-failed": "The file of `audit.log` cannot be written. Its lines are in the ordinary log until it can.",
   "acl.invalid-host": "A stored ACL applies to no client, because its host is neither an IP address nor a valid network.",
+  "acl.groups-ignored": "ACLs or `super.users` name a group, and groups have no effect below cluster format 16.",
   "acl.created": "A client created ACLs.",
   "acl.deleted": "A client deleted ACLs.",
   "acl.change-failed": "ACLs could not be changed, because the metadata log could not be written in time.",
@@ -164,6 +165,8 @@ export const EVENTS = {
     "An address has sent a listener without TLS and logins something other than Kafka requests, a hundred times in a second. The kernel ignores its new connections there for a second.",
   "login.failed":
     "A client could not log in, or sent something else first. One line a minute for each address and reason, with a count. `user` is named only if it exists, or if the issuer of its token or ticket has signed it. For Kerberos, `remedy` says what to do, and `detail` has the words of the library.",
+  "login.groups-unknown":
+    "Some groups of a token or of single sign-on are unknown, so the DENY of every group applies to the login. One line an hour for each user and reason. `remedy` says what to do.",
   "console.login":
     "A user has logged in to the console or the Iceberg catalog, with a password or by single sign-on. The line says who and from where. Belongs to the audit log.",
   "console.logout": "A user has logged out of the console. Belongs to the audit log.",

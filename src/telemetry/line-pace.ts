@@ -98,6 +98,8 @@ const PACES: ReadonlyMap<string, LinePace> = new Map([
   ["console.login", ADMINISTRATION],
   ["console.logout", ADMINISTRATION],
   ["acl.refused", REFUSED],
+  ["acl.groups-ignored", ONCE_A_MINUTE],
+  ["login.groups-unknown", REFUSED],
   ["admin.action", ADMINISTRATION],
   ["registry.changed", ADMINISTRATION],
 ]);

@@ -14,6 +14,7 @@ import {
   createDelegationTokenApi,
   newCreateDelegationTokenResponse,
 } from "../../protocol/messages/create-delegation-token.ts";
+import type { Who } from "../../security/authorizer.ts";
 import type { DelegationToken } from "../../security/token-store.ts";
 import { formatPrincipal, mayUseTokens, parsePrincipal, UNKNOWN_MS } from "../delegation-tokens.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
@@ -34,7 +35,7 @@ export class CreateDelegationTokenHandler extends BaseHandler<CreateDelegationTo
     const requester = context.connection.principal;
     const { ownerPrincipalType, ownerPrincipalName } = request;
     const owner = ownerPrincipalName ? `${ownerPrincipalType ?? ""}:${ownerPrincipalName}` : requester;
-    const created = this.#findError(request, context, owner) ?? (await this.#create(request, owner, requester));
+    const created = this.#findError(request, context, owner) ?? (await this.#create(request, owner, context.connection));
     const { principalType, principalName } = parsePrincipal(requester);
     return newCreateDelegationTokenResponse({
       ...parsePrincipal(owner),
@@ -57,14 +58,15 @@ export class CreateDelegationTokenHandler extends BaseHandler<CreateDelegationTo
     return count >= MAX_TOKENS ? ErrorCodes.POLICY_VIOLATION : undefined;
   }
 
-  async #create({ renewers, maxLifetimeMs }: CreateDelegationTokenRequest, owner: string, requester: string) {
+  async #create({ renewers, maxLifetimeMs }: CreateDelegationTokenRequest, owner: string, { principal: requester, groups }: Who) {
     const { tokens, config, clock, random, logger } = this.services;
     const longestMs = config.getNumber("delegation.token.max.lifetime.ms");
     const issuedMs = clock.latestWallMs();
     const lifetimeMs = maxLifetimeMs > 0n ? Math.min(Number(maxLifetimeMs), longestMs) : longestMs;
     const maxMs = Math.min(issuedMs + lifetimeMs, Number.MAX_SAFE_INTEGER);
     const expiresMs = Math.min(maxMs, issuedMs + config.getNumber("delegation.token.expiry.time.ms"));
-    const token: DelegationToken = { owner, requester, renewers: renewers.map(formatPrincipal), issuedMs, expiresMs, maxMs };
+    const ofGroups = owner === requester && groups !== undefined ? ({ hasUnknownGroups: true } as const) : {};
+    const token: DelegationToken = { owner, requester, renewers: renewers.map(formatPrincipal), issuedMs, expiresMs, maxMs, ...ofGroups };
     const tokenId = randomUuid(random);
     const attempts = { subject: "delegation tokens", failedEvent: "token.change-failed" } as const;
     const error = await retryConflicts(this.services, attempts, async ({ deadlineMs, endMs }) => {

@@ -1,6 +1,6 @@
 /**
- * The owner's end of a lane. A relayed request goes to the handler that a client's own request would reach, under that client's name and
- * address. So rights, sequences, transactions and confirmations are decided here. Only quotas are counted at the relay.
+ * The owner's end of a lane. A relayed request goes to the handler that a client's own request would reach, under that client's name,
+ * groups and address. So rights, sequences, transactions and confirmations are decided here. Only quotas are counted at the relay.
  */
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { fetchApi } from "../../protocol/messages/fetch.ts";
@@ -40,7 +40,7 @@ const NO_ANSWER = new Uint8Array(0);
 
 export class LaneServer implements LaneHandler {
   readonly #parts: LaneServerParts;
-  readonly #connection: ConnectionView;
+  readonly #connection: ConnectionView & { groups?: readonly string[] | undefined };
   readonly #clientId: string;
   readonly #polls: PollServer;
   #hurry = new AbortController();
@@ -60,7 +60,8 @@ export class LaneServer implements LaneHandler {
   }
 
   begin(request: LaneRequest, body: Uint8Array): Begun {
-    const { apiKey, apiVersion, leftMs } = request;
+    const { apiKey, apiVersion, leftMs, groups } = request;
+    if (groups !== undefined) this.#connection.groups = groups.length === 0 ? undefined : groups;
     if (apiKey === fetchApi.key) {
       return { admitted: undefined, answer: this.#polls.answer(body, leftMs, this.#makeContext(fetchApi.name, apiVersion, body)) };
     }

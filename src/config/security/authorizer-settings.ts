@@ -8,9 +8,10 @@ const CLASS_NAME = "authorizer.class.name";
 const SUPER_USERS = "super.users";
 const ALLOW_EVERYONE = "allow.everyone.if.no.acl.found";
 const LOG_ONLY = "authorizer.log.only";
+export const GROUP_CLAIMS = "authorizer.groups.claims";
 
 export interface AuthorizerSettings {
-  /** Principals that may do everything: "User:admin". */
+  /** Principals that may do everything: "User:admin", "Group:kafka-admins". */
   readonly superUsers: ReadonlySet<string>;
   /** What is answered for a resource without any ACL. */
   readonly isAllowedWithoutAcl: boolean;
@@ -32,6 +33,9 @@ export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean"
     isLogOnly: config.getBoolean(LOG_ONLY),
   };
 }
+
+/** The claims of a token that have its groups. */
+export const listGroupClaims = (config: Pick<Config, "getList">): readonly string[] => config.getList(GROUP_CLAIMS);
 
 /** Settings that are set and mean nothing, because there is no authorizer. */
 export function listUnusedAuthorizerSettings(config: Pick<Config, "get" | "isSet">): readonly string[] {

@@ -145,6 +145,7 @@ const TOKEN_SETTINGS: readonly (readonly [RegExp, string])[] = [
   [/audience/i, "set sasl.oauthbearer.expected.audience"],
   [/jwks|publicKey/i, "set sasl.oauthbearer.jwks.endpoint.url"],
   [/principalClaim|username\.claim|sub\.claim/i, "set sasl.oauthbearer.sub.claim.name"],
+  [/groups\.claim/i, "set authorizer.groups.claims"],
   [/skew/i, "set sasl.oauthbearer.clock.skew.seconds"],
   [/truststore/i, "use the option ssl.truststore.location"],
 ];

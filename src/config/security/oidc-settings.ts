@@ -2,7 +2,7 @@
 import { mistake } from "../../base/trouble.ts";
 import type { Config } from "../config.ts";
 import { badValue, isLoopbackHost } from "../values.ts";
-import { readAuthorizerSettings } from "./authorizer-settings.ts";
+import { listGroupClaims, readAuthorizerSettings } from "./authorizer-settings.ts";
 import { readConsoleUrl } from "./console-url.ts";
 
 export interface OidcSettings {
@@ -15,8 +15,11 @@ export interface OidcSettings {
   readonly scopes: readonly string[];
   /** The claim that names the user. */
   readonly userClaim: string;
+  readonly groupClaims: readonly string[];
   /** These may log in, also if the name is that of a super user or of a user with a password. */
   readonly listedUsers: ReadonlySet<string>;
+  /** Principals. Their accounts may log in, unless the name is taken. */
+  readonly listedGroups: readonly string[];
   /** Accounts that are not listed may log in. */
   readonly takesOthers: boolean;
   /** Undefined: the public certificate authorities. */
@@ -64,6 +67,7 @@ export function readOidcSettings(config: Settings, source = "configuration"): Oi
     const remedy = "list those who may log in in console.oidc.users (* is every account), or use ACLs that refuse what they do not allow";
     throw refuse("no ACLs would limit what the provider's accounts can do", remedy);
   }
+  const listedGroups = users.filter((user) => user.startsWith("Group:"));
   return {
     issuer,
     clientId,
@@ -71,7 +75,9 @@ export function readOidcSettings(config: Settings, source = "configuration"): Oi
     redirectUrl,
     scopes: [...new Set(["openid", ...config.getList("console.oidc.scopes")])],
     userClaim: config.get("console.oidc.user.claim") || config.get("sasl.oauthbearer.sub.claim.name"),
-    listedUsers: new Set(users.filter((user) => user !== "*")),
+    groupClaims: listGroupClaims(config),
+    listedUsers: new Set(users.filter((user) => user !== "*" && !listedGroups.includes(user))),
+    listedGroups,
     takesOthers: users.length === 0 || users.includes("*"),
     truststore: config.get("console.oidc.truststore.location") || undefined,
     clockSkewSeconds: config.getNumber("sasl.oauthbearer.clock.skew.seconds"),

@@ -120,6 +120,7 @@ const OTHER_SECURITY_KEYS = [
   "super.users",
   "allow.everyone.if.no.acl.found",
   "authorizer.log.only",
+  "authorizer.groups.claims",
   "listener.security.protocol.map",
   "config.providers",
 ];

@@ -5,10 +5,10 @@ import { type ConsoleAccess, readConsoleAccess, takesCertificates } from "../../
 import { type ConsoleUrl, readConsoleUrl } from "../../config/security/console-url.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../../config/security/http-listeners.ts";
 import { readOidcSettings } from "../../config/security/oidc-settings.ts";
-import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
+import { allows } from "../../metadata/cluster-format.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
-import { UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
+import { GROUPS_IGNORED, UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
 import { isSameSecret } from "../../security/scram.ts";
 import { findLoginObjection } from "../../security/tenants/member-logins.ts";
 import { ApiProblem } from "../api/problems.ts";
@@ -35,7 +35,7 @@ export interface Login extends Visitor {
 const ADD_USER = "weir start --add-scram 'SCRAM-SHA-512=[name=admin,password-file=FILE]'";
 const SOME_UNKNOWN =
   "Some groups of this login are unknown. They give no rights, and the DENY of every group applies. " +
-  "An administrator finds the cause in the log event login.groups-unknown.";
+  "If a new login does not help, an administrator finds the cause in the log event login.groups-unknown.";
 
 export class Logins {
   readonly access: ConsoleAccess;
@@ -83,7 +83,7 @@ export class Logins {
   findGroupsWarning({ groups }: Login): string | null {
     const { authorizer, metadata } = this.#services;
     if (groups === undefined || !authorizer.isEnabled) return null;
-    if (!allows(metadata.image, "tenants")) return `Groups have no effect yet. ${describeFormatNeed("tenants", "An ACL for a group")}`;
+    if (!allows(metadata.image, "tenants")) return GROUPS_IGNORED;
     return groups.includes(UNKNOWN_GROUPS) ? SOME_UNKNOWN : null;
   }
 

@@ -2,6 +2,7 @@
  * The two halves of a login at an OpenID provider: the authorization code flow with PKCE, state and nonce. Only this file loads
  * `openid-client`. It keeps nothing between calls, so any broker can finish a login, and a new signing key counts at once.
  */
+import { decodeJwt } from "jose";
 import * as openid from "openid-client";
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
@@ -17,6 +18,13 @@ export interface Attempt {
   readonly state: string;
   readonly nonce: string;
   readonly verifier: string;
+}
+
+export interface Account {
+  /** They name the user. */
+  readonly claims: Claims;
+  /** Each may have groups. */
+  readonly sources: readonly Claims[];
 }
 
 /** All methods reject with Trouble "sso-unavailable" or "sso-failed". Their texts never have the secret. */
@@ -39,17 +47,19 @@ export class OpenIdProvider {
     });
   }
 
-  /** `query`: with which the browser has come back. Returns the claims that name the user. */
-  finish({ state, nonce, verifier }: Attempt, query: string): Promise<Claims> {
+  /** `query`: with which the browser has come back. */
+  finish({ state, nonce, verifier }: Attempt, query: string): Promise<Account> {
     return this.#withClient(async (client) => {
       const { redirectUrl, userClaim } = this.#settings;
       const url = Object.assign(new URL(redirectUrl), { search: query });
       const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier, idTokenExpected: true };
       const tokens = await openid.authorizationCodeGrant(client, url, checks);
       const claims = tokens.claims()!;
+      const sources = [claims, readAccessToken(tokens.access_token, claims)];
       const isComplete = claims[userClaim] !== undefined && (userClaim !== "email" || isEmailVerified(claims) !== undefined);
-      if (isComplete || client.serverMetadata().userinfo_endpoint === undefined) return claims;
-      return openid.fetchUserInfo(client, tokens.access_token, claims.sub);
+      if (isComplete || client.serverMetadata().userinfo_endpoint === undefined) return { claims, sources };
+      const info = await openid.fetchUserInfo(client, tokens.access_token, claims.sub);
+      return { claims: info, sources: [...sources, info] };
     });
   }
 
@@ -161,6 +171,19 @@ export class OpenIdProvider {
     const { clientId, clientSecret } = this.#settings;
     const forms = [toBasic(clientId, clientSecret), encodeURIComponent(clientSecret), clientSecret];
     return forms.reduce((rest, form) => rest.replaceAll(form, "[hidden]"), text).slice(0, 300);
+  }
+}
+
+/**
+ * Keycloak puts roles only into the access token. It comes straight from the provider, as the user's info does, so it needs no signature.
+ * It counts only if it is a JWT for the same account.
+ */
+function readAccessToken(token: string, { iss, sub }: Claims): Claims {
+  try {
+    const claims = decodeJwt(token);
+    return claims.iss === iss && claims.sub === sub ? claims : {};
+  } catch {
+    return {};
   }
 }
 

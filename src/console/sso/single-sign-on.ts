@@ -1,15 +1,18 @@
-/** Turns an account of the OpenID provider into a session of `User:NAME`, and decides which accounts get one. ACLs decide the rest. */
+/** Turns an account of the OpenID provider into a session of `User:NAME` with its groups, and decides which accounts get one. ACLs decide the rest. */
 import { Trouble } from "../../base/trouble.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import type { OidcSettings } from "../../config/security/oidc-settings.ts";
+import type { TableSource } from "../../metadata/tables/metadata-table.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import { readListedUsers } from "../../security/sasl/mechanisms.ts";
+import { admitGroups, GROUP_PREFIX, readGroups, UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
 import type { EndedSessions } from "../access/ended-sessions.ts";
 import type { Session } from "../access/session-cookies.ts";
 import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { type Claims, isEmailVerified } from "./claims.ts";
 import type { OpenIdProvider } from "./openid-provider.ts";
+import { fitGroups } from "./session-groups.ts";
 import { SsoCookies } from "./sso-cookies.ts";
 
 /** So long may a user take at the provider. */
@@ -17,6 +20,7 @@ export const ATTEMPT_MS = 15 * 60_000;
 
 export interface SingleSignOnParts extends Pick<ConsoleServices, "config" | "clock" | "random" | "logger" | "sendHttp"> {
   readonly clusterId: string;
+  readonly metadata: { readonly image: TableSource };
   readonly credentials: Pick<CredentialStore, "has">;
   readonly ended: Pick<EndedSessions, "has" | "end">;
 }
@@ -58,9 +62,14 @@ export class SingleSignOn {
         const remedy = "try again. If it happens again, allow cookies, and check that all brokers have the same settings console.oidc.*";
         throw new ApiProblem(401, "sso-not-begun", "this login took too long, or was begun in another tab or browser", { remedy });
       }
-      const user = this.#readUser(await (await this.#loadProvider()).finish(attempt, query));
-      const objection = this.#findObjection(user);
-      if (objection === undefined) return this.#cookies.seal({ user, endsAtMs });
+      const { claims, sources } = await (await this.#loadProvider()).finish(attempt, query);
+      const user = this.#readUser(claims);
+      const { groupClaims, listedGroups } = this.settings;
+      const { metadata, logger } = this.#parts;
+      const fitted = fitGroups(user, readGroups(sources, groupClaims), metadata.image, [...listedGroups, ...this.#superUsers]);
+      const objection = this.#findObjection(user, admitGroups(`User:${user}`, fitted, logger));
+      const groups = fitted.known.map((group) => group.slice(GROUP_PREFIX.length));
+      if (objection === undefined) return this.#cookies.seal({ user, endsAtMs, groups, hasUnknownGroups: fitted.gap !== undefined });
       // A list of only this name would lock all others out.
       const entries = this.settings.takesOthers ? "this name and *" : "this name";
       throw new RefusedAccount(user, objection, `an administrator can allow it by listing ${entries} in console.oidc.users`);
@@ -71,9 +80,12 @@ export class SingleSignOn {
     const { clock, ended } = this.#parts;
     const content = this.#cookies.tryOpen(cookie);
     if (content?.user === undefined) return undefined;
-    const { user, endsAtMs, id } = content;
-    const isValid = (): boolean => clock.wallMs() < endsAtMs && !ended.has(id) && this.#findObjection(user) === undefined;
-    return isValid() ? { user, endsAtMs, isValid, end: () => ended.end(id) } : undefined;
+    // An earlier release has not read the groups.
+    const { user, endsAtMs, id, groups: names = [], hasUnknownGroups = true } = content;
+    const all = [...names.map((name) => GROUP_PREFIX + name), ...(hasUnknownGroups ? [UNKNOWN_GROUPS] : [])];
+    const groups = all.length === 0 ? undefined : all;
+    const isValid = (): boolean => clock.wallMs() < endsAtMs && !ended.has(id) && this.#findObjection(user, groups) === undefined;
+    return isValid() ? { user, groups, endsAtMs, isValid, end: () => ended.end(id) } : undefined;
   }
 
   #readUser(claims: Claims): string {
@@ -95,10 +107,13 @@ export class SingleSignOn {
   }
 
   /** Users can often choose their name at a provider. It must not give them the rights of a user that the cluster knows in another way. */
-  #findObjection(user: string): string | undefined {
-    const { listedUsers, takesOthers } = this.settings;
+  #findObjection(user: string, groups: readonly string[] = []): string | undefined {
+    const { listedUsers, listedGroups, takesOthers } = this.settings;
     if (listedUsers.has(user)) return undefined;
-    if (!takesOthers) return "it is not among the users of this console";
+    if (!takesOthers && !listedGroups.some((group) => groups.includes(group))) {
+      const isInDoubt = listedGroups.length > 0 && groups.includes(UNKNOWN_GROUPS);
+      return `it is not among the users of this console${isInDoubt ? ", and some of its groups are unknown" : ""}`;
+    }
     const isTaken = this.#superUsers.has(`User:${user}`) || this.#parts.credentials.has(user) || this.#jaasUsers.has(user);
     return isTaken ? "a super user or a user with a password has the same name" : undefined;
   }

@@ -16,6 +16,9 @@ export interface SsoCookie {
   readonly endsAtMs: number;
   readonly attempt?: Attempt;
   readonly user?: string;
+  /** Without "Group:". Absent in the cookies of releases before 0.2.0. */
+  readonly groups?: readonly string[];
+  readonly hasUnknownGroups?: boolean;
 }
 
 export class SsoCookies {

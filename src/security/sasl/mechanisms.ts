@@ -4,6 +4,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Gssapi } from "../../base/gssapi.ts";
 import type { AskWeb } from "../../base/web.ts";
 import type { Config } from "../../config/config.ts";
+import { listGroupClaims } from "../../config/security/authorizer-settings.ts";
 import { USER_OPTION } from "../../config/security/jaas-settings.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { CredentialStore } from "../credential-store.ts";
@@ -79,7 +80,7 @@ function makeTokenCheckers(config: Config, world: MechanismWorld): ReadonlyMap<s
     const { TokenChecker }: typeof import("./token-checker.ts") = require("./token-checker.ts");
     const keys = new SigningKeys({ ...world, listener: name, config: oauth });
     all.push(keys);
-    checkers.set(name, new TokenChecker({ ...world, config: oauth, keys }));
+    checkers.set(name, new TokenChecker({ ...world, config: oauth, keys, groupClaims: listGroupClaims(config) }));
     void keys.load();
   }
   world.closed.addEventListener("abort", () => {

@@ -37,10 +37,10 @@ export class OAuthExchange implements SaslExchange {
       const status = isOurFault === true ? "temporarily_unavailable" : "invalid_token";
       return { kind: "refused", reason, user, message: Buffer.from(JSON.stringify({ status })) };
     }
-    const { user, expiresAtMs } = verdict;
+    const { user, groups, expiresAtMs } = verdict;
     if (authorizationId !== "" && decodeName(authorizationId) !== user) return fail("the client asks to act as another user");
     // Nobody but the issuer can take a token back, and it does not tell us.
-    return { kind: "done", message: new Uint8Array(0), principal: `User:${user}`, expiresAtMs, isValid: () => true };
+    return { kind: "done", message: new Uint8Array(0), principal: `User:${user}`, groups, expiresAtMs, isValid: () => true };
   }
 }
 

@@ -17,6 +17,8 @@ const CLIENT_FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([\x21-\x2b\x2d-\x7e]+
 /** All but the proof, channel binding, nonce, proof. */
 const CLIENT_FINAL = /^(c=([A-Za-z0-9+/=]+),r=([\x21-\x2b\x2d-\x7e]+)(?:,[A-Za-z]+=[^,]*)*),p=([A-Za-z0-9+/=]+)$/;
 
+import { UNKNOWN_GROUPS } from "./token-groups.ts";
+
 /** What the client is told to hash its password with. */
 type Challenge = Pick<ScramCredential, "salt" | "iterations">;
 
@@ -28,6 +30,7 @@ interface Account {
   readonly isValid: () => boolean;
   /** Only of a token. */
   readonly expiresAtMs?: number;
+  readonly groups?: readonly string[] | undefined;
 }
 
 interface Begun {
@@ -102,7 +105,8 @@ export class ScramExchange implements SaslExchange {
       const saltedPassword = await hasher.salt(mechanism, tokens.makePassword(tokenId), salt, iterations);
       return makeCredential(mechanism, { saltedPassword, salt, iterations });
     };
-    return token && { principal: token.owner, credential, isValid: () => tokens.isUsable(tokenId), expiresAtMs: token.expiresMs };
+    const groups = token?.hasUnknownGroups && [UNKNOWN_GROUPS];
+    return token && { principal: token.owner, groups, credential, isValid: () => tokens.isUsable(tokenId), expiresAtMs: token.expiresMs };
   }
 
   async #finish({ name, account, challenge, header, nonce, firstMessages }: Begun, text: string): Promise<SaslStep> {
@@ -114,12 +118,12 @@ export class ScramExchange implements SaslExchange {
     if (Buffer.from(binding, "base64").toString() !== header) return this.#fail("the last SCRAM message is malformed");
     const signed = `${firstMessages},${withoutProof}`;
     if (account === undefined) return this.#fail("unknown user");
-    const { principal, isValid, expiresAtMs } = account;
+    const { principal, groups, isValid, expiresAtMs } = account;
     const credential = typeof account.credential === "function" ? await account.credential(challenge) : account.credential;
     if (!this.#isProof(credential, signed, Buffer.from(proof, "base64"))) return { ...this.#fail("wrong password"), user: name };
     if (!isValid()) return this.#fail(expiresAtMs === undefined ? "unknown user" : "the delegation token has expired");
     const signature = Buffer.from(sign(this.mechanism, credential.serverKey, signed)).toString("base64");
-    const ofToken = expiresAtMs === undefined ? {} : { expiresAtMs, isByToken: true };
+    const ofToken = expiresAtMs === undefined ? {} : { expiresAtMs, groups, isByToken: true };
     return { kind: "done", message: Buffer.from(`v=${signature}`), principal, isValid, ...ofToken };
   }
 

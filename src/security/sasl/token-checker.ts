@@ -3,13 +3,15 @@ import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, 
 import type { Clock } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { OAuthConfig } from "../../config/security/oauth-settings.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
 import type { SigningKeys } from "./signing-keys.ts";
+import { admitGroups, readGroups } from "./token-groups.ts";
 
 /** With a public key only: who can check a token must not be able to make one. */
 const ALGORITHMS = "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519".split(" ");
 
 export type TokenVerdict =
-  | { readonly kind: "valid"; readonly user: string; readonly expiresAtMs: number }
+  | { readonly kind: "valid"; readonly user: string; readonly groups: readonly string[] | undefined; readonly expiresAtMs: number }
   | {
       readonly kind: "refused";
       /** One of few texts, for the log and the client. */
@@ -23,7 +25,9 @@ export type TokenVerdict =
 export interface TokenCheckerOptions {
   readonly config: OAuthConfig;
   readonly keys: Pick<SigningKeys, "find" | "lookForNewKeys">;
+  readonly groupClaims: readonly string[];
   readonly clock: Clock;
+  readonly logger: Logger;
 }
 
 export class TokenChecker {
@@ -34,7 +38,7 @@ export class TokenChecker {
   }
 
   async check(token: string): Promise<TokenVerdict> {
-    const { config, clock } = this.#options;
+    const { config, clock, groupClaims, logger } = this.#options;
     const { issuer, audiences, clockSkewSeconds } = config;
     const nowMs = clock.wallMs();
     try {
@@ -48,9 +52,10 @@ export class TokenChecker {
       });
       const user = this.#readUser(payload);
       if (user === undefined) return { kind: "refused", reason: "the token does not name a user (sasl.oauthbearer.sub.claim.name)" };
+      const groups = admitGroups(`User:${user}`, readGroups([payload], groupClaims), logger);
       const expiresAtMs = (payload.exp ?? 0) * 1000;
       // One that is accepted because clocks differ lasts as long as it is accepted. Else the client would come back with it at once.
-      return { kind: "valid", user, expiresAtMs: expiresAtMs > nowMs ? expiresAtMs : expiresAtMs + clockSkewSeconds * 1000 };
+      return { kind: "valid", user, groups, expiresAtMs: expiresAtMs > nowMs ? expiresAtMs : expiresAtMs + clockSkewSeconds * 1000 };
     } catch (error) {
       if (error instanceof Trouble) return { kind: "refused", reason: error.message, isOurFault: true };
       // A key that the runtime cannot use, such as a short one.

@@ -4,9 +4,86 @@
  * If some groups cannot be read, the login still succeeds, and its list ends with `UNKNOWN_GROUPS`. The DENY of every group then applies to
  * it, because it might be in that group.
  */
+import { GROUP_CLAIMS } from "../../config/security/authorizer-settings.ts";
+import { describeFormatNeed } from "../../metadata/cluster-format.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
 
-const GROUP = "Group:";
+export const GROUP_PREFIX = "Group:";
 /** Not of the form TYPE:NAME, so no ACL, super user or administrator can name it. */
 export const UNKNOWN_GROUPS = "(unknown)";
+/** The groups of a login must fit into one frame between brokers. Microsoft Entra ID sends at most 200. */
+export const MAX_GROUPS = 500;
+const MAX_NAME_BYTES = 200;
 
-export const isGroup = (principal: string): boolean => principal.startsWith(GROUP);
+export const GROUPS_IGNORED = `Groups have no effect yet. ${describeFormatNeed("tenants", "A right of a group")}`;
+
+/** Why groups are unknown. */
+const GAPS = {
+  omitted: [
+    "the issuer has left them out, as Microsoft Entra ID does above 200",
+    "let it send only the groups that are assigned to the application, or use roles",
+  ],
+  unreadable: [
+    `a claim has something other than names of at most ${MAX_NAME_BYTES} bytes without control characters`,
+    `correct the claim at the issuer, or remove it from ${GROUP_CLAIMS}`,
+  ],
+  "too-many": [`it has more than ${MAX_GROUPS}`, "let the issuer send only the groups that this cluster uses"],
+  "cookie-full": ["they do not fit into the console's cookie", "let the provider send only the groups that this cluster uses"],
+} as const;
+export type GroupsGap = keyof typeof GAPS;
+
+export interface TokenGroups {
+  readonly known: readonly string[];
+  /** Undefined: there are no others. */
+  readonly gap: GroupsGap | undefined;
+}
+
+type Claims = Readonly<Record<string, unknown>>;
+
+export const isGroup = (principal: string): boolean => principal.startsWith(GROUP_PREFIX);
+
+/** `sources`: what the issuer has said about one account. `claims`: those of `GROUP_CLAIMS`. */
+export function readGroups(sources: readonly Claims[], claims: readonly string[]): TokenGroups {
+  const known = new Set<string>();
+  let gap: GroupsGap | undefined;
+  for (const claim of claims) {
+    const values = sources.map((source) => findClaim(source, claim) ?? undefined).filter((value) => value !== undefined);
+    if (sources.some((source) => isOmitted(source, claim))) gap = "omitted";
+    for (const name of values.flat()) {
+      if (typeof name !== "string" || /[\p{Cc}\p{Cs}]/u.test(name) || Buffer.byteLength(name) > MAX_NAME_BYTES) gap ??= "unreadable";
+      else if (name === "" || known.has(GROUP_PREFIX + name)) continue;
+      else if (known.size < MAX_GROUPS) known.add(GROUP_PREFIX + name);
+      else gap ??= "too-many";
+    }
+  }
+  return { known: [...known], gap };
+}
+
+/** The value of `Who.groups` for a new login. It logs a gap. */
+export function admitGroups(principal: string, { known, gap }: TokenGroups, logger: Logger): readonly string[] | undefined {
+  if (gap === undefined) return known.length === 0 ? undefined : known;
+  const [cause, remedy] = GAPS[gap];
+  const message = `some groups of ${JSON.stringify(principal)} are unknown, so the DENY of every group applies to this login: ${cause}`;
+  logger.warn("login.groups-unknown", message, { principal, reason: gap, remedy });
+  return [...known, UNKNOWN_GROUPS];
+}
+
+/** A dot leads into an object, or is part of a name: `realm_access.roles`, `https://example.com/groups`. The longest name wins. */
+function findClaim(object: unknown, path: string): unknown {
+  if (typeof object !== "object" || object === null || Array.isArray(object)) return undefined;
+  if (Object.hasOwn(object, path)) return (object as Claims)[path];
+  for (let dot = path.lastIndexOf("."); dot > 0; dot = path.lastIndexOf(".", dot - 1)) {
+    const name = path.slice(0, dot);
+    const found = Object.hasOwn(object, name) ? findClaim((object as Claims)[name], path.slice(dot + 1)) : undefined;
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/** `_claim_names` lists claims that must be fetched elsewhere (OpenID Connect Core, 5.6.2). `hasgroups` is Microsoft's short form of it. */
+function isOmitted(source: Claims, claim: string): boolean {
+  return (
+    findClaim(source._claim_names, claim) !== undefined ||
+    (claim === "groups" && (source.hasgroups === true || source.hasgroups === "true"))
+  );
+}

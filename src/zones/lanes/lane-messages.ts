@@ -13,6 +13,8 @@
  * | 6    | owner | want   | number                                        | the owner cannot read the parcel                         |
  * | 7    | both  | end    | reason                                        | nothing more of this lane is admitted or answered        |
  *
+ * An `ask` ends with the client's groups if they differ from those of the lane so far. A lane begins with none.
+ *
  * A later release may append fields. A new type needs a new cluster format.
  */
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
@@ -36,6 +38,8 @@ export interface LaneRequest {
   readonly leftMs: number;
   /** What the relay adds to the client's request. It never goes into a parcel. */
   readonly head: Uint8Array;
+  /** The client's groups from this request on. Absent: as before. */
+  readonly groups?: readonly string[];
 }
 
 export interface AskMessage extends LaneRequest {
@@ -72,12 +76,15 @@ export function encodeLaneMessage(message: LaneMessage): Uint8Array {
   return frame;
 }
 
-function writeAsk(w: ByteWriter, { apiKey, apiVersion, leftMs, head, body }: AskMessage): void {
+function writeAsk(w: ByteWriter, { apiKey, apiVersion, leftMs, head, body, groups }: AskMessage): void {
   for (const value of [apiKey, apiVersion, leftMs]) w.varint(value);
   w.bytes(head);
   w.boolean(body instanceof Uint8Array);
   if (body instanceof Uint8Array) w.bytes(body);
   else writePlace(w, body);
+  if (groups === undefined) return;
+  w.varint(groups.length);
+  for (const group of groups) w.string(group);
 }
 
 /** `frame`: without its length. Throws DamagedBytes. */
@@ -90,7 +97,8 @@ export function decodeLaneMessage(frame: Uint8Array): LaneMessage {
       return { type, lane, principal: r.string(), host: r.string(), listenerName: r.string(), clientId: r.string() };
     case "ask": {
       const request = { number: r.varint(), apiKey: r.varint(), apiVersion: r.varint(), leftMs: r.varint(), head: r.bytes() };
-      return { type, lane, ...request, body: r.boolean() ? r.bytes() : readPlace(r) };
+      const ask = { type, lane, ...request, body: r.boolean() ? r.bytes() : readPlace(r) };
+      return r.remaining === 0 ? ask : { ...ask, groups: Array.from({ length: r.count(1) }, () => r.string()) };
     }
     case "bytes":
     case "answer":

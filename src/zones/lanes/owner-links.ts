@@ -14,7 +14,7 @@ export interface OwnerLinksOptions {
 
 export interface RelayedClient {
   readonly clientId: string | null;
-  readonly connection: Omit<LaneClient, "clientId"> & { readonly closed: AbortSignal };
+  readonly connection: Omit<LaneClient, "clientId"> & { readonly groups?: RelayLane["groups"]; readonly closed: AbortSignal };
 }
 
 /** An owner that has owed the answer to a ping for so long is given up. A lost machine sends no reset. */
@@ -46,10 +46,12 @@ export class OwnerLinks {
   getLane({ clientId, connection }: RelayedClient, owner: number): RelayLane | undefined {
     const lanes = this.#getLanes(connection);
     const known = lanes.get(owner);
+    if (known !== undefined) known.groups = connection.groups;
     if (known !== undefined && known.endReason === undefined) return known;
     if (this.#isClosed || connection.closed.aborted || !this.#isReached(owner)) return undefined;
     const { principal, host, listenerName } = connection;
     const lane = this.#getLink(owner).openLane({ principal, host, listenerName, clientId: clientId ?? "" });
+    lane.groups = connection.groups;
     lanes.set(owner, lane);
     return lane;
   }

@@ -6,7 +6,7 @@ import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { PARCEL_DEADLINE_MS, type ParcelPlace } from "../parcels/parcel-place.ts";
 import type { LaneContent, LaneRequest } from "./lane-messages.ts";
 
-export interface Ask extends LaneRequest {
+export interface Ask extends Omit<LaneRequest, "groups"> {
   readonly body: Uint8Array;
   /** Where the body will lie. Without a place it goes over the connection. */
   readonly place?: Promise<ParcelPlace | undefined> | undefined;
@@ -42,6 +42,8 @@ interface Sent {
 const ANSWER_MARGIN_MS = 3 * PARCEL_DEADLINE_MS;
 
 export class RelayLane {
+  /** Of the client. A re-authentication may change them. */
+  groups: readonly string[] | undefined;
   readonly #carrier: LaneCarrier;
   readonly #clock: Clock;
   readonly #sent = new Map<number, Sent>();
@@ -49,6 +51,7 @@ export class RelayLane {
   readonly #open = new Set<Ask>();
   /** Resolves when every request so far has been sent or given up. */
   #turn: Promise<unknown>;
+  #sentGroups: readonly string[] | undefined;
   #nextNumber = 0;
   #isClientGone = false;
   #endReason: string | undefined;
@@ -67,8 +70,9 @@ export class RelayLane {
   async ask(ask: Ask): Promise<AskOutcome> {
     const dueMs = this.#clock.monotonicMs() + ask.leftMs;
     const { promise, resolve } = Promise.withResolvers<AskOutcome>();
+    const { groups } = this;
     this.#open.add(ask);
-    const sending = Promise.all([ask.place, this.#turn]).then(([place]) => this.#send(ask, place, dueMs, resolve));
+    const sending = Promise.all([ask.place, this.#turn]).then(([place]) => this.#send(ask, groups, place, dueMs, resolve));
     this.#turn = sending;
     await sending;
     const outcome = await promise;
@@ -119,7 +123,13 @@ export class RelayLane {
     this.#carrier.ended(why, overdueSinceMs);
   }
 
-  #send(ask: Ask, place: ParcelPlace | undefined, dueMs: number, resolve: (outcome: AskOutcome) => void): void {
+  #send(
+    ask: Ask,
+    groups: RelayLane["groups"],
+    place: ParcelPlace | undefined,
+    dueMs: number,
+    resolve: (outcome: AskOutcome) => void,
+  ): void {
     if (this.#endReason !== undefined || ask.isStillWanted?.() === false) {
       resolve("not-sent");
       return;
@@ -131,7 +141,9 @@ export class RelayLane {
     const waitMs = leftMs + ANSWER_MARGIN_MS;
     const timer = this.#clock.schedule(waitMs, () => this.end("timeout", `it has not answered within ${waitMs} ms`, sentMs));
     this.#sent.set(number, { ask, resolve, timer });
-    this.#carrier.send({ type: "ask", number, apiKey, apiVersion, leftMs, head, body: place ?? body });
+    const change = groups === this.#sentGroups ? undefined : { groups: groups ?? [] };
+    this.#sentGroups = groups;
+    this.#carrier.send({ type: "ask", number, apiKey, apiVersion, leftMs, head, body: place ?? body, ...change });
     if (place === undefined) ask.onSentDirectly?.();
   }
 

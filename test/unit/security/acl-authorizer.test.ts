@@ -1,12 +1,14 @@
 /** The rules of Kafka's StandardAuthorizer; the cases are those of its own tests and of SECURITY documents, told by name. */
 import { describe, expect, test } from "bun:test";
 import type { AuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
+import { FORMAT_LEVELS, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import { type Acl, PatternType, Permission } from "../../../src/security/acl.ts";
 import { AclAuthorizer } from "../../../src/security/acl-authorizer.ts";
 import { AclIndex } from "../../../src/security/acl-index.ts";
 import { ACLS, readAcls, storedResourceName } from "../../../src/security/acl-store.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../src/security/authorizer.ts";
+import { UNKNOWN_GROUPS } from "../../../src/security/sasl/token-groups.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 
@@ -35,6 +37,7 @@ function imageOf(acls: readonly Acl[]) {
     resources.set(name, (resources.get(name) ?? new Map()).set(ACLS.layout.name(each), "1"));
   }
   return {
+    formatLevel: NEWEST_FORMAT,
     getConfigsToken: () => resources,
     getConfigs: (type: number, name: string) => (type === OwnResourceType.ACL && resources.get(name)) || new Map<string, string>(),
     configuredResources: (type: number) => (type === OwnResourceType.ACL ? resources.keys() : []),
@@ -291,5 +294,70 @@ describe("hosts", () => {
     metadata.image = imageOf([...acls, acl({ resourceName: "other" })]);
     expect(authorizer.isAllowed(ALICE, Operation.READ, TOPIC, "t")).toBe(true);
     expect(reported().length).toBe(2);
+  });
+});
+
+describe("groups", () => {
+  const inGroups = (...groups: string[]) => ({ ...ALICE, groups });
+  const ALLOWED = acl({ principal: "Group:staff" });
+  const DENIED = acl({ principal: "Group:guests", permission: Permission.DENY });
+
+  test("the ALLOW of one group suffices, the DENY of any wins, and logins of one user do not share verdicts", () => {
+    const logins = [inGroups("Group:x", "Group:staff"), ALICE, inGroups("Group:staff", "Group:guests"), inGroups("Group:x")];
+    for (const more of [[], [acl({ principal: "User:bob", host: "10.0.0.2" })]]) {
+      const { authorizer } = authorizerOf([ALLOWED, DENIED, ...more]);
+      for (let time = 0; time < 2; time++) {
+        expect(logins.map((who) => authorizer.isAllowed(who, Operation.READ, TOPIC, "t"))).toEqual([true, false, false, false]);
+      }
+      expect(logins.map((who) => authorizer.isAllowedOnAny(who, Operation.READ, TOPIC))).toEqual([true, false, false, false]);
+      expect(logins.map((who) => authorizer.findStated(who, Operation.READ, TOPIC, "t"))).toEqual([
+        "allowed",
+        "silent",
+        "denied",
+        "silent",
+      ]);
+    }
+  });
+
+  test("a login follows a new ACL of a group that had none, and its removal", () => {
+    const { authorizer, metadata } = authorizerOf([]);
+    const who = inGroups("Group:guests");
+    const verdicts = [[acl({})], [acl({}), DENIED], [acl({})]].map((acls) => {
+      metadata.image = imageOf(acls);
+      return authorizer.isAllowed(who, Operation.READ, TOPIC, "t");
+    });
+    expect(verdicts).toEqual([true, false, true]);
+  });
+
+  test("with unknown groups, the DENY of every group applies, and no ALLOW and no DENY of another user", () => {
+    const who = inGroups(UNKNOWN_GROUPS);
+    const ofBob = acl({ principal: "User:bob", permission: Permission.DENY });
+    expect([[ALLOWED], [acl({}), ofBob], [acl({}), DENIED]].map((acls) => mayRead(acls, who))).toEqual([false, true, false]);
+    expect(authorizerOf([acl({}), DENIED]).authorizer.isAllowedOnAny(who, Operation.READ, TOPIC)).toBe(false);
+  });
+
+  test("a group can be a super user", () => {
+    const { authorizer } = authorizerOf([DENIED], { superUsers: new Set(["Group:root"]) });
+    const logins = [inGroups("Group:guests", "Group:root"), inGroups("Group:guests"), inGroups(UNKNOWN_GROUPS)];
+    expect(logins.map((who) => authorizer.isAllowed(who, Operation.READ, TOPIC, "t"))).toEqual([true, false, false]);
+  });
+
+  test("they count from their cluster format on, and the log says so before", () => {
+    const { authorizer, metadata, logger } = authorizerOf([], { superUsers: new Set(["Group:root"]) });
+    metadata.image = { ...imageOf([ALLOWED]), formatLevel: FORMAT_LEVELS.tenants - 1 };
+    const logins = [inGroups("Group:staff"), inGroups("Group:root")];
+    const ask = () => logins.map((who) => authorizer.isAllowed(who, Operation.READ, TOPIC, "t"));
+    expect(ask()).toEqual([false, false]);
+    expect(logger.events.map(({ event }) => event)).toEqual(["acl.groups-ignored", "acl.refused", "acl.refused"]);
+    for (const { message } of logger.events) expect(message).toContain("weir features upgrade weir.format=16");
+    metadata.image.formatLevel++;
+    expect(ask()).toEqual([true, true]);
+  });
+
+  test("a refusal names them, first those that have an ACL", () => {
+    const { authorizer, logger } = authorizerOf([DENIED]);
+    const many = Array.from({ length: 30 }, (_, index) => `Group:${index}`);
+    authorizer.isAllowed(inGroups(...many, "Group:guests"), Operation.READ, TOPIC, "t");
+    expect(logger.events[0]?.fields.groups).toBe(`Group:guests;${many.slice(0, 19).join(";")} and 11 more`);
   });
 });

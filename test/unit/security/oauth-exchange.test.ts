@@ -1,6 +1,7 @@
 /** Logins by OAUTHBEARER: RFC 7628's messages, whose tokens are accepted, and for how long. */
 import { expect, test } from "bun:test";
 import { OAuthExchange } from "../../../src/security/sasl/oauth-exchange.ts";
+import { UNKNOWN_GROUPS } from "../../../src/security/sasl/token-groups.ts";
 import { type TokenClaims, TokenMint } from "../../support/token-issuer.ts";
 import { makeTokenRig } from "./token-rig.ts";
 
@@ -22,6 +23,17 @@ test("a token of the issuer lets its subject in until it expires", async () => {
   expect(await logIn(firstMessage(token))).toMatchObject(done);
   expect(await logIn(firstMessage(token, "y,a=alice,", "traceId=1 2\x01"))).toMatchObject(done);
   expect(await logIn(firstMessage(token, "n,a=bob,"))).toMatchObject({ kind: "failed", reason: "the client asks to act as another user" });
+});
+
+test("a token brings its groups, and one that omits them logs in with unknown groups", async () => {
+  const { mint, logger, logIn } = await makeExchange();
+  const logInWith = async (claims: TokenClaims) => logIn(firstMessage(await mint.issue(claims)));
+  expect(await logInWith({})).toMatchObject({ kind: "done", groups: undefined });
+  expect(await logInWith({ groups: ["staff"] })).toMatchObject({ kind: "done", groups: ["Group:staff"] });
+  expect(await logInWith({ hasgroups: true })).toMatchObject({ kind: "done", groups: [UNKNOWN_GROUPS] });
+  expect(logger.events.filter(({ event }) => event === "login.groups-unknown")).toMatchObject([
+    { fields: { principal: "User:alice", reason: "omitted" } },
+  ]);
 });
 
 const refused: readonly [why: string, claims: TokenClaims, user: string | undefined][] = [

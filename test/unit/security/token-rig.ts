@@ -34,5 +34,5 @@ export async function makeTokenRig(settings: Partial<OAuthConfig> = {}) {
     return mint.keySet;
   };
   const keys = new SigningKeys({ listener: "SECURE", config, clock, logger, onBug, askWeb });
-  return { clock, logger, mint, web, keys, checker: new TokenChecker({ config, keys, clock }) };
+  return { clock, logger, mint, web, keys, checker: new TokenChecker({ config, keys, clock, logger, groupClaims: ["groups"] }) };
 }

@@ -1,11 +1,15 @@
 /** `weir acl`: what users may do, in the words of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
 
-import { invalidValue, usage } from "../../../base/trouble.ts";
+import { ignoreTrouble, invalidValue, usage } from "../../../base/trouble.ts";
 import { createAcls, deleteAcls, describe, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
+import { askBroker } from "../../../client/own-calls.ts";
+import { allows } from "../../../metadata/cluster-format.ts";
+import { FORMAT_CALL } from "../../../protocol/broker-report.ts";
 import { type Acl, type AclFilter, PatternType, Permission, WILDCARD } from "../../../security/acl.ts";
 import { parseAclHost } from "../../../security/acl-host.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../../security/authorizer.ts";
 import { ROLES } from "../../../security/roles.ts";
+import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 
@@ -45,7 +49,8 @@ export async function addAcls(session: BrokerSession, words: AclWords): Promise<
 }
 
 /** The broker adds each ACL on its own, so those that were added are printed also if another one fails. */
-export async function addAndReport({ client, output, print }: BrokerSession, acls: readonly Acl[]): Promise<void> {
+export async function addAndReport(session: BrokerSession, acls: readonly Acl[]): Promise<void> {
+  const { client, output, print } = session;
   const added = new Set<Acl>();
   try {
     await createAcls(client, acls, (acl) => added.add(acl));
@@ -53,6 +58,14 @@ export async function addAndReport({ client, output, print }: BrokerSession, acl
     if (added.size > 0)
       await print(output === "json" ? renderAcls([...added], output) : renderLines([...added].map((acl) => `added: ${describe(acl)}`)));
   }
+  await warnOfGroups(session, acls);
+}
+
+async function warnOfGroups({ client, warn }: BrokerSession, acls: readonly Acl[]): Promise<void> {
+  if (!acls.some(({ principal }) => isGroup(principal))) return;
+  // Kafka has no format. The ACLs are stored, so a question that fails does not fail the command.
+  const format = await client.retrying(async () => askBroker(await client.any(), FORMAT_CALL, null)).catch(ignoreTrouble);
+  if (format && !allows({ formatLevel: format.level }, "tenants")) warn(GROUPS_IGNORED);
 }
 
 export async function showAcls(

@@ -11,6 +11,7 @@ Examples:
   weir acl grant consumer --user billing --topic orders --group billing
   weir acl grant producer --user shop --topic-prefix orders-
   weir acl grant operator --user carol
+  weir acl grant viewer --user Group:developers   a group of tokens or of single sign-on
   weir acl roles
   weir acl revoke consumer --user billing
   weir acl add --deny-principal User:bob --operation Read --topic salaries
@@ -33,8 +34,8 @@ function withResourceOptions(command: Command): Command {
 
 function withRuleOptions(command: Command): Command {
   return withResourceOptions(command)
-    .option("--allow-principal <principal>", "the user to allow, as User:NAME; User:* is everybody", collect, [])
-    .option("--deny-principal <principal>", "the user to deny; this overrides every ACL that allows", collect, [])
+    .option("--allow-principal <principal>", "the user to allow, as User:NAME or Group:NAME; User:* is everybody", collect, [])
+    .option("--deny-principal <principal>", "the user or group to deny; this overrides every ACL that allows", collect, [])
     .option("--allow-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
     .option("--deny-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
     .option("--operation <name>", "Read, Write, Describe, ...; can be repeated (default: All)", collect, [])
@@ -54,7 +55,7 @@ viewer and operator are for the whole cluster, or for the topics and groups that
 
 function withScopeOptions(command: Command): Command {
   return withBrokerOptions(command)
-    .option("--user <name>", "the user; this and the other options can be repeated", collect, [])
+    .option("--user <name>", "the user, or Group:NAME; this and the other options can be repeated", collect, [])
     .option("--topic <name>", "a topic; '*' is all", collect, [])
     .option("--topic-prefix <prefix>", "all topics that begin with it", collect, [])
     .option("--group <name>", "a consumer group; '*' is all", collect, [])
@@ -76,7 +77,7 @@ export function addAclVerbs(program: Command, finish: Finish): void {
       run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
   );
   withBrokerOptions(acl.command("roles").description("list the roles of users"))
-    .option("--user <name>", "only those of this user; can be repeated", collect, [])
+    .option("--user <name>", "only those of this user or Group:NAME; can be repeated", collect, [])
     .action((flags: BrokerFlags & RoleWords) =>
       run(flags, async (session) => (await import("./role-command.ts")).showRoles(session, flags)),
     );
@@ -84,7 +85,7 @@ export function addAclVerbs(program: Command, finish: Finish): void {
     run(flags, async (session) => (await import("./acl-command.ts")).addAcls(session, flags)),
   );
   withResourceOptions(acl.command("list").description("list ACLs (default: all)"))
-    .option("--principal <principal>", "only those of this user; can be repeated", collect, [])
+    .option("--principal <principal>", "only those of this user or group; can be repeated", collect, [])
     .action((flags: BrokerFlags & AclWords & { readonly principal: readonly string[] }) =>
       run(flags, async (session) => (await import("./acl-command.ts")).showAcls(session, flags, flags.principal)),
     );

@@ -1,8 +1,10 @@
 /** Adds or removes ACLs as the visitor, or says what that would do. */
 import { createAcls, deleteAcls, everythingOf, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
+import { allows } from "../../../metadata/cluster-format.ts";
 import { type Acl, matchesAcl } from "../../../security/acl.ts";
 import { parseAclHost } from "../../../security/acl-host.ts";
+import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
 import { type Visit, whoIs } from "./access-routes.ts";
 import { findOwnLoss } from "./own-loss.ts";
 import type { AclChange, AclRow } from "./rights-schemas.ts";
@@ -24,6 +26,8 @@ export async function changeAcls(
   const warnings = (kind === "add" ? changed : [])
     .filter(({ host }) => parseAclHost(host) === "none")
     .map(({ host }) => `The host ${JSON.stringify(host)} matches no client. Use an IP address or a network such as 10.0.0.0/8.`);
+  const addsGroup = kind === "add" && changed.some(({ principal }) => isGroup(principal));
+  if (addsGroup && !allows(visit.services.metadata.image, "tenants")) warnings.push(GROUPS_IGNORED);
   if (!dryRun && changed.length > 0) await (kind === "add" ? createAcls : deleteAcls)(visit.kafka, changed);
   return { acls: changed.map(toRow), ownLoss, warnings };
 }

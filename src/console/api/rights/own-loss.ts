@@ -16,7 +16,8 @@ export interface AclStep {
 
 /** With `authorizer.log.only` the answer is what will happen once ACLs are enforced. */
 export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogOnly">, step: AclStep): AclChange["ownLoss"] {
-  if (settings.superUsers.has(who.principal)) return "none";
+  const own = [who.principal, ...(who.groups ?? [])];
+  if (own.some((principal) => settings.superUsers.has(principal))) return "none";
   const [before, after] = [new AclIndex(step.before), new AclIndex(step.after)];
   const isLost = (operation: Operation, type: number, name: string): boolean => {
     const [was, is] = [before, after].map((index) => {
@@ -27,7 +28,7 @@ export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogO
   };
   if (isLost(Operation.ALTER, AclResource.CLUSTER, CLUSTER_NAME)) return "control";
   // A wide DENY also hits the narrower patterns that the visitor has.
-  const hit = step.before.filter((acl) => acl.principal === who.principal && step.changed.some((wide) => covers(wide, acl)));
+  const hit = step.before.filter((acl) => own.includes(acl.principal) && step.changed.some((wide) => covers(wide, acl)));
   const losesAny = ({ resourceType, resourceName, patternType }: AclPattern): boolean => {
     const names = patternType === PatternType.PREFIXED ? [resourceName, `${resourceName}\0`] : [resourceName];
     return names.some((name) => OPERATIONS.some((operation) => isLost(operation, resourceType, name)));

@@ -28,7 +28,7 @@ export const RESOURCES: Readonly<Record<AclRow["resource"], string>> = {
   USER: "User",
 };
 
-export const toPrincipal = (user: string): string => (user.startsWith("User:") ? user : `User:${user}`);
+export const toPrincipal = (user: string): string => (/^(?:User|Group):/.test(user) ? user : `User:${user}`);
 
 export function UserField({ value, onChange }: { value: string; onChange: (value: string) => void }) {
   const users = useApi<{ items: { name: string }[] }>("/access/users", { query: { limit: 1000 } });

@@ -8,6 +8,10 @@ import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-
 import { readConsoleAccess } from "../../../../src/config/security/console-access.ts";
 import { readOidcSettings } from "../../../../src/config/security/oidc-settings.ts";
 import { ATTEMPT_MS, SingleSignOn } from "../../../../src/console/sso/single-sign-on.ts";
+import { SsoCookies } from "../../../../src/console/sso/sso-cookies.ts";
+import type { TableSource } from "../../../../src/metadata/tables/metadata-table.ts";
+import { ACLS, storedResourceName } from "../../../../src/security/acl-store.ts";
+import { UNKNOWN_GROUPS } from "../../../../src/security/sasl/token-groups.ts";
 import { type TokenClaims, TokenMint } from "../../../support/token-issuer.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";
@@ -17,6 +21,7 @@ const ISSUER = "https://issuer.example.com";
 const SECRET = "the-secret_of/the+console";
 const HOST = "10.0.0.9";
 const SESSION_MS = 3_600_000;
+const ACL = { resourceType: 2, patternType: 3, resourceName: "t", principal: "Group:named", host: "*", operation: 3, permission: 3 };
 const SETTINGS = [
   `authorizer.class.name=${STANDARD_AUTHORIZER}`,
   "super.users=User:root",
@@ -25,6 +30,13 @@ const SETTINGS = [
   "console.oidc.client.id=weir",
   `console.oidc.client.secret=${SECRET}`,
 ];
+
+/** It has one ACL, for the group "named". */
+const IMAGE: TableSource = {
+  getConfigsToken: () => IMAGE,
+  getConfigs: () => new Map([[ACLS.layout.name(ACL), "1"]]),
+  configuredResources: (type) => (type === ACLS.layout.type ? [storedResourceName(ACL)] : []).values(),
+};
 
 async function makeMint(): Promise<TokenMint> {
   const mint = new TokenMint(ISSUER);
@@ -35,6 +47,7 @@ async function makeMint(): Promise<TokenMint> {
 class StandIn {
   readonly mint: TokenMint;
   metadata: object = {};
+  accessToken = "a";
   userInfo: object = { sub: "alice" };
   sign = (claims: TokenClaims): string | Promise<string> => this.mint.issue(claims);
   readonly #codes = new Map<string, { readonly asked: URLSearchParams; readonly claims: TokenClaims }>();
@@ -73,7 +86,11 @@ class StandIn {
     }
     return [
       200,
-      { token_type: "Bearer", access_token: "a", id_token: await this.sign({ nonce: grant.asked.get("nonce"), ...grant.claims }) },
+      {
+        token_type: "Bearer",
+        access_token: this.accessToken,
+        id_token: await this.sign({ nonce: grant.asked.get("nonce"), ...grant.claims }),
+      },
     ];
   }
 }
@@ -97,6 +114,7 @@ function newBroker(more: readonly string[] = [], clusterId = "one"): SingleSignO
   const config = load(...more);
   return new SingleSignOn(readOidcSettings(config)!, {
     ...{ config, clock, random, logger, clusterId, credentials: passwordUsers },
+    metadata: { image: IMAGE },
     sendHttp: (request) => provider.send(request),
     ended: { has: (id) => ended.has(id), end: async (id) => void ended.add(id) },
   });
@@ -288,4 +306,43 @@ test("weir doctor names the redirect URI, finds a wrong secret, and warns of acc
   expect((await check("console.oidc.client.secret=another-secret-of-it"))?.remedy).toContain("console.oidc.client.secret");
   expect((await check("authorizer.class.name=", "console.oidc.users=*"))?.verdict).toBe("warning");
   expect(await check("console.oidc.issuer=")).toBeUndefined();
+});
+
+const readGroupsOf = async (claims: TokenClaims, ...more: string[]) => newBroker(more).tryOpen(await logIn(claims, ...more))!.groups;
+
+test("a session has the groups of the ID token, of the same account's access token, and of the user's info", async () => {
+  expect(await readGroupsOf({})).toBeUndefined();
+  provider.accessToken = await provider.mint.issue({ realm_access: { roles: ["operator"] } });
+  provider.userInfo = { sub: "alice", nick: "c", groups: ["/sales"] };
+  expect(await readGroupsOf({ groups: ["/staff"] })).toEqual(["Group:/staff", "Group:operator"]);
+  const all = ["Group:/staff", "Group:/sales", "Group:operator"];
+  expect(await readGroupsOf({ groups: ["/staff"] }, "console.oidc.user.claim=nick")).toEqual(all);
+  provider.accessToken = await provider.mint.issue({ sub: "bob", roles: ["operator"] });
+  expect(await readGroupsOf({})).toBeUndefined();
+});
+
+test("of too many groups the cookie keeps those that the cluster names, and the others are unknown", async () => {
+  const ids = Array.from({ length: 200 }, (_, index) => `00000000-0000-4000-8000-${String(index).padStart(12, "0")}`);
+  expect(await readGroupsOf({ groups: ids.slice(0, 50) })).toEqual(ids.slice(0, 50).map((id) => `Group:${id}`));
+  const settings = ["super.users=Group:root", "console.oidc.users=Group:listed"];
+  const cookie = await logIn({ groups: [...ids, "named", "root", "listed"] }, ...settings);
+  const { groups = [] } = newBroker(settings).tryOpen(cookie)!;
+  expect(cookie.length).toBeLessThan(3000);
+  expect([...groups.slice(0, 3), groups.at(-1)]).toEqual(["Group:named", "Group:root", "Group:listed", UNKNOWN_GROUPS]);
+  expect(logger.events).toMatchObject([{ event: "login.groups-unknown", fields: { reason: "cookie-full" } }]);
+});
+
+test("the groups of a session that an earlier release has begun are unknown", () => {
+  const cookie = new SsoCookies(readOidcSettings(load())!, "one", { clock, random }).seal({ user: "alice", endsAtMs: clock.wallMs() + 1 });
+  expect(newBroker().tryOpen(cookie)?.groups).toEqual([UNKNOWN_GROUPS]);
+});
+
+test("console.oidc.users lets in a group, but nobody with a taken name or with the group's name", async () => {
+  const setting = "console.oidc.users=Group:staff";
+  expect(await whoLogsIn({ groups: ["staff"] }, setting)).toBe("alice");
+  await expect(logIn({ groups: ["guests"] }, setting)).rejects.toThrow(/not among the users of this console$/);
+  await expect(logIn({ sub: "Group:staff" }, setting)).rejects.toThrow("not among the users");
+  await expect(logIn({ hasgroups: true }, setting)).rejects.toThrow("some of its groups are unknown");
+  await expect(logIn({ sub: "root", groups: ["staff"] }, setting)).rejects.toThrow("has the same name");
+  expect(newBroker(["console.oidc.users=Group:other"]).tryOpen(await logIn({ groups: ["staff"] }, setting))).toBeUndefined();
 });

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { ConnectionEvents, TransportConnection } from "../../../../src/base/transport.ts";
 import { DamagedBytes } from "../../../../src/metadata/byte-codec.ts";
 import { MemoryBudget } from "../../../../src/storage/cache/memory-budget.ts";
-import { decodeLaneMessage, encodeLaneMessage, type LaneMessage } from "../../../../src/zones/lanes/lane-messages.ts";
+import { decodeLaneMessage, encodeLaneMessage, type LaneMessage, type LaneRequest } from "../../../../src/zones/lanes/lane-messages.ts";
 import { OwnerLinks } from "../../../../src/zones/lanes/owner-links.ts";
 import { RelayGuests } from "../../../../src/zones/lanes/relay-guests.ts";
 import type { ParcelPlace } from "../../../../src/zones/parcels/parcel-place.ts";
@@ -32,7 +32,9 @@ function setUp() {
   const reads = new Map<number, PromiseWithResolvers<Uint8Array | undefined>>();
   const readOf = (number: number) => reads.get(number) ?? reads.set(number, Promise.withResolvers()).get(number)!;
   const incoming = new MemoryBudget(100);
-  const begin = (_: unknown, body: Uint8Array) => {
+  const sentGroups: LaneRequest["groups"][] = [];
+  const begin = ({ groups }: LaneRequest, body: Uint8Array) => {
+    sentGroups.push(groups);
     if (textOf(body) === "fails") throw new Error("refused");
     admitted.push(textOf(body));
     return { admitted: undefined, answer: textOf(body) === "hangs" ? new Promise<never>(() => {}) : Promise.resolve(body) };
@@ -80,7 +82,7 @@ function setUp() {
       .getLane(client, 1)!
       .ask({ apiKey: 0, apiVersion: 9, leftMs: 1_000, head: new Uint8Array(0), body: bytesOf(text), place })
       .then(textOf);
-  return { clock, admitted, readOf, incoming, guests, peer, links, closing, client, ask };
+  return { clock, admitted, sentGroups, readOf, incoming, guests, peer, links, closing, client, ask };
 }
 
 describe("a lane", () => {
@@ -107,6 +109,20 @@ describe("a lane", () => {
     expect([admitted, links.sendsDirectly(1)]).toEqual([["one", "two"], true]);
     await clock.advance(5_000);
     expect(links.sendsDirectly(1)).toBe(false);
+  });
+
+  test("carries the client's groups with the first request that has them, also if an earlier one is sent late", async () => {
+    const { clock, sentGroups, client, ask } = setUp();
+    for (const groups of [undefined, ["Group:a", "Group:ü"], undefined]) {
+      Object.assign(client.connection, { groups });
+      void ask(
+        "one",
+        clock.sleep(5).then(() => undefined),
+      );
+      void ask("two");
+    }
+    await clock.advance(10);
+    expect(sentGroups).toEqual([undefined, undefined, ["Group:a", "Group:ü"], undefined, [], undefined]);
   });
 
   test("admits nothing behind a request that has failed", async () => {

@@ -1,0 +1,27 @@
+/** Which groups of an account go into its cookie. */
+import type { TableSource } from "../../metadata/tables/metadata-table.ts";
+import { listTenants } from "../../metadata/tables/tenants.ts";
+import { readAcls } from "../../security/acl-store.ts";
+import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups.ts";
+
+/**
+ * For the user's name and the groups, as JSON. The cookie is a third longer. Browsers drop one of more than 4 KiB, and nginx by default
+ * refuses an answer whose headers together exceed that. About 50 object ids of Microsoft Entra ID fit.
+ */
+const ROOM_BYTES = 2000;
+
+/** If not all fit, those come first that an ACL, a tenant or `configured` names. */
+export function fitGroups(user: string, groups: TokenGroups, image: TableSource, configured: readonly string[]): TokenGroups {
+  const measure = (text: string): number => Buffer.byteLength(JSON.stringify(text)) + 1;
+  const measureGroup = (group: string): number => measure(group) - GROUP_PREFIX.length;
+  let leftBytes = ROOM_BYTES - measure(user);
+  if (groups.known.reduce((sum, group) => sum + measureGroup(group), 0) <= leftBytes) return groups;
+  const ofAcls = Array.from(readAcls(image), ({ principal }) => principal);
+  const named = new Set([...configured, ...listTenants(image).flatMap(({ admins }) => admins), ...ofAcls]);
+  const known: string[] = [];
+  for (const group of groups.known.toSorted((left, right) => Number(named.has(right)) - Number(named.has(left)))) {
+    leftBytes -= measureGroup(group);
+    if (leftBytes >= 0) known.push(group);
+  }
+  return { known, gap: groups.gap ?? "cookie-full" };
+}
