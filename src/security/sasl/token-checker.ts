@@ -11,7 +11,7 @@ import { admitGroups, readGroups } from "./token-groups.ts";
 const ALGORITHMS = "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519".split(" ");
 
 export type TokenVerdict =
-  | { readonly kind: "valid"; readonly user: string; readonly groups: readonly string[] | undefined; readonly expiresAtMs: number }
+  | { readonly kind: "valid"; readonly user: string; readonly groups?: readonly string[] | undefined; readonly expiresAtMs: number }
   | {
       readonly kind: "refused";
       /** One of few texts, for the log and the client. */

@@ -166,7 +166,7 @@ test("the index is built once for an image, and not for each question", () => {
   let reads = 0;
   const { configuredResources } = metadata.image;
   const countReads = (type: number) => {
-    reads++;
+    if (type === OwnResourceType.ACL) reads++;
     return configuredResources(type);
   };
   const token = new Map();

@@ -46,7 +46,8 @@ class Scene {
     const { clock, metadata, credentials } = this;
     const overrides = settings.split(" ").filter(Boolean);
     const { config } = loadConfig({ environment: {}, overrides, inMemory: true, memoryLimitBytes: 2 ** 32, hostName: "h" });
-    const isAllowed: Authorizer["isAllowed"] = ({ principal }, operation, _, name, isQuiet) => {
+    const isAllowed: Authorizer["isAllowed"] = ({ principal, groups = [] }, operation, _, name, isQuiet) => {
+      if (groups.some((group) => rights!.includes(`${group} ${nameOf(Operation, operation)} ${name}`))) return true;
       const asked = `${principal} ${nameOf(Operation, operation)} ${name}`;
       if (!rights!.includes(asked) && !isQuiet) this.denials.push(asked);
       return rights!.includes(asked);
@@ -71,7 +72,7 @@ class Scene {
         new OAuthExchange({
           check: async (token) =>
             token === "signed"
-              ? { kind: "valid", user: "vera", expiresAtMs: Number.MAX_SAFE_INTEGER }
+              ? { kind: "valid", user: "vera", groups: ["Group:staff"], expiresAtMs: Number.MAX_SAFE_INTEGER }
               : { kind: "refused", reason: "foreign" },
         }),
       ],
@@ -189,6 +190,12 @@ test("a table is found by its name in any case, as SQL finds names", async () =>
   await scene.commit("orders");
   const { status, text } = await scene.ask(`${TABLES}/Orders`);
   expect([status, text]).toEqual([200, (await scene.ask(`${TABLES}/orders`)).text]);
+});
+
+test("the groups of an issuer's token count", async () => {
+  const scene = new Scene("", ["Group:staff DESCRIBE orders.v1"]);
+  for (const name of ["orders", "salaries"]) await scene.commit(name);
+  expect(await scene.listNames("", bearer("signed"))).toEqual([["orders"], null]);
 });
 
 test("DESCRIBE on the topic shows a table, and READ loads it", async () => {
