@@ -13,6 +13,7 @@ import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../conf
 import { isCopiedSetting } from "../link/keeper/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
+import { nameLink } from "../metadata/links/copy-refusals.ts";
 import { findCopy } from "../metadata/links/link-tables.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -133,8 +134,9 @@ function plan(services: ApiServices, context: RequestContext, { resource, edit }
   if (topic === undefined) return missingTopic(resourceName);
   const link = findCopy(image, topic.topicId)?.link;
   const copied = link === undefined ? undefined : sets.find(({ name }) => isCopiedSetting(name));
-  if (copied !== undefined) {
-    const message = `The link ${link} copies ${copied.name} of this topic from its source. Change it there, or promote the topic first.`;
+  if (link !== undefined && copied !== undefined) {
+    const named = nameLink(image, topic.name, link).replace(/^./, (first) => first.toUpperCase());
+    const message = `${named} copies ${copied.name} of this topic from its source. Change it there, or promote the topic first.`;
     return { code: ErrorCodes.POLICY_VIOLATION, message };
   }
   const registryError = findRegistryTopicError({ ...topic, configs: wanted }, current, () =>

@@ -17,6 +17,7 @@
 import { messageOf } from "../../base/trouble.ts";
 import { FORK_INHERITED, FORK_LEFT_TABLE } from "../../config/fork-settings.ts";
 import type { NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
+import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type CreatableTopic,
@@ -73,7 +74,8 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
     const allowed = request.topics.flatMap(({ name }) => (refused.has(name) || findTopicNameError(name) !== undefined ? [] : name));
     const reserving = this.services.links?.commands.findReserved(allowed);
     if (reserving !== undefined)
-      for (const [name, link] of await reserving) results.set(name, describeError(name, reservedByLink(name, link)));
+      for (const [name, link] of await reserving)
+        results.set(name, describeError(name, reservedByLink(name, nameLink(this.services.metadata.image, name, link))));
     for (const topic of request.topics) {
       if (results.has(topic.name)) continue;
       const plan = refused.has(topic.name) ? NOT_ALLOWED : await this.#plan(topic, repeated, request, context);

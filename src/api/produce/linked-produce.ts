@@ -17,6 +17,7 @@ import { type ForwardOutcome, isFailure, notWritten, unknown } from "../../link/
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findSubstituteId } from "../../metadata/links/early-producer-ids.ts";
 import { findCopy, LINKS, TERM_DISTANCE } from "../../metadata/links/link-tables.ts";
+import { findTenantOfName } from "../../metadata/tables/tenants.ts";
 import { patchProducerId } from "../../partition/batch/batch-layout.ts";
 import { type BatchRules, readBatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
@@ -205,7 +206,7 @@ export class LinkedProduce {
     const retry = (reason: string): undefined => {
       onFailure();
       if (entry !== undefined) this.#forwarder.countRefusal(entry.link, topic.name, notWritten(reason));
-      return refuse(answer, ErrorCodes.NOT_ENOUGH_REPLICAS, describeFailure(topic, reason));
+      return refuse(answer, ErrorCodes.NOT_ENOUGH_REPLICAS, describeFailure(this.#services, topic, reason));
     };
     if (!partitions.isCurrent(log) || log.isFrozen) return refuse(answer, ErrorCodes.NOT_LEADER_OR_FOLLOWER, null);
     if (batch.linked === "forward") {
@@ -232,7 +233,7 @@ export class LinkedProduce {
     const { topic, batch, answer } = append;
     if (isFailure(outcome)) {
       const code = outcome.kind === "unknown" ? ErrorCodes.REQUEST_TIMED_OUT : ErrorCodes.NOT_ENOUGH_REPLICAS;
-      refuse(answer, code, describeFailure(topic, outcome.message));
+      refuse(answer, code, describeFailure(this.#services, topic, outcome.message));
       this.#order.noteRefused([append]);
       this.#end(produce);
     } else if (outcome.kind === "refused") {
@@ -266,9 +267,13 @@ export function findLinkRefusal({ metadata }: ApiServices, { name, topicId }: To
   if (entry === undefined) return undefined;
   const { link, state } = entry;
   const [copy, promote] = [`The topic ${name} is a copy that the link ${link} writes`, `\`weir link promote ${link} --topic ${name}\``];
+  const isForwarded = state !== "stopped" && LINKS.get(metadata.image, link)?.forwards === true;
+  if (isForwarded && !isTransactional) return undefined;
+  if (findTenantOfName(metadata.image, name) !== undefined) {
+    return `The topic ${name} is a copy, and takes no ${isForwarded ? "transactions" : "writes"}. Produce to its source, or ask an operator to promote it.`;
+  }
   if (state === "stopped") return `${copy}, and the copy has stopped. \`weir link status ${link}\` shows the reason and the remedy.`;
   if (isTransactional) return `${copy}, and transactions are not forwarded. Stop this application, run ${promote}, and start it again.`;
-  if (LINKS.get(metadata.image, link)?.forwards === true) return undefined;
   return `${copy}. Produce to its source, or run \`weir link update ${link} --forward\` or ${promote}.`;
 }
 
@@ -288,7 +293,11 @@ const newLine = (): Line => ({
 
 const isLinked = ({ batch }: PendingAppend): boolean => batch.linked !== undefined;
 
-const describeFailure = ({ name }: TopicView, reason: string): string => `The linked topic ${name} cannot take the batch now: ${reason}.`;
+/** A reason may name the link or the addresses of its source, which tenants do not learn. */
+function describeFailure({ metadata }: ApiServices, { name }: TopicView, reason: string): string {
+  const shown = findTenantOfName(metadata.image, name) === undefined ? reason : "operators see why with `weir link status`";
+  return `The linked topic ${name} cannot take the batch now: ${shown}.`;
+}
 
 const timeoutOf = ({ acks, timeoutMs }: Pick<Produce, "acks" | "timeoutMs">): number =>
   acks === 0 ? UNACKNOWLEDGED_MS : clampDeadline(timeoutMs);

@@ -6,6 +6,7 @@ import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { TopicInfo } from "../../group/streams/topology.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
+import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
@@ -79,7 +80,8 @@ export class StreamsTopics {
     try {
       const reserving = this.#services.links?.commands.findReserved(plans.map(({ name }) => name));
       const reserved = reserving && (await reserving);
-      for (const [name, link] of reserved ?? []) this.#fail(name, reservedByLink(name, link), pauseMs);
+      for (const [name, link] of reserved ?? [])
+        this.#fail(name, reservedByLink(name, nameLink(this.#services.metadata.image, name, link)), pauseMs);
       const free = plans.filter(({ name }) => reserved?.has(name) !== true);
       if (free.length === 0) return;
       const outcomes = await this.#services.metadata.createTopics(free, clampDeadline(CREATION_TIMEOUT_MS));

@@ -201,11 +201,11 @@ export function topicExists(name: string): ApiError {
   return { code: ErrorCodes.TOPIC_ALREADY_EXISTS, message: `Topic '${name}' already exists.` };
 }
 
-/** Applications that create their topics at each start take this code as success. */
+/** Applications that create their topics at each start take this code as success. `link`: as `nameLink` gives it. */
 export function reservedByLink(name: string, link: string): ApiError {
   return {
     code: ErrorCodes.TOPIC_ALREADY_EXISTS,
-    message: `Topic '${name}' exists at the source of the link ${link}, which will copy it.`,
+    message: `Topic '${name}' exists at the source of ${link}, which will copy it.`,
   };
 }
 

@@ -18,6 +18,7 @@ import { checkAccess, checkGroupAccess, checkTransactions, type Translate } from
 import type { Findings } from "./findings.ts";
 import { type BackfillLimit, estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
 import { planRights, type RightsPlanOptions } from "./plan-rights.ts";
+import { planTenants } from "./plan-tenants.ts";
 
 export interface PlanOptions extends RightsPlanOptions {
   readonly metadata: Pick<ClusterMetadata, "image">;
@@ -62,6 +63,7 @@ async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaCl
   const topics = [...bounds.topics.values()];
   const rights = await planRights(options, link, source, isDryRun);
   take(rights);
+  take(await planTenants(options.metadata.image, source, rights.acls, chosen));
   const listings = await readListings(source, noteMissing);
   const groups = listings.map(({ groupId }) => groupId).sort();
   const sizes = await readSizes(source, topics).catch(noteMissing);

@@ -15,6 +15,7 @@ export interface RightsPlanOptions {
 }
 
 export interface RightsPlan extends Findings {
+  readonly acls: readonly Acl[];
   readonly aclCount: number;
   readonly quotaCount: number;
 }
@@ -38,7 +39,7 @@ export async function planRights(
     warnings.push({ code: "acls-of-other-topics", message, remedy: "to set the ACLs yourself, use --acls none" });
   }
   if (isDryRun) warnings.push(...warnOfMissingUsers(acls, options));
-  return { aclCount: acls.length, quotaCount: itemsOf(quotas).length, warnings, obstacles: obstacle === undefined ? [] : [obstacle] };
+  return { acls, aclCount: acls.length, quotaCount: itemsOf(quotas).length, warnings, obstacles: obstacle === undefined ? [] : [obstacle] };
 }
 
 /** A DENY takes a right away. So does the first ACL of a resource, if resources without ACLs are open. */

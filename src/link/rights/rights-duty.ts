@@ -18,6 +18,7 @@ import type { Authorizer } from "../../security/authorizer.ts";
 import { QUOTAS } from "../../security/quota-entity.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
+import { describeMissingTenants, readMissingTenants, tryReadMembership } from "./missing-tenants.ts";
 import { findAclObstacle, itemsOf, readSourceAcls, readSourceQuotas, warnOfLeftRights } from "./source-rights.ts";
 
 export interface RightsDutyOptions {
@@ -64,9 +65,13 @@ export class RightsDuty implements KeeperDuty {
     const acls = link.acls === "none" ? "absent" : await readSourceAcls(source);
     const obstacle = findAclObstacle(acls, authorizer.isEnabled);
     if (obstacle !== undefined) return { problems: [obstacle] };
+    const missing = await readMissingTenants(source, metadata.image, itemsOf(acls));
+    const problems = describeMissingTenants(missing);
+    // Later, the rights of all others must still follow.
+    if (problems.length > 0 && !link.hasCopiedRights) return { problems };
     const quotas = await readSourceQuotas(source);
     const wanted = [
-      ...itemsOf(acls).map((acl) => toRight(ACLS.layout, acl, true)),
+      ...itemsOf(acls).flatMap((acl) => (missing.has(tryReadMembership(acl) ?? "") ? [] : toRight(ACLS.layout, acl, true))),
       ...itemsOf(quotas).map(({ entity, key, value }) => toRight(QUOTAS.layout, [entity, key], value)),
     ];
     // What cannot be listed is not known to be removed.
@@ -82,7 +87,7 @@ export class RightsDuty implements KeeperDuty {
       logger.info("link.rights-copied", "ACLs and quotas were copied", { link: link.name, set: edits.length - removed, removed });
     }
     const warnings = warnOfLeftRights(acls, quotas);
-    if (link.hasCopiedRights || !this.#isDue(link)) return { warnings };
+    if (link.hasCopiedRights || !this.#isDue(link)) return { warnings, ...(problems.length > 0 && { problems }) };
     const refusal = await metadata.editLinks({ op: "update", name: link.name, set: { hasCopiedRights: true } }, WRITE_WITHIN_MS);
     return { warnings, problems: refusal === undefined ? [] : [refusal] };
   }

@@ -1,6 +1,7 @@
 /** What clients may not do with a topic while a link copies it. */
 import type { TopicView } from "../cluster-metadata.ts";
 import type { ConfigSource } from "../tables/metadata-table.ts";
+import { findTenantOfName } from "../tables/tenants.ts";
 import { findCopy } from "./link-tables.ts";
 
 const REMEDIES = {
@@ -10,6 +11,11 @@ const REMEDIES = {
 
 export type CopyOperation = keyof typeof REMEDIES;
 
+/** For a message about the topic. Links are for operators, so the messages about a tenant's topics name none. */
+export function nameLink(source: ConfigSource, topic: string, link: string): string {
+  return findTenantOfName(source, topic) === undefined ? `the link ${link}` : "a link";
+}
+
 /** The message for the user, or undefined if the operation is allowed. */
 export function findCopyRefusal(
   source: ConfigSource,
@@ -18,5 +24,5 @@ export function findCopyRefusal(
 ): string | undefined {
   const copy = findCopy(source, topic.topicId);
   if (copy === undefined || (operation === "delete" && copy.state === "stopped")) return undefined;
-  return `The topic ${topic.name} is a copy that the link ${copy.link} writes. ${REMEDIES[operation]}`;
+  return `The topic ${topic.name} is a copy that ${nameLink(source, topic.name, copy.link)} writes. ${REMEDIES[operation]}`;
 }

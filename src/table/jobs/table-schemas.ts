@@ -100,7 +100,7 @@ export class TableSchemas {
     const schemasCopy = schemas && findCopy(image, schemas.topicId);
     if (schemas !== undefined && schemasCopy?.state !== "stopped") return;
     if (Math.abs(clock.wallMs() - (schemasCopy ?? copy).changedAtMs) >= COPY_WAIT_MS) return;
-    throw unavailable(`a schema id is not known, and link ${copy.link} does not copy ${SCHEMAS_TOPIC} at present`);
+    throw unavailable(`a schema id is not known, and its link does not copy ${SCHEMAS_TOPIC} at present`);
   }
 
   /** The records of a fork have the subjects of its sources. */

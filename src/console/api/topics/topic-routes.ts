@@ -9,6 +9,7 @@ import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
 import { LATEST } from "../../../client/consumer.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS } from "../../../metadata/links/link-tables.ts";
+import { findTenantOfMember } from "../../../metadata/tables/tenants.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { readTopicFigures } from "../figures/read-figures.ts";
@@ -40,11 +41,12 @@ export function addTopicRoutes(api: ApiRouter): void {
   addDeletedRoutes(api);
 }
 
-/** Whoever may describe the topic may know this. The refusal of a write names the link too. */
-function describeCopy(image: ImageView, topicId: string): TopicDetail["copy"] {
+/** Whoever may describe the topic may know this. Only a member does not learn the link's name. */
+function describeCopy(image: ImageView, topicId: string, principal: string): TopicDetail["copy"] {
   const entry = findCopy(image, topicId);
   if (entry === undefined) return null;
-  return { link: entry.link, forwards: LINKS.get(image, entry.link)?.forwards === true, isStopped: entry.state === "stopped" };
+  const link = findTenantOfMember(image, principal) === undefined ? entry.link : "";
+  return { link, forwards: LINKS.get(image, entry.link)?.forwards === true, isStopped: entry.state === "stopped" };
 }
 
 function addReads(api: ApiRouter): void {
@@ -94,7 +96,7 @@ function addReads(api: ApiRouter): void {
         id: topicId,
         isInternal,
         partitions: partitions.length,
-        copy: describeCopy(context.var.services.metadata.image, topicId),
+        copy: describeCopy(context.var.services.metadata.image, topicId, context.var.visitor.principal),
       };
       return context.json({ ...about, ...figures.get(name), allowed, missing: [...figures.missing] }, 200);
     },

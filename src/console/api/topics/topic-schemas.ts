@@ -41,10 +41,9 @@ export const TopicDetail = z
   .object({
     ...TopicRow.shape,
     id: z.string(),
-    copy: z
-      .object({ link: z.string(), forwards: z.boolean(), isStopped: z.boolean() })
-      .nullable()
-      .openapi({ description: "The link that writes the topic. Null: it is an ordinary topic." }),
+    copy: z.object({ link: z.string(), forwards: z.boolean(), isStopped: z.boolean() }).nullable().openapi({
+      description: "The link that writes the topic. Its name is empty for a member of a tenant. Null: it is an ordinary topic.",
+    }),
     allowed: z
       .object({
         read: z.boolean(),

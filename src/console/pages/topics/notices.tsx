@@ -17,7 +17,8 @@ export function CopyNotice({ topic: { copy, allowed } }: { topic: TopicDetail })
   const writes = copy.forwards ? "Writes are forwarded to the source." : "Writes are refused until it is promoted.";
   return (
     <Notice tone={copy.isStopped ? "warning" : "info"}>
-      This topic is a copy that the link {allowed.describeLinks ? <a href={linkUrl(copy.link)}>{name}</a> : name} writes.{" "}
+      This topic is a copy that {copy.link === "" ? "a" : "the"} link{" "}
+      {allowed.describeLinks ? <a href={linkUrl(copy.link)}>{name}</a> : name} writes.{" "}
       {copy.isStopped ? "It has stopped, and receives no new records." : `${writes} Its partitions and settings follow the source.`}
     </Notice>
   );

@@ -70,17 +70,17 @@ export class ForwardingBroker extends ApiHarness {
   readonly #waiting = new Set<() => void>();
   #admitted: Promise<unknown> = Promise.resolve();
 
-  static async start(configs: Record<string, string> = {}): Promise<ForwardingBroker> {
-    const broker = new ForwardingBroker(configs);
+  static async start(configs: Record<string, string> = {}, topic = "t"): Promise<ForwardingBroker> {
+    const broker = new ForwardingBroker(configs, topic);
     broker.log = (await broker.partitions.open(broker.topicId, 0)) as PartitionLog;
     return broker;
   }
 
-  private constructor(configs: Record<string, string>) {
+  private constructor(configs: Record<string, string>, topic: string) {
     super();
     const { metadata, clock, logger } = this;
     metadata.addTopic("own");
-    this.topicId = metadata.addTopic("t", 1, configs).topicId;
+    this.topicId = metadata.addTopic(topic, 1, configs).topicId;
     this.#set(PRODUCER_ID_FLOOR, null, FLOOR);
     this.#set(EARLY_PRODUCER_IDS, null, EARLY_IDS);
     this.setLink({});

@@ -3,11 +3,13 @@ import { Trouble } from "../../../../src/base/trouble.ts";
 import { DOUBT_MS } from "../../../../src/link/forward/doubts.ts";
 import { MOVE_WAIT_MS } from "../../../../src/link/forward/forwarder.ts";
 import { IDLE_MS } from "../../../../src/link/forward/source-routes.ts";
+import { findCopyRefusal } from "../../../../src/metadata/links/copy-refusals.ts";
 import { readBatchProducer } from "../../../../src/partition/batch/batch-validation.ts";
 import { MAX_EMPTY_OFFSETS, makeEmptyBatch } from "../../../../src/partition/batch/empty-batch.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { addPartitionsToTxnApi, newAddPartitionsToTxnRequest } from "../../../../src/protocol/messages/add-partitions-to-txn.ts";
 import { ATTRIBUTES_AT, CRC_AT, TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
+import { addTenant } from "../../support/add-tenant.ts";
 import { makeBatch } from "../../support/record-batches.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
 import { EARLY_IDS, FLOOR, ForwardingBroker, type Sent } from "./forwarding-broker.ts";
@@ -42,6 +44,26 @@ describe("a forwarded batch", () => {
       { errorCode: NONE, baseOffset: 1n, logAppendTimeMs: 77n },
       { errorCode: NONE, baseOffset: 0n },
     ]);
+  });
+
+  test("of a tenant is refused without a word of the link or of its source", async () => {
+    const broker = await ForwardingBroker.start({}, "shop.t");
+    await addTenant(broker.metadata, "shop");
+    const produce = async (batch = plain(), fields = {}) => {
+      const sent = await broker.produce({ "shop.t": batch }, fields);
+      await broker.advance(2_000);
+      return sent.answers?.[0]?.errorMessage;
+    };
+    const messages = [await produce(transactional(FLOOR), { transactionalId: "x" })];
+    broker.isFollowing = false;
+    messages.push(await produce());
+    broker.setTopic({ state: "stopped" });
+    const { image } = broker.metadata;
+    messages.push(await produce(), findCopyRefusal(image, image.getTopic("shop.t")!, "grow"));
+    expect(messages).toEqual(
+      ["takes no transactions", "cannot take the batch", "takes no writes", "a link writes"].map((words) => expect.stringContaining(words)),
+    );
+    expect(messages.join()).not.toContain("old");
   });
 
   test("is refused with the remedy without --forward, for a stopped copy and in a transaction", async () => {

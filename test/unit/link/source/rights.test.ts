@@ -2,12 +2,14 @@
 import { expect, test } from "bun:test";
 import { TopicDuty } from "../../../../src/link/keeper/topic-duty.ts";
 import { planRights } from "../../../../src/link/plan/plan-rights.ts";
+import { planTenants } from "../../../../src/link/plan/plan-tenants.ts";
 import { RightsDuty } from "../../../../src/link/rights/rights-duty.ts";
 import type { LinkSettings } from "../../../../src/metadata/links/link-edits.ts";
 import { type AclMode, LINKS } from "../../../../src/metadata/links/link-tables.ts";
 import { listLinkedRights } from "../../../../src/metadata/links/linked-rights.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import { describeClusterApi, newDescribeClusterResponse } from "../../../../src/protocol/messages/describe-cluster.ts";
 import {
   describeConfigsApi,
   newDescribeConfigsResponse,
@@ -19,15 +21,17 @@ import {
   newMetadataResponsePartition,
   newMetadataResponseTopic,
 } from "../../../../src/protocol/messages/metadata.ts";
+import { TENANT_CALL, type TenantReport } from "../../../../src/protocol/tenants/tenant-call.ts";
 import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
 import { ACLS, readAcls } from "../../../../src/security/acl-store.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { QUOTAS } from "../../../../src/security/quota-entity.ts";
 import { DEADLINE_MS, drive, startBroker } from "../../controller/cluster-harness.ts";
+import { addTenant } from "../../support/add-tenant.ts";
 import { fakeConfig } from "../../support/fake-config.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
-import { SourceRig } from "./fake-source.ts";
+import { type FakeBroker, SourceRig } from "./fake-source.ts";
 
 const LINK = { name: "old", from: "kafka", sourceClusterId: "source", topics: [], excludes: [], forwards: false };
 
@@ -55,6 +59,8 @@ async function setUp(acls: AclMode, isEnabled = true) {
   const getLink = () => LINKS.get(metadata.image, "old")!;
   return {
     ...{ clock, metadata, getLink, source: rig.at("kafka") },
+    planTenants: (acls: readonly Acl[], names: readonly string[]) =>
+      drive(clock, planTenants(metadata.image, rig.sources.open(link), acls, names)),
     pollTopics: () => drive(clock, topics.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
     poll: () => drive(clock, duty.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
     update: (set: Partial<LinkSettings>) => drive(clock, metadata.editLinks({ op: "update", name: "old", set }, DEADLINE_MS)),
@@ -143,4 +149,36 @@ test("the plan refuses to open a protected source, and warns of a lock-out and o
   expect(await plan("none")).toEqual(["", ""]);
   expect(await plan("once", false)).toEqual(["", "principals-without-user"]);
   expect(await plan("once", true)).toEqual(["", "acls-may-lock-out,principals-without-user"]);
+});
+
+function serveTenants(source: FakeBroker, ...names: string[]): void {
+  const tenants = names.map((name) => ({ name }) as TenantReport);
+  const unknownTaggedFields = TENANT_CALL.answer.write({ kind: "tenants", tenants });
+  source.serve(describeClusterApi, 1, () => newDescribeClusterResponse({ unknownTaggedFields }));
+}
+
+test("the ACLs of members wait for their tenant, and those of others still follow", async () => {
+  const { clock, metadata, source, poll, getLink, listUsers } = await setUp("follow");
+  serveTenants(source, "shop", "bank");
+  source.acls = ["john.doe", "shop.app"].map(reads);
+  expect([(await poll()).problems?.[0]?.code, getLink().hasCopiedRights, listUsers()]).toEqual(["tenants-missing", false, []]);
+  await drive(clock, addTenant(metadata, "shop"));
+  expect([(await poll()).problems, listUsers()]).toEqual([[], ["john.doe", "shop.app"]]);
+  source.acls = ["bank.app", "shop.app"].map(reads);
+  expect([(await poll()).problems?.[0]?.message, listUsers()]).toEqual([expect.stringMatching(/: bank$/), ["shop.app"]]);
+  await drive(clock, addTenant(metadata, "bank"));
+  expect([(await poll()).problems, listUsers()]).toEqual([undefined, ["bank.app", "shop.app"]]);
+});
+
+test("a plan names the tenants that only one side has", async () => {
+  const { clock, metadata, source, planTenants } = await setUp("once");
+  const plan = async () => {
+    const { obstacles = [], warnings = [] } = await planTenants([reads("shop.app")], ["shop.a", "bank.a", "both.a", "here.a", "plain.a"]);
+    return [obstacles, warnings].map((problems) => problems.map(({ code, message }) => `${code} ${message.split(": ").at(-1)}`));
+  };
+  // This source does not even serve DescribeCluster.
+  expect(await plan()).toEqual([[], []]);
+  serveTenants(source, "shop", "bank", "both", "unchosen");
+  for (const name of ["both", "here"]) await drive(clock, addTenant(metadata, name));
+  expect(await plan()).toEqual([["tenants-missing shop"], ["topics-without-tenant bank", "tenants-adopt-copies here"]]);
 });

@@ -1,0 +1,43 @@
+/**
+ * The tenants of a source that this cluster lacks. A link copies stored names and no tenants. Without its tenant, a member would be an
+ * ordinary user here, and its ACLs would prevent the tenant's creation. So they wait until the tenant exists.
+ */
+
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import { askBroker } from "../../client/own-calls.ts";
+import type { ConfigSource } from "../../metadata/tables/metadata-table.ts";
+import { TENANT_NAME, TENANTS, tryReadTenantName, tryReadUserName } from "../../metadata/tables/tenants.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
+import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
+import type { Acl } from "../../security/acl.ts";
+import { listSome } from "./source-rights.ts";
+
+/** The tenant whose member the ACL's principal would be. */
+export const tryReadMembership = ({ principal }: Acl): string | undefined => tryReadTenantName(tryReadUserName(principal) ?? "");
+
+/** Those of `wanted` that the source shows to the link. It is not asked without need. Rejects with a Trouble. */
+export async function readSourceTenants(source: KafkaClient, wanted: readonly (string | undefined)[]): Promise<ReadonlySet<string>> {
+  const names = new Set(wanted.filter((name) => name !== undefined && TENANT_NAME.test(name)));
+  if (names.size === 0) return new Set();
+  const connection = await source.any();
+  const answer = connection.serves(describeClusterApi) ? await askBroker(connection, TENANT_CALL, { verb: "list" }) : undefined;
+  return new Set(answer?.kind === "tenants" ? answer.tenants.map(({ name }) => name).filter((name) => names.has(name)) : []);
+}
+
+/** Read the ACLs first. A tenant is never removed, so none of theirs is missed then. Rejects with a Trouble. */
+export function readMissingTenants(source: KafkaClient, image: ConfigSource, acls: readonly Acl[]): Promise<ReadonlySet<string>> {
+  const unknown = acls.map(tryReadMembership).filter((name) => name !== undefined && TENANTS.get(image, name) === undefined);
+  return readSourceTenants(source, unknown);
+}
+
+export function describeMissingTenants(names: ReadonlySet<string>): LinkProblem[] {
+  if (names.size === 0) return [];
+  return [
+    {
+      code: "tenants-missing",
+      message: `this cluster lacks these tenants of the source, so their members would be ordinary users here, and their ACLs are not copied: ${listSome([...names])}`,
+      remedy: "create each with `weir tenant create NAME --adopt`",
+    },
+  ];
+}
