@@ -10,7 +10,9 @@ import {
 } from "../../config/tables/topic-table.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
 import { TABLE_POINTERS } from "../../metadata/tables/table-pointers.ts";
+import { findForeignTableName } from "../../metadata/tables/tenant-tables.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
@@ -55,6 +57,11 @@ export function findTableChangeError(
   const message = findTopicTableError(wanted);
   if (message !== undefined) return invalid(message);
   const isNewName = readTableMode(current) === undefined || readTableName({ name, configs: current }) !== readTableName(wanted);
+  // An undeletion uses the name also while the table is off. The table of an adopted topic keeps the name that it has.
+  const isBound = TABLE_BINDINGS.get(image, image.getTopic(name)?.topicId ?? "")?.name === readTableName(wanted);
+  const isNamed = isOn ? isNewName : changed.includes(TABLE_NAME_SETTING) && configs.has(TABLE_NAME_SETTING);
+  const foreign = isNamed && !isBound ? findForeignTableName(image, name, readTableName(wanted)) : undefined;
+  if (foreign !== undefined) return invalid(`${foreign.cause}. ${foreign.remedy}.`);
   const holder = isOn && isNewName ? findNameHolder(image, wanted) : undefined;
   return holder === undefined ? undefined : nameTaken(wanted, rights.isVisible(holder) ? holder : undefined);
 }

@@ -1,8 +1,9 @@
 /** Whether an undeleted topic gets the table of the deleted one, and with which `weir.table` settings. */
-import { isTableSetting, readTableMode, readTableName, TABLE_NAME_SETTING } from "../../config/tables/topic-table.ts";
+import { isTableSetting, readTableMode, readTableName, TABLE_NAME_SETTING, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { HiddenCause, type HiddenTopic, type ImageView } from "../../metadata/cluster-metadata.ts";
 import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
 import { BUILT_IN_IDENTITY } from "../../metadata/tables/table-pointers.ts";
+import { findForeignTableName } from "../../metadata/tables/tenant-tables.ts";
 import { findKeptTable } from "../../metadata/undelete/kept-tables.ts";
 import { findNameHolder } from "./table-topic.ts";
 import type { ForkOptions, PlannedFork } from "./topic-fork.ts";
@@ -24,9 +25,14 @@ export function inheritTable(image: ImageView, source: HiddenTopic, planned: Pla
   // Weir renames no table in an outside catalog.
   const isOutside = binding !== undefined && binding.catalog !== BUILT_IN_IDENTITY;
   if (isOutside && readTableName({ name, configs: inherited }) !== binding.name) inherited.set(TABLE_NAME_SETTING, binding.name);
-  if (findNameHolder(image, { name, configs: inherited }) !== undefined) inherited.delete(TABLE_NAME_SETTING);
+  const isForeign = (): boolean => findForeignTableName(image, name, readTableName({ name, configs: inherited })) !== undefined;
+  if (isForeign() || findNameHolder(image, { name, configs: inherited }) !== undefined) inherited.delete(TABLE_NAME_SETTING);
   const given = new Set(planned.request.configs.map((setting) => setting.name));
   const added = [...inherited].filter(([setting]) => !given.has(setting)).map(([setting, value]) => ({ name: setting, value }));
   if (!hasTable && readTableMode(inherited) === undefined) return undefined;
+  // With the table off, no later check would refuse the name that follows from the topic's.
+  const isOff = readTableMode(inherited) === undefined || given.has(TABLE_SETTING);
+  if (isOff && isForeign() && !planned.request.configs.some((each) => each.name === TABLE_NAME_SETTING && each.value?.trim()))
+    return undefined;
   return { ...planned, request: { ...planned.request, configs: [...added, ...planned.request.configs] }, leftTable: undefined };
 }

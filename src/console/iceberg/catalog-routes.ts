@@ -44,7 +44,7 @@ const ENDPOINTS = new Map<string, Route>([
 ]);
 
 /** Clients that do not read `endpoints` also send reports and ask for views. */
-const ROUTES = new Map<string, Route>([
+export const ROUTES = new Map<string, Route>([
   ...ENDPOINTS,
   ["GET /v1/config", describeCatalog],
   [`POST ${TABLE}/metrics`, noContent],

@@ -7,6 +7,7 @@ import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { getRegistryNote } from "../../metadata/registry-notes.ts";
 import { TABLE_BINDINGS, type TableBinding } from "../../metadata/tables/table-bindings.ts";
 import { TABLE_POINTERS } from "../../metadata/tables/table-pointers.ts";
+import { findForeignTableName } from "../../metadata/tables/tenant-tables.ts";
 import { AHEAD_PROPERTY, HOME_PROPERTY } from "../iceberg/table-properties.ts";
 import type { TableVersion } from "../iceberg/tables.ts";
 import { FIRST_SCHEMA } from "../rows/kafka-columns.ts";
@@ -31,6 +32,9 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
     const former = await tables.load(bound.name);
     if (isTableOf(ports, topicId, former) && former?.origin?.home === home) return { version: former, obstacle: stops.changedName(bound) };
   }
+  // The tenant may be newer than the setting.
+  const foreign = bound?.name === wanted.name ? undefined : findForeignTableName(metadata.image, topic.name, wanted.name);
+  if (foreign !== undefined) return { version: undefined, obstacle: stop("table-name-taken", foreign.cause, foreign.remedy) };
 
   const binder = new Binder(ports, topicId, bound, signal);
   let version = await tables.load(wanted.name);

@@ -1,13 +1,17 @@
 /** Who may give a topic a table, under which name, and what a fork inherits. */
 import { expect, test } from "bun:test";
 import { planTopic } from "../../../../src/api/topics/topic-creation.ts";
+import { inheritTable } from "../../../../src/api/topics/undeleted-table.ts";
 import { FORK_AT, FORK_LEFT_TABLE, FORK_SOURCE } from "../../../../src/config/fork-settings.ts";
+import { HiddenCause } from "../../../../src/metadata/cluster-metadata.ts";
+import { TABLE_BINDINGS } from "../../../../src/metadata/tables/table-bindings.ts";
 import { TABLE_POINTERS } from "../../../../src/metadata/tables/table-pointers.ts";
 import { ConfigResourceType } from "../../../../src/protocol/config-resource.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { alterConfigsApi, newAlterConfigsRequest } from "../../../../src/protocol/messages/alter-configs.ts";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../../src/protocol/messages/create-topics.ts";
 import { Operation } from "../../../../src/security/authorizer.ts";
+import { addTenant } from "../../support/add-tenant.ts";
 import { GuardedApi, SECURED, topicAcl } from "../../support/registry-guards.ts";
 
 const { NONE, INVALID_CONFIG, TOPIC_AUTHORIZATION_FAILED } = ErrorCodes;
@@ -101,4 +105,47 @@ test("settings that cannot work together are refused", async () => {
   expect(await api.create("_schemas", APPEND)).toMatchObject(invalid("cannot have a table"));
   expect(await api.create("x".repeat(201), APPEND)).toMatchObject(invalid("Set weir.table.name"));
   expect(await api.create("x".repeat(201), { ...APPEND, "weir.table.name": "x" })).toMatchObject(DONE);
+});
+
+test("only the topics of a tenant get tables that begin with its name, and the refusal does not show which exist", async () => {
+  const api = new GuardedApi(SECURED);
+  for (const name of ["a", "bank"]) await addTenant(api.metadata, name);
+  expect(await api.create("bank.pay", APPEND)).toMatchObject(DONE);
+  for (const name of ["a_b", "a-b", "A.b"]) expect(await api.create(name, APPEND)).toMatchObject(invalid("begin with a_ are reserved"));
+  expect(await api.create("a-b", { ...APPEND, "weir.table.name": "ab" })).toMatchObject(DONE);
+  expect(await api.create("other", { "weir.table.name": "bank_free" })).toMatchObject(invalid("begin with bank_ are reserved"));
+  api.connection.principal = "User:a.boss";
+  expect(await api.create("a.b", APPEND)).toMatchObject(DONE);
+  for (const table of ["bank_pay", "bank_free", "ab", "a"]) {
+    const refusal = { errorMessage: "The tables of the tenant a begin with a_. Set weir.table.name to such a name." };
+    expect(await api.alter("a.b", { "weir.table.name": table })).toMatchObject(refusal);
+    expect(await api.create("a.c", { "weir.table.name": table })).toMatchObject(refusal);
+  }
+  expect(await api.alter("a.b", { "weir.table.name": "A_sales" })).toMatchObject(DONE);
+});
+
+test("the table of an adopted topic keeps its name, also after it was off", async () => {
+  const api = new GuardedApi(SECURED);
+  const { topicId } = api.metadata.addTopic("shop.orders", 1, { "weir.table.name": "sales" });
+  const binding = { name: "sales", mode: "append", catalog: "built-in", boundAtMs: 1, wholeFrom: 0, uncompactedFrom: 0 };
+  await api.metadata.alterConfigs([TABLE_BINDINGS.change(api.metadata.image, topicId, [[topicId, binding]])]);
+  await addTenant(api.metadata, "shop");
+  expect(await api.alter("shop.orders", APPEND)).toMatchObject(DONE);
+});
+
+test("an undeleted topic takes no table's name from a tenant", async () => {
+  const api = new GuardedApi();
+  const { topicId } = api.metadata.addTopic("gone");
+  const binding = { name: "old", mode: "append", catalog: "built-in", boundAtMs: 1, wholeFrom: 0, uncompactedFrom: 0 };
+  await api.metadata.alterConfigs([TABLE_BINDINGS.change(api.metadata.image, topicId, [[topicId, binding]])]);
+  await addTenant(api.metadata, "shop");
+  const inherit = (name: string, settings: Record<string, string>) => {
+    const source = { topicId, name, configs: new Map(Object.entries(settings)), hidden: { cause: HiddenCause.DELETION } };
+    const planned = { request: { name, configs: [] }, settings: "inherited" };
+    return inheritTable(api.metadata.image, source as never, planned as never, {} as never)?.request.configs;
+  };
+  expect(inherit("gone", { "weir.table.name": "shop_x" })).toEqual([]);
+  expect(inherit("shop.gone", { "weir.table.name": "sales" })).toEqual([]);
+  expect(inherit("shop.gone", { "weir.table.name": "shop_x" })).toEqual(toList({ "weir.table.name": "shop_x" }));
+  expect(inherit("shop-gone", {})).toBeUndefined();
 });

@@ -6,6 +6,7 @@ import { type LoginParts, Logins } from "../../../../src/console/access/logins.t
 import type { ConsoleServices } from "../../../../src/console/console-services.ts";
 import { HttpAuthenticator } from "../../../../src/console/http-authenticator.ts";
 import { makeCatalogApp } from "../../../../src/console/iceberg/catalog-app.ts";
+import { answerRoute, ROUTES } from "../../../../src/console/iceberg/catalog-routes.ts";
 import { TABLE_POINTERS } from "../../../../src/metadata/tables/table-pointers.ts";
 import { ALLOW_ALL, type Authorizer, nameOf, Operation } from "../../../../src/security/authorizer.ts";
 import { CredentialStore } from "../../../../src/security/credential-store.ts";
@@ -13,9 +14,11 @@ import { OAuthExchange } from "../../../../src/security/sasl/oauth-exchange.ts";
 import { PasswordHasher } from "../../../../src/security/sasl/password-hasher.ts";
 import { PlainExchange } from "../../../../src/security/sasl/plain-exchange.ts";
 import { makeCredential, saltPassword } from "../../../../src/security/scram.ts";
+import { addTenant } from "../../support/add-tenant.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";
+import { GuardedApi, SECURED, topicAcl } from "../../support/registry-guards.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
 const TABLES = "/iceberg/v1/namespaces/kafka/tables";
@@ -309,4 +312,38 @@ test("a broker that takes no passwords takes no tokens that stand for one", asyn
     statuses.push((await scene.ask(TABLES, bearer(token))).status, (await scene.askToken({}, basic("vera:a:b"))).status);
   }
   expect(statuses).toEqual([200, 200, 401, 401]);
+});
+
+test.each([...ROUTES.keys()])("%s answers a member of a tenant as if nobody else had tables", async (route) => {
+  const [method = "", pattern = ""] = route.replace("/{prefix}", "").replace("{namespace}", "kafka").split(" ");
+  const askAll = async (existing: readonly string[]) => {
+    const api = new GuardedApi(SECURED);
+    const { metadata } = api;
+    await api.addAcls(topicAcl("*", Operation.ALL, "*"));
+    for (const name of ["shop", "bank"]) await addTenant(metadata, name);
+    for (const topic of existing) {
+      const name = topic.replace(".", "_");
+      const pointer = { topicId: metadata.addTopic(topic).topicId, location: `s3://lake/t/${name}`, metadataFile: "1.json" };
+      await metadata.alterConfigs([TABLE_POINTERS.change(metadata.image, name, [[name, pointer]])]);
+    }
+    const lending = new Scene(`${LOGIN} ${BUCKET} table.credentials.role=arn:aws:iam::1:role/r`).services;
+    const services = { ...lending, metadata, authorizer: api.services.authorizer } as unknown as ConsoleServices;
+    const answers: string[] = [];
+    for (const table of ["shop_orders", "bank_orders", "orders"]) {
+      const path = pattern.replace("{table}", table);
+      const request = new Request(`http://localhost${path}?pageSize=1`, { method });
+      const answer = answerRoute(services, { principal: "User:shop.app", host: "127.0.0.1" }, request, path);
+      answers.push(
+        await answer.then(
+          async (each) => `${each.status} ${await each.text()}`,
+          (problem) => `${JSON.stringify(problem)} ${problem}`,
+        ),
+      );
+    }
+    return answers;
+  };
+  const answers = await askAll(["shop.orders", "bank.orders", "orders"]);
+  expect(answers).toEqual(await askAll(["shop.orders"]));
+  if (!pattern.includes("/views/")) expect(answers[0]).toMatch(/^20[04] /);
+  if (pattern.endsWith("/credentials")) expect(answers[0]).toContain("User:shop.app at s3://lake/t/shop_orders");
 });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { findTopicTableError } from "../../../../src/config/tables/topic-table.ts";
 import { TABLE_BINDINGS } from "../../../../src/metadata/tables/table-bindings.ts";
+import { TENANTS } from "../../../../src/metadata/tables/tenants.ts";
 import { FIRST_SCHEMA } from "../../../../src/table/rows/kafka-columns.ts";
 import { CommitRig, MINUTE, type RigOptions, SECOND, TOPIC } from "./commit-rig.ts";
 
@@ -36,6 +37,17 @@ function expectStop(rig: CommitRig, code: string, topicId = TOPIC): void {
   expect(rig.describe(topicId)).toMatchObject({ state: "stopped", problem: { code } });
   expect([rig.jobs.log.length, rig.listLogged("table.stopped").length]).toEqual([jobs, 1]);
 }
+
+test("a name that has become a tenant's meanwhile stops a new table, and none that exists", () => {
+  const rig = startTable();
+  const { cluster } = rig;
+  rig.createTopic([1], {}, "shop_early");
+  rig.run(2 * SECOND);
+  cluster.alter(TENANTS.change(cluster.image, "shop", [["shop", { name: "shop", admins: [], limits: {}, isClosed: false }]]));
+  for (const name of ["shop_late", "shop.own"]) rig.createTopic([1], {}, name);
+  expectStop(rig, "table-name-taken", "shop_late");
+  expect(["shop_early", "shop.own"].map((name) => rig.describe(name)?.problem)).toEqual([null, null]);
+});
 
 describe("way 18:", () => {
   test("of two topics that derive one name, the first keeps it, also while it is off", () => {
