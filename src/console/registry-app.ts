@@ -49,7 +49,9 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
       const charge = (bytes: number): void => void taken.push(bodies.take(who, bytes));
       const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
       taken.push(await (method === "GET" ? reads : others).wait(who, clock, TURN_WITHIN_MS));
-      return toRegistryResponse(await registry.ask({ method, target, body }, { principal: login.principal, groups: login.groups, host }));
+      // Only the console's pages have a cookie.
+      const asked = { method, target, body, ...(login.by === "cookie" && { hasStoredNames: true }) };
+      return toRegistryResponse(await registry.ask(asked, { principal: login.principal, groups: login.groups, host }));
     } finally {
       for (const giveBack of taken) giveBack();
     }

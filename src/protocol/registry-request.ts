@@ -21,6 +21,8 @@ export interface RegistryRequest {
   readonly target: string;
   /** JSON, or empty. */
   readonly body: Uint8Array;
+  /** Set by the broker for `weir` and the console. A member of the tenant `shop` then means its topic `orders` by `shop.orders-value`. */
+  readonly hasStoredNames?: boolean;
 }
 
 export interface RegistryAnswer {

@@ -1,14 +1,16 @@
 /**
  * Who may do what with a subject. The subjects `T-key` and `T-value` follow the ACLs of the topic `T`. Any other subject is the topic
- * resource `subject:NAME`, which no topic can be called.
+ * resource `subject:NAME`, which no topic can be called. In the context of a tenant, both have the tenant's prefix.
  *
  * Protobuf serializers register each import under its path. So an ALLOW for WRITE on the literal resource `subject:*.proto` lets its
  * holder read and register every subject that ends in `.proto`, unless an ACL denies that on the subject.
  */
+import { toTenantPrefix } from "../metadata/tables/tenants.ts";
 import { PROTO_IMPORTS } from "../security/acl.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, nameOf, Operation, type Who } from "../security/authorizer.ts";
 import type { Caller } from "./cluster/registry-call.ts";
 import { quote, RegistryError } from "./registry-error.ts";
+import type { TenantSubjects } from "./tenant-subjects.ts";
 
 /** Any one of the operations allows the action. Kafka's READ, WRITE, DELETE and ALTER include DESCRIBE. */
 const OPERATIONS = {
@@ -30,17 +32,14 @@ const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
 
 /** In the audit log. */
 const API_NAME = "SchemaRegistry";
-const TOPIC_SUBJECT = /^([\w.-]{1,249})-(?:key|value)$/;
-
-export function toResourceName(subject: string): string {
-  return TOPIC_SUBJECT.exec(subject)?.[1] ?? `subject:${subject}`;
-}
 
 export class RegistryRights {
   readonly #authorizer: Authorizer;
   readonly #caller: Caller;
+  readonly #names: TenantSubjects;
 
-  constructor(authorizer: Authorizer, caller: Caller) {
+  constructor(authorizer: Authorizer, caller: Caller, names: TenantSubjects) {
+    this.#names = names;
     this.#authorizer = authorizer;
     this.#caller = caller;
   }
@@ -52,8 +51,9 @@ export class RegistryRights {
   /** A "no" is not logged. */
   may(action: Action, subject: string): boolean {
     const caller = this.#caller;
+    if (this.#names.isOutside(subject)) return false;
     if (caller === "broker" || !this.#authorizer.isEnabled) return true;
-    const name = toResourceName(subject);
+    const name = this.#names.toResourceName(subject);
     if (this.#mayAsImport(caller, action, subject)) return true;
     return OPERATIONS[action].some((operation) => this.#authorizer.isAllowed(caller, operation, AclResource.TOPIC, name, true));
   }
@@ -61,9 +61,10 @@ export class RegistryRights {
   /** Throws a RegistryError. `shown`: what the refusal names instead of a subject that the caller must not learn. */
   demand(action: Action, subject: string, shown?: string): void {
     const caller = this.#caller;
+    this.demandInside(subject);
     if (caller === "broker" || !this.#authorizer.isEnabled) return;
     const operations = OPERATIONS[action];
-    const name = toResourceName(subject);
+    const name = this.#names.toResourceName(subject);
     // With authorizer.log.only a quiet question is always answered with yes, and the missing ACL would not be logged.
     const isStated = (operation: Operation): boolean =>
       this.#authorizer.findStated(caller, operation, AclResource.TOPIC, name) === "allowed";
@@ -73,6 +74,31 @@ export class RegistryRights {
     const what = shown ?? `${action === "register" ? "a schema under " : ""}subject ${quote(subject)}`;
     const where = shown === undefined ? `topic ${quote(name)}` : "the topic of one of its subjects";
     throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${action} ${what}. That needs ${needed} on ${where}.`);
+  }
+
+  /** For a subject or a context. The refusal is the same whoever has it. Throws a RegistryError. */
+  demandInside(subject: string): void {
+    const [caller, names] = [this.#caller, this.#names];
+    if (caller === "broker" || !names.isOutside(subject)) return;
+    // For the audit log.
+    this.#authorizer.isAllowed(caller, Operation.DESCRIBE, AclResource.TOPIC, names.toResourceName(subject), false, API_NAME);
+    const who = `${quote(caller.principal)} is a member of the tenant ${names.member}`;
+    throw new RegistryError("FORBIDDEN", `${who}, and can use only the context ${names.home}. Leave out the context.`);
+  }
+
+  /** Whether `scope` is the context of a tenant that the caller administers. */
+  administers(scope: string): boolean {
+    const [caller, tenant] = [this.#caller, this.#names.findTenant(scope)];
+    return caller !== "broker" && this.#authorizer.listAdministered(caller).some(({ name }) => name === tenant);
+  }
+
+  /** For the settings of a context, or of the registry. Throws a RegistryError. */
+  demandContext(scope: string, what: string): void {
+    this.demandInside(scope);
+    if (this.administers(scope)) return;
+    const { member } = this.#names;
+    if (member === undefined) this.demandCluster(what);
+    else throw new RegistryError("FORBIDDEN", `Only an administrator of the tenant ${member} may ${what}.`);
   }
 
   /** For what affects the subjects of others. Throws a RegistryError. */
@@ -87,9 +113,9 @@ export class RegistryRights {
     const operations = IMPORT_OPERATIONS[action];
     if (operations === undefined || !subject.endsWith(".proto")) return false;
     const authorizer = this.#authorizer;
-    if (authorizer.findStated(caller, Operation.WRITE, AclResource.TOPIC, PROTO_IMPORTS, true) !== "allowed") return false;
-    return operations.every(
-      (operation) => authorizer.findStated(caller, operation, AclResource.TOPIC, toResourceName(subject)) !== "denied",
-    );
+    const [tenant, name] = [this.#names.findTenant(subject), this.#names.toResourceName(subject)];
+    const imports = (tenant === undefined ? "" : toTenantPrefix(tenant)) + PROTO_IMPORTS;
+    if (authorizer.findStated(caller, Operation.WRITE, AclResource.TOPIC, imports, true) !== "allowed") return false;
+    return operations.every((operation) => authorizer.findStated(caller, operation, AclResource.TOPIC, name) !== "denied");
   }
 }

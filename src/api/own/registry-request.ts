@@ -15,5 +15,5 @@ export const REGISTRY_SERVICE: OwnService<RegistryRequest, RegistryAnswer> = {
   answer: ({ registry }, request, { connection: { principal, host, groups } }) =>
     request.method === ""
       ? answerError(RegistryErrorCodes.BAD_REQUEST, "The tagged field does not begin with a method, a path and a line feed.")
-      : registry.ask(request, { principal, host, groups }),
+      : registry.ask({ ...request, hasStoredNames: true }, { principal, host, groups }),
 };

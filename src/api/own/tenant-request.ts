@@ -19,6 +19,7 @@ import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import { CHANGE_TENANTS, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
+import { findTakenName } from "../tenants/taken-names.ts";
 import type { OwnService } from "./own-service.ts";
 import { findQuestionError, MAX_ADMINS, refuse } from "./tenant-question.ts";
 
@@ -72,6 +73,8 @@ function change(services: ApiServices, question: TenantChange, asker: string): P
     const tenant = applySettings(base, settings);
     const refusal = (isNew ? findCreationError(services, tenant, asker) : undefined) ?? findAdminError(image, base, tenant, settings);
     if (refusal !== undefined) return refusal;
+    const taken = isNew ? await findTakenName(services, name, tenant.adopts === true) : undefined;
+    if (taken !== undefined) return taken;
     const [outcome] = await metadata.alterConfigs([TENANTS.change(image, name, [[name, tenant]])], deadlineMs);
     if (outcome !== "done") return "conflict";
     const fields = { tenant: name, admins: tenant.admins.join(","), isClosed: tenant.isClosed, ...tenant.limits };

@@ -51,7 +51,8 @@ export class SchemaCache {
     let step = walk.next();
     while (!step.done) {
       const [from, reference] = step.value;
-      const qualified = qualifyReference(from, reference.subject);
+      // For a member of a tenant, ":.:NAME" is another subject than NAME.
+      const qualified = reference.subject.startsWith(":.:") ? reference.subject : qualifyReference(from, reference.subject);
       const target = await this.#readVersion(qualified, reference.version);
       step = walk.next({ subject: qualified, text: target.schema, references: target.references });
     }

@@ -19,6 +19,7 @@ import {
 import { NOT_NOW, notNow } from "../registry-error.ts";
 import type { RegistryOptions } from "../registry-options.ts";
 import { RegistryRights } from "../registry-rights.ts";
+import { TenantSubjects } from "../tenant-subjects.ts";
 import { LastingAnswers } from "./lasting-answers.ts";
 import type { Owner } from "./owner.ts";
 import { type Caller, REGISTRY_CALL, type RegistryCall, type RegistryReply } from "./registry-call.ts";
@@ -53,16 +54,18 @@ export class Forwarding {
     this.#owner = owner;
   }
 
-  async ask({ method, target, body }: RegistryRequest, who: Caller): Promise<RegistryAnswer> {
+  async ask({ method, target, body, hasStoredNames }: RegistryRequest, who: Caller): Promise<RegistryAnswer> {
     if (body.length > MAX_REGISTRY_REQUEST_BYTES || target.length > MAX_TARGET_LENGTH) {
       const limits = `${MAX_REGISTRY_REQUEST_BYTES} bytes in its body and ${MAX_TARGET_LENGTH} in its URL`;
       return answerError(RegistryErrorCodes.TOO_LARGE, `A request may have at most ${limits}.`);
     }
-    const { clock, authorizer } = this.#options;
+    const { clock, authorizer, metadata } = this.#options;
     const caller = who === "broker" ? who : { principal: who.principal, host: who.host, groups: who.groups };
     const startedMs = clock.monotonicMs();
-    const found = method === "GET" ? this.#getLasting().get(target) : undefined;
-    const known = found !== undefined && new RegistryRights(authorizer, caller).may("read", found.subject) ? found : undefined;
+    const names = new TenantSubjects(metadata.image, caller);
+    const request = { method, target, body, caller, ...(names.member !== undefined && hasStoredNames && { hasStoredNames }) };
+    const found = method === "GET" ? this.#getLasting().get(this.#toKey(request)) : undefined;
+    const known = found !== undefined && new RegistryRights(authorizer, caller, names).may("read", found.subject) ? found : undefined;
     if (known !== undefined && startedMs - known.keptAtMs < TRUSTED_MS) return known.answer;
     const failures: Trouble[] = [];
     // The answer to a registration repeats its schema.
@@ -71,7 +74,7 @@ export class Forwarding {
     for (;;) {
       const withinMs = Math.ceil(startedMs + (known === undefined ? ANSWER_WITHIN_MS : LOOK_EVERY_MS) - clock.monotonicMs());
       try {
-        const { status, body: answered } = await this.#askOnce({ method, target, body, caller, withinMs, roomBytes }, lane);
+        const { status, body: answered } = await this.#askOnce({ ...request, withinMs, roomBytes }, lane);
         if (status !== RegistryErrorCodes.TOO_LARGE || roomBytes === MAX_REGISTRY_ANSWER_BYTES) return { status, body: answered };
         roomBytes = Math.min(ROOM_GROWTH * roomBytes, MAX_REGISTRY_ANSWER_BYTES);
         lane = "large";
@@ -102,6 +105,11 @@ export class Forwarding {
     return this.#lasting;
   }
 
+  /** The same target has another answer in each tenant. */
+  #toKey({ target, caller, hasStoredNames = false }: Pick<RegistryCall, "target" | "caller" | "hasStoredNames">): string {
+    return `${new TenantSubjects(this.#options.metadata.image, caller).home} ${hasStoredNames} ${target}`;
+  }
+
   /** Undefined: there is no topic. -1: it has no owner. */
   #getOwner(): number | undefined {
     const { image } = this.#options.metadata;
@@ -123,8 +131,8 @@ export class Forwarding {
     if (reply.lasting?.purges === getRegistryNote(metadata.image, "purges")) {
       // The decoded body may be a view of a larger buffer.
       const answer = { status: reply.status, body: reply.body.slice() };
-      this.#getLasting().set(call.target, { answer, subject: reply.lasting.subject, keptAtMs: clock.monotonicMs() });
-    } else if (call.method === "GET" && reply.status === 404) this.#lasting.delete(call.target);
+      this.#getLasting().set(this.#toKey(call), { answer, subject: reply.lasting.subject, keptAtMs: clock.monotonicMs() });
+    } else if (call.method === "GET" && reply.status === 404) this.#lasting.delete(this.#toKey(call));
     return reply;
   }
 

@@ -8,7 +8,7 @@ import { isTooDeep, MAX_INT32 } from "../state/stored-records.ts";
 import type { Asked, VersionName } from "../work/asked.ts";
 
 export interface RouteRequest extends Asked {
-  /** Of the path's prefix `/contexts/NAME`, or the default one. */
+  /** Of the path's prefix `/contexts/NAME`, or else the caller's own. */
   readonly context: string;
   /** The path or its subject names a context, perhaps the default one. */
   readonly namesContext: boolean;
@@ -23,6 +23,11 @@ export interface RouteRequest extends Asked {
   readonly clusterId: string;
   /** The version of this program. */
   readonly release: { readonly version: string; readonly commitId: string };
+}
+
+/** Whether the caller reads and writes the references of `subject` as its own subjects, and not as those of that subject's context. */
+export function translatesReferences({ names, namesContext }: RouteRequest, subject: string): boolean {
+  return names.member !== undefined || (!namesContext && names.isInTenantContext(subject));
 }
 
 /** An answer that is text already. Any other result of a route is sent as JSON. */

@@ -6,6 +6,7 @@ import { quote, RegistryError } from "../registry-error.ts";
 import type { RegistryOptions } from "../registry-options.ts";
 import { RegistryRights } from "../registry-rights.ts";
 import type { RegistryStore } from "../state/registry-store.ts";
+import { TenantSubjects } from "../tenant-subjects.ts";
 import { VALIDATION_ROUTES } from "../validation/id-route.ts";
 import { expectRoom, type RouteRequest, type Routes, refuseMistyped, Written } from "./route.ts";
 import { SCHEMA_ROUTES } from "./schema-routes.ts";
@@ -32,12 +33,12 @@ const PARAMETERS = [
 
 const splitPath = (path: string): string[] => path.split("/").filter((segment) => segment !== "");
 
-const ROUTES = Object.entries({ ...ROOT_ROUTES, ...SCHEMA_ROUTES, ...SUBJECT_ROUTES, ...SETTING_ROUTES, ...VALIDATION_ROUTES }).map(
-  ([name, run]) => {
-    const [method = "", path = ""] = name.split(" ");
-    return { method, pattern: splitPath(path), run };
-  },
-);
+export const ALL_ROUTES: Routes = { ...ROOT_ROUTES, ...SCHEMA_ROUTES, ...SUBJECT_ROUTES, ...SETTING_ROUTES, ...VALIDATION_ROUTES };
+
+const ROUTES = Object.entries(ALL_ROUTES).map(([name, run]) => {
+  const [method = "", path = ""] = name.split(" ");
+  return { method, pattern: splitPath(path), run };
+});
 
 function decodeSegment(segment: string): string {
   try {
@@ -47,11 +48,11 @@ function decodeSegment(segment: string): string {
   }
 }
 
-/** Throws a RegistryError. */
-function findRoute(method: string, path: string) {
+/** `home`: the context that is the default one for the caller. Throws a RegistryError. */
+function findRoute(method: string, path: string, home: string) {
   const all = splitPath(path).map(decodeSegment);
   const named = all[0] === "contexts" && all.length > 2 ? all[1] : undefined;
-  const context = named === undefined ? DEFAULT_CONTEXT : toContext(named);
+  const context = named === undefined || toContext(named) === DEFAULT_CONTEXT ? home : toContext(named);
   const segments = named === undefined ? all : all.slice(2);
   const fitting = ROUTES.filter(
     ({ pattern }) => pattern.length === segments.length && pattern.every((part, index) => part[0] === ":" || part === segments[index]),
@@ -67,30 +68,35 @@ function findRoute(method: string, path: string) {
   }
   const written = segments[route.pattern.indexOf(":subject")] ?? "";
   const namesContext = named !== undefined || written.startsWith(":.");
-  const subject = qualify(written, context);
   const parameter = segments[route.pattern.findIndex((part) => part[0] === ":" && part !== ":subject")] ?? "";
-  return { run: route.run, context, namesContext, subject, parameter };
+  return { run: route.run, context, namesContext, written, parameter };
 }
 
 /** Rejects with a RegistryError or a Trouble. `subject`: as in `Written`. */
 export async function answerRequest(
-  { method, target, body, caller, roomBytes }: RegistryCall,
+  { method, target, body, caller, roomBytes, hasStoredNames }: RegistryCall,
   { authorizer, config, clock, logger, getDecoder, metadata, release }: RegistryOptions,
   openStore: () => Promise<RegistryStore>,
 ): Promise<RegistryAnswer & { readonly subject?: string | undefined }> {
   const queryAt = target.includes("?") ? target.indexOf("?") : target.length;
-  const { run, ...path } = findRoute(method, target.slice(0, queryAt));
+  const names = new TenantSubjects(metadata.image, caller, hasStoredNames);
+  const rights = new RegistryRights(authorizer, caller, names);
+  const { run, written, ...path } = findRoute(method, target.slice(0, queryAt), names.home);
+  rights.demandInside(qualify("", path.context));
   const query = new URLSearchParams(target.slice(queryAt));
   refuseMistyped("parameter", query.keys(), PARAMETERS);
   const who = caller === "broker" ? { principal: "broker" } : caller;
+  const store = await openStore();
   const request: RouteRequest = {
-    ...(await openStore()),
+    ...store,
     ...path,
+    subject: names.read(written, store.state, path.context),
     query,
     wantsShortMaps: query.get("maps") === "short",
     body,
     roomBytes,
-    rights: new RegistryRights(authorizer, caller),
+    rights,
+    names,
     config,
     clock,
     getDecoder,

@@ -9,7 +9,7 @@ import { Candidate } from "../work/candidate.ts";
 import { listRules, mergeAll } from "../work/contracts.ts";
 import type { Registration } from "../work/registration.ts";
 import { askDecoder, invalidSchema, toSource } from "../work/sources.ts";
-import { getFlag, parseBody, type RouteRequest } from "./route.ts";
+import { getFlag, parseBody, type RouteRequest, translatesReferences } from "./route.ts";
 
 /** Some tools write a number as text. */
 const Int32 = z.preprocess(
@@ -65,13 +65,17 @@ async function changeTags(request: RouteRequest, subject: string, content: Schem
 
 /** A request without a schema changes the contract or the tags of the latest one. Rejects with a RegistryError. */
 export async function readRegistration(request: RouteRequest, subject: string): Promise<Registration> {
-  const { state, getDecoder } = request;
+  const { state, getDecoder, names } = request;
+  request.rights.demandInside(subject);
   const body = parseBody(request, SchemaBody, "INVALID_SCHEMA");
   const contract = { metadata: body.metadata ?? undefined, ruleSet: body.ruleSet ?? undefined };
   const changes = [...toChanges("add", body.schemaTagsToAdd), ...toChanges("remove", body.schemaTagsToRemove)];
   const latest = state.getVersions(subject).findLast(isLive)?.content;
   const changesLatest = (contract.metadata ?? contract.ruleSet) !== undefined || changes.length > 0 || body.version === -1;
-  const own = body.schema ? { type: body.schemaType ?? "AVRO", text: body.schema, references: body.references ?? [] } : undefined;
+  const references = (body.references ?? []).map((each) =>
+    translatesReferences(request, subject) ? { ...each, subject: names.readReference(subject, each.subject, state) } : each,
+  );
+  const own = body.schema ? { type: body.schemaType ?? "AVRO", text: body.schema, references } : undefined;
   const schema = own ?? (changesLatest ? latest : undefined);
   if (schema === undefined) throw invalidSchema('the request has no field "schema", or it is empty');
   if (body.propagateSchemaTags && latest?.type === schema.type) {

@@ -9,7 +9,7 @@ import { findReadingRight, isLive } from "../work/asked.ts";
 import { listRules } from "../work/contracts.ts";
 import { deleteContext } from "../work/deletion.ts";
 import { getFlag, getText, type RouteRequest, type Routes, Written, writeList } from "./route.ts";
-import { formatText, readDeletedFilter, readPrefixFilter, showAsAsked, showVersion } from "./show-schema.ts";
+import { formatText, readDeletedFilter, readPrefixFilter, showAsAsked, showSubject, showVersion } from "./show-schema.ts";
 
 interface Found {
   /** All have the same schema. */
@@ -22,21 +22,42 @@ interface Found {
 
 /** The parameter `subject` chooses the context. If it names none, the id may be of any context that has that subject. */
 function findById(request: RouteRequest): Found {
-  const { state, parameter } = request;
+  const { state, parameter, names } = request;
   const all = /^\d{1,10}$/.test(parameter) ? state.findById(Number(parameter)) : [];
   const named = getText(request, "subject") ?? "";
+  const meant = names.read(named, state, request.context);
+  const namesContext = request.namesContext || named.startsWith(":.");
+  const tenant = names.member ?? (namesContext ? undefined : names.findTenant(meant));
+  if (tenant !== undefined) return findForTenant(request, all, tenant, meant);
   const inContext = (context: string): readonly Version[] => all.filter(({ subject }) => getContext(subject) === context);
   const versions = inContext(getContext(qualify(named, request.context)));
   const hasName = ({ subject }: Version): boolean => named === "" || splitSubject(subject).name === splitSubject(named).name;
   // Imported contexts may each have this id, for different schemas.
-  const maySearch = !versions.some(hasName) && !request.namesContext && !named.startsWith(":.");
-  const other = maySearch ? all.find(hasName) : undefined;
+  const maySearch = !versions.some(hasName) && !namesContext;
+  const other = maySearch ? all.find((each) => hasName(each) && (named === "" || !names.isInTenantContext(each.subject))) : undefined;
   if (other === undefined) return expectReadable(request, versions, hasName);
   return { ...expectReadable(request, inContext(getContext(other.subject)), hasName), lastingBy: undefined };
 }
 
+/** For a member, no other schema exists. Others may write a tenant's topic with schemas that belong to no tenant. */
+function findForTenant(request: RouteRequest, all: readonly Version[], tenant: string, meant: string): Found {
+  const { names } = request;
+  const own = all.filter(({ subject }) => names.findTenant(subject) === tenant);
+  const usable = own.length > 0 || names.member !== undefined ? own : all.filter(({ subject }) => names.findTenant(subject) === undefined);
+  // After "not found", clients ask again without the subject.
+  if (usable.length === 0 && all.length > 0 && names.member === undefined) {
+    throw new RegistryError("FORBIDDEN", `Schema ${request.parameter} belongs to another tenant than subject ${quote(meant)}.`);
+  }
+  const isMeant = ({ subject }: Version): boolean => subject === meant;
+  const first = usable.find(isMeant) ?? usable.find(({ subject }) => names.isInTenantContext(subject)) ?? usable[0];
+  const versions = usable.filter(({ subject }) => getContext(subject) === getContext(first!.subject));
+  const found = expectReadable(request, versions, isMeant);
+  return own.length > 0 ? found : { ...found, lastingBy: undefined };
+}
+
 function findByGuid(request: RouteRequest): Found {
-  return expectReadable(request, request.state.findByGuid(request.parameter.toLowerCase()), () => true);
+  const all = request.state.findByGuid(request.parameter.toLowerCase()).filter(({ subject }) => !request.names.isOutside(subject));
+  return expectReadable(request, all, () => true);
 }
 
 function expectReadable(request: RouteRequest, all: readonly Version[], isPreferred: (version: Version) => boolean): Found {
@@ -57,8 +78,14 @@ function expectReadable(request: RouteRequest, all: readonly Version[], isPrefer
 /** `where`: further fields of the answer. */
 async function writeSchema(request: RouteRequest, { first, lastingBy }: Found, where: object): Promise<Written> {
   const shown = { ...where, ...(await showAsAsked(request, first)) };
-  if (getFlag(request, "fetchMaxId")) return new Written(JSON.stringify({ ...shown, maxId: request.state.highestId }));
+  if (getFlag(request, "fetchMaxId")) return new Written(JSON.stringify({ ...shown, maxId: findHighestId(request) }));
   return new Written(JSON.stringify(shown), lastingBy);
+}
+
+function findHighestId({ state, names }: RouteRequest): number {
+  if (names.member === undefined) return state.highestId;
+  const own = state.listSubjects().flatMap((subject) => (names.isOutside(subject) ? [] : state.getVersions(subject)));
+  return own.reduce((highest, { id }) => Math.max(highest, id), 0);
 }
 
 /** The versions of an id that the caller may see. */
@@ -80,16 +107,20 @@ function listSchemas(request: RouteRequest): Promise<Written> {
     const aliases = aliasesBySubject.get(subject);
     if (!(hasPrefix(subject) || aliases?.some(hasPrefix)) || !rights.may("read", subject)) return [];
     const versions = state.getVersions(subject).filter(({ isDeleted }) => isWanted(isDeleted));
-    return versions.slice(isLatestOnly ? -1 : 0).flatMap((each) => (hasRule(each) ? { ...showVersion(each), aliases } : []));
+    const shown = aliases?.map((alias) => showSubject(request, alias));
+    return versions
+      .slice(isLatestOnly ? -1 : 0)
+      .flatMap((each) => (hasRule(each) ? { ...showVersion(request, each), aliases: shown } : []));
   });
 }
 
 function listContexts(request: RouteRequest): Promise<Written> {
-  const shown = new Set([DEFAULT_CONTEXT]);
+  const { home } = request.names;
+  const shown = new Set([DEFAULT_CONTEXT, home]);
   const prefix = getText(request, "contextPrefix") ?? "";
-  // "" stands for the default context, which always exists.
+  // "" stands for the caller's own context, which always exists.
   return writeList(request, ["", ...request.state.listSubjects()], (subject) => {
-    const context = getContext(subject);
+    const context = subject === "" ? home : getContext(subject);
     if (subject !== "" && (shown.has(context) || !request.rights.may("list", subject))) return [];
     shown.add(context);
     return context.startsWith(prefix) || context.startsWith(`.${prefix}`) ? [context] : [];
@@ -102,15 +133,16 @@ export const SCHEMA_ROUTES: Routes = {
   "GET /schemas/ids/:id": (request) => {
     const found = findById(request);
     const { subject, version, guid } = found.first;
-    return writeSchema(request, found, { subject, version, guid });
+    return writeSchema(request, found, { subject: showSubject(request, subject), version, guid });
   },
   "GET /schemas/ids/:id/schema": async (request) => {
     const { first, lastingBy } = findById(request);
     return new Written(await formatText(request, first), lastingBy);
   },
   "GET /schemas/ids/:id/subjects": (request) =>
-    writeList(request, [...new Set(listUses(request).map(({ subject }) => subject))], (subject) => [subject]),
-  "GET /schemas/ids/:id/versions": (request) => writeList(request, listUses(request), ({ subject, version }) => [{ subject, version }]),
+    writeList(request, [...new Set(listUses(request).map(({ subject }) => subject))], (subject) => [showSubject(request, subject)]),
+  "GET /schemas/ids/:id/versions": (request) =>
+    writeList(request, listUses(request), ({ subject, version }) => [{ subject: showSubject(request, subject), version }]),
   "GET /schemas/guids/:guid": (request) => writeSchema(request, findByGuid(request), { guid: request.parameter.toLowerCase() }),
   "GET /schemas/guids/:guid/ids": (request) => {
     const versions = findByGuid(request).versions.filter((each) => findReadingRight(request, [each]) !== undefined);

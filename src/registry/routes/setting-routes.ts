@@ -1,4 +1,4 @@
-/** The routes below /config and /mode. Without a subject they are about the whole registry, or about the context of the path. */
+/** The routes below /config and /mode. Without a subject they are about the whole registry, or about the context of the path or of a member. */
 
 import { z } from "zod";
 import { isObject, type JsonObject } from "../../base/text/json.ts";
@@ -10,7 +10,7 @@ import { getConfig, getMode, showSetting } from "../state/settings.ts";
 import type { SettingKind } from "../state/stored-records.ts";
 import { expectWritable, isLive, subjectNotFound } from "../work/asked.ts";
 import { checkContractPart } from "../work/contract-shapes.ts";
-import { getFlag, parseBody, type RouteRequest, type Routes } from "./route.ts";
+import { getFlag, parseBody, type RouteRequest, type Routes, translatesReferences } from "./route.ts";
 
 const toUpperCase = (value: unknown): unknown => (typeof value === "string" ? value.toUpperCase() : value);
 const Level = z.preprocess(toUpperCase, z.enum(LEVELS, `it must be one of ${LEVELS.join(", ")}`).nullish());
@@ -44,10 +44,12 @@ const NOT_SET = {
 
 const isContext = (subject: string): boolean => splitSubject(subject).name === "";
 const isWithin = (subject: string, scope: string): boolean => scope === GLOBAL_SCOPE || getContext(subject) === getContext(scope);
+/** For the caller it is the whole registry, which always has settings. */
+const isRoot = ({ subject, names }: RouteRequest): boolean => subject === qualify("", names.home);
 const nameScope = (subject: string): string => (subject === "" ? "the registry" : quote(subject));
 
 function demandChange({ rights, subject }: RouteRequest): void {
-  if (isContext(subject)) rights.demandCluster(`configure ${nameScope(subject)}`);
+  if (isContext(subject)) rights.demandContext(subject, `configure ${nameScope(subject)}`);
   else rights.demand("configure", subject);
   checkSubject(subject, true);
 }
@@ -55,12 +57,22 @@ function demandChange({ rights, subject }: RouteRequest): void {
 /** `inForce`: with what the subject inherits. */
 function showOne(request: RouteRequest, kind: SettingKind, inForce: JsonObject): JsonObject {
   const { state, rights, subject } = request;
-  if (!isContext(subject)) rights.demand("read the settings of", subject);
-  if (subject === "" || getFlag(request, "defaultToGlobal")) return inForce;
+  if (isContext(subject)) rights.demandInside(subject);
+  else rights.demand("read the settings of", subject);
+  if (isRoot(request) || getFlag(request, "defaultToGlobal")) return inForce;
   const own = state.getSetting(kind, subject);
   if (own !== undefined) return showSetting(own);
   const [code, what] = NOT_SET[kind];
   throw new RegistryError(code, `Subject ${quote(subject)} does not have subject-level ${what} configured`);
+}
+
+/** A table shows the schemas of an alias without a question for rights. So an alias out of a tenant needs the right to read them. */
+function readAlias(request: RouteRequest, written: string): string {
+  const { names, rights, state, subject } = request;
+  const alias = translatesReferences(request, subject) ? names.readReference(subject, written, state) : written;
+  const target = qualify(alias, getContext(subject));
+  if (names.findTenant(target) !== names.findTenant(subject)) rights.demand("read", target);
+  return alias;
 }
 
 /** Fields that the request does not name keep their values, and null removes one. */
@@ -88,6 +100,7 @@ function putConfig(request: RouteRequest): Promise<JsonObject> {
   }
   if (rest.alias) checkSubject(qualify(rest.alias, getContext(subject)));
   if (rest.alias && isContext(subject)) throw new RegistryError("OPERATION_NOT_PERMITTED", "Only a subject can be an alias.");
+  if (rest.alias) changes.alias = readAlias(request, rest.alias);
   return request.change(async ({ write }) => {
     expectWritable(state, subject);
     const value = { ...state.getSetting("CONFIG", subject), ...changes };
@@ -130,7 +143,7 @@ function deleteSetting(request: RouteRequest, kind: SettingKind, inForce: JsonOb
     const own = state.getSetting(kind, subject);
     const inner = isRecursive ? state.listScopes(kind).filter((each) => !isContext(each) && isWithin(each, subject)) : [];
     const scopes = own === undefined ? inner : [...inner, subject];
-    if (scopes.length === 0 && subject === "") return inForce;
+    if (scopes.length === 0 && isRoot(request)) return inForce;
     if (scopes.length === 0) throw subjectNotFound(subject);
     if (kind === "CONFIG") expectWritable(state, subject);
     await write(scopes.map((scope) => ({ kind, subject: scope, value: null })));

@@ -2,21 +2,36 @@
 import type { SchemaForm, SchemaType } from "../../schema/schema.ts";
 import { getContext, qualify, splitSubject } from "../../schema/subject-names.ts";
 import type { Version } from "../state/registry-state.ts";
-import { showContent } from "../state/stored-records.ts";
+import { type Reference, showContent } from "../state/stored-records.ts";
 import { askDecoder, printSchema, toSource } from "../work/sources.ts";
-import { getFlag, getText, type RouteRequest, refuseMistyped } from "./route.ts";
+import { getFlag, getText, type RouteRequest, refuseMistyped, translatesReferences } from "./route.ts";
 
-export function showVersion({ subject, version, id, guid, content, isDeleted }: Version) {
-  return { subject, version, id, guid, ...showContent(content), deleted: isDeleted || undefined };
+export function showVersion(request: RouteRequest, shown: Version) {
+  const { subject, version, id, guid, content, isDeleted } = shown;
+  const references = request.names.member === undefined ? content.references : showReferences(request, shown);
+  return {
+    subject: showSubject(request, subject),
+    version,
+    id,
+    guid,
+    ...showContent({ ...content, references }),
+    deleted: isDeleted || undefined,
+  };
+}
+
+export const showSubject = ({ names, state }: RouteRequest, subject: string): string => names.show(subject, state);
+
+function showReferences({ names, state }: RouteRequest, { subject, content }: Version): readonly Reference[] {
+  return content.references.map((each) => ({ ...each, subject: names.showReference(subject, each.subject, state) }));
 }
 
 /** The content, as the parameters `format`, `referenceFormat` and `findTags` ask for it. */
 export async function showAsAsked(request: RouteRequest, version: Version) {
   const { subject, content } = version;
   const isQualified = (getText(request, "referenceFormat") ?? getText(request, "reference_format"))?.toLowerCase() === "qualified";
-  const references = content.references.map((each) =>
-    isQualified ? { ...each, subject: qualify(each.subject, getContext(subject)) } : each,
-  );
+  const references = translatesReferences(request, subject)
+    ? showReferences(request, version)
+    : content.references.map((each) => (isQualified ? { ...each, subject: qualify(each.subject, getContext(subject)) } : each));
   const shown = showContent({ ...content, references, text: await formatText(request, version) });
   const wanted = request.query.getAll("findTags");
   if (wanted.length === 0) return shown;
@@ -54,6 +69,10 @@ export function readDeletedFilter(request: RouteRequest): (isDeleted: boolean) =
 /** By the parameter `subjectPrefix`. ":*:" before it stands for all contexts, and is the default. */
 export function readPrefixFilter(request: RouteRequest): (subject: string) => boolean {
   const prefix = request.query.get("subjectPrefix") ?? (request.subject === "" ? ":*:" : "");
+  if (request.names.member !== undefined && !/^:\.[^:]/.test(prefix)) {
+    const start = prefix.replace(/^:[*.]:/, "");
+    return (subject) => !request.names.isOutside(subject) && splitSubject(showSubject(request, subject)).name.startsWith(start);
+  }
   if (prefix.startsWith(":*:")) return (subject) => splitSubject(subject).name.startsWith(prefix.slice(":*:".length));
   const qualified = qualify(prefix, request.context);
   const context = getContext(qualified);

@@ -12,7 +12,7 @@ import { findVersion } from "../work/look-up.ts";
 import { register } from "../work/registration.ts";
 import { getFlag, getVersionName, type RouteRequest, type Routes, Written, writeList } from "./route.ts";
 import { readRegistration, readRetagging } from "./schema-body.ts";
-import { formatText, readDeletedFilter, readPrefixFilter, showAsAsked, showVersion } from "./show-schema.ts";
+import { formatText, readDeletedFilter, readPrefixFilter, showAsAsked, showSubject, showVersion } from "./show-schema.ts";
 
 async function readCandidate(request: RouteRequest, subject: string): Promise<Candidate> {
   const { content, normalize } = await readRegistration(request, subject);
@@ -20,7 +20,10 @@ async function readCandidate(request: RouteRequest, subject: string): Promise<Ca
 }
 
 const getSubject = ({ state, subject }: RouteRequest): string => followAlias(state, subject);
-const show = async (request: RouteRequest, version: Version) => ({ ...showVersion(version), ...(await showAsAsked(request, version)) });
+const show = async (request: RouteRequest, version: Version) => ({
+  ...showVersion(request, version),
+  ...(await showAsAsked(request, version)),
+});
 
 /** A subject that is named without a context, and that the default context lacks, may be in another one. */
 function listMeantSubjects(request: RouteRequest): string[] {
@@ -41,7 +44,7 @@ function listSubjects(request: RouteRequest): Promise<Written> {
   const [hasPrefix, isWanted] = [readPrefixFilter(request), readDeletedFilter(request)];
   return writeList(request, state.listSubjects(), (subject) => {
     const versions = hasPrefix(subject) ? state.getVersions(subject) : [];
-    return versions.length > 0 && isWanted(!versions.some(isLive)) && rights.may("list", subject) ? [subject] : [];
+    return versions.length > 0 && isWanted(!versions.some(isLive)) && rights.may("list", subject) ? [showSubject(request, subject)] : [];
   });
 }
 

@@ -6,26 +6,41 @@
  * count, because old records have their ids. Both kinds of subject that begin with the topic's name count with any strategy. The ID
  * "latest" stands for the latest version of TOPIC-PART, if that is a JSON Schema.
  *
+ * The topic of a tenant has its subjects in the tenant's context, under its short name. Subjects of the default context count too if they
+ * begin with its stored name. No topic gets the schema of a tenant that is not its own, not even by an alias.
+ *
  * A refusal names only the subject that was expected. The producer may have no right to learn of others, or of the schema's names.
  */
+import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
 import type { SchemaSource } from "../../schema/schema.ts";
 import { DEFAULT_CONTEXT, qualify } from "../../schema/subject-names.ts";
 import { quote, RegistryError } from "../registry-error.ts";
 import { getText, type RouteRequest, type Routes } from "../routes/route.ts";
 import type { Version } from "../state/registry-state.ts";
 import { followAlias } from "../state/settings.ts";
+import { toTenantContext } from "../tenant-subjects.ts";
 import { isLive } from "../work/asked.ts";
 import { askDecoder, toSource } from "../work/sources.ts";
 
-function findVersions({ state, parameter }: RouteRequest): readonly Version[] {
-  return /^\d+$/.test(parameter) ? state.findById(Number(parameter)) : state.findByGuid(parameter);
+interface Question {
+  readonly part: string | undefined;
+  readonly strategy: string | undefined;
+  /** What comes before the part or the record's name in the topic's subjects. The first one is preferred, and is named in refusals. */
+  readonly prefixes: readonly string[];
+  /** What comes before the record's name with RecordNameStrategy. */
+  readonly scope: string;
+  isUsable(version: Version): boolean;
+}
+
+function findVersions({ state, parameter }: RouteRequest, { isUsable }: Question): readonly Version[] {
+  return (/^\d+$/.test(parameter) ? state.findById(Number(parameter)) : state.findByGuid(parameter)).filter(isUsable);
 }
 
 const resolve = ({ state }: RouteRequest, subject: string): string => followAlias(state, qualify(subject, DEFAULT_CONTEXT));
 
 function findUnder(request: RouteRequest, versions: readonly Version[], subjects: readonly string[]): Version | undefined {
-  const wanted = new Set(subjects.map((subject) => resolve(request, subject)));
-  return versions.find(({ subject }) => wanted.has(subject));
+  const bySubject = Map.groupBy(versions, ({ subject }) => subject);
+  return subjects.map((subject) => bySubject.get(resolve(request, subject))?.[0]).find(Boolean);
 }
 
 /** An imported schema may not parse. It has no names then. */
@@ -49,44 +64,52 @@ async function findByName(request: RouteRequest, versions: readonly Version[], p
   return undefined;
 }
 
-function readQuestion(request: RouteRequest): readonly (string | undefined)[] {
+function readQuestion(request: RouteRequest): Question {
   if (!request.rights.isBroker) throw new RegistryError("NO_SUCH_ROUTE", "HTTP 404 Not Found");
-  return ["topic", "part", "strategy"].map((name) => getText(request, name));
+  const [topic = "", part, strategy] = ["topic", "part", "strategy"].map((name) => getText(request, name));
+  const tenant = request.names.findTenantOfTopic(topic);
+  const isUsable = ({ subject }: Version): boolean => [undefined, tenant].includes(request.names.findTenant(subject));
+  if (tenant === undefined) return { part, strategy, prefixes: [`${topic}-`], scope: "", isUsable };
+  const scope = qualify("", toTenantContext(tenant));
+  return { part, strategy, prefixes: [`${scope}${topic.slice(toTenantPrefix(tenant).length)}-`, `${topic}-`], scope, isUsable };
 }
 
 async function judgeId(request: RouteRequest): Promise<{ readonly refusal?: string }> {
-  const [topic, part, strategy] = readQuestion(request);
-  const versions = findVersions(request).filter(isLive);
+  const question = readQuestion(request);
+  const { part, strategy, prefixes, scope } = question;
+  const versions = findVersions(request, question).filter(isLive);
   const refuse = (where: string) => ({ refusal: `Schema id ${request.parameter} of the ${part} is not registered under ${where}.` });
   if (strategy === "TopicNameStrategy") {
-    const subject = `${topic}-${part}`;
-    return findUnder(request, versions, [subject]) === undefined ? refuse(`subject ${quote(subject)}`) : {};
+    const subjects = prefixes.map((prefix) => prefix + part);
+    return findUnder(request, versions, subjects) === undefined ? refuse(`subject ${quote(subjects[0]!)}`) : {};
   }
-  const prefix = strategy === "TopicRecordNameStrategy" ? `${topic}-` : "";
-  if ((await findByName(request, versions, [prefix])) !== undefined) return {};
-  return refuse(`subject ${quote(`${prefix}NAME`)}, where NAME is the full name of its record (${strategy})`);
+  const starts = strategy === "TopicRecordNameStrategy" ? prefixes : [scope];
+  if ((await findByName(request, versions, starts)) !== undefined) return {};
+  return refuse(`subject ${quote(`${starts[0]}NAME`)}, where NAME is the full name of its record (${strategy})`);
 }
 
 async function showSource(request: RouteRequest): Promise<{ readonly source: SchemaSource }> {
-  const [topic, part, strategy] = readQuestion(request);
+  const question = readQuestion(request);
+  const { part, strategy, prefixes, scope, isUsable } = question;
   const { state, parameter } = request;
-  const subject = `${topic}-${part}`;
+  const subjects = prefixes.map((prefix) => prefix + part);
+  const subject = subjects[0]!;
   const show = (version: Version) => ({ source: toSource(state, version.subject, version.content) });
   if (parameter === "latest") {
-    const latest = state.getVersions(resolve(request, subject)).findLast(isLive);
+    const latest = subjects.map((each) => state.getVersions(resolve(request, each)).filter(isUsable).findLast(isLive)).find(Boolean);
     if (latest?.content.type === "JSON") return show(latest);
     throw new RegistryError("SCHEMA_NOT_FOUND", `Subject ${quote(subject)} has no JSON Schema.`);
   }
-  const versions = findVersions(request);
+  const versions = findVersions(request, question);
   const isByRecord = strategy === "RecordNameStrategy";
   const found =
-    findUnder(request, versions, [subject]) ?? (await findByName(request, versions, [`${topic}-`, ...(isByRecord ? [""] : [])]));
+    findUnder(request, versions, subjects) ?? (await findByName(request, versions, [...prefixes, ...(isByRecord ? [scope] : [])]));
   if (found !== undefined) return show(found);
-  const subjects = `${quote(subject)}${isByRecord ? ", 'NAME'" : ""} or ${quote(`${topic}-NAME`)}, where NAME is the full name of its record`;
+  const where = `${quote(subject)}${isByRecord ? `, '${scope}NAME'` : ""} or ${quote(`${prefixes[0]}NAME`)}, where NAME is the full name of its record`;
   const remedy = isByRecord
     ? ""
     : ` If its subject is NAME, set confluent.${part}.subject.name.strategy=RecordNameStrategy for the topic, and rebuild the table with \`weir table drop\`.`;
-  throw new RegistryError("SCHEMA_NOT_FOUND", `Schema id ${parameter} of the ${part} is not registered under ${subjects}.${remedy}`);
+  throw new RegistryError("SCHEMA_NOT_FOUND", `Schema id ${parameter} of the ${part} is not registered under ${where}.${remedy}`);
 }
 
 export const VALIDATION_ROUTES: Routes = { "GET /validation/:id": judgeId, "GET /validation/:id/source": showSource };

@@ -7,9 +7,11 @@ import type { RegistryRights } from "../registry-rights.ts";
 import type { RegistryState, Version } from "../state/registry-state.ts";
 import type { RegistryStore } from "../state/registry-store.ts";
 import { getMode } from "../state/settings.ts";
+import type { TenantSubjects } from "../tenant-subjects.ts";
 
 export interface Asked extends RegistryStore {
   readonly rights: RegistryRights;
+  readonly names: TenantSubjects;
   readonly config: Config;
   readonly clock: Clock;
   readonly getDecoder: () => SchemaDecoder;
@@ -63,10 +65,11 @@ export function findReadingRight({ state, rights }: Asked, versions: readonly Ve
   return undefined;
 }
 
-/** The subjects of this name in other contexts that have such versions, and that the caller may read. */
-export function listNamesakes({ state, rights }: Asked, subject: string, withDeleted: boolean): string[] {
+/** The subjects of this name in other contexts that have such versions, and that the caller may read. Those of tenants are about other topics. */
+export function listNamesakes({ state, rights, names }: Asked, subject: string, withDeleted: boolean): string[] {
   const exists = (each: string): boolean => state.getVersions(each).some((version) => withDeleted || isLive(version));
-  return exists(subject) ? [] : state.listNamesakes(subject).filter((each) => exists(each) && rights.may("read", each));
+  if (exists(subject) || names.findTenant(subject) !== undefined) return [];
+  return state.listNamesakes(subject).filter((each) => exists(each) && !names.isInTenantContext(each) && rights.may("read", each));
 }
 
 /** As `expectVersion`. A caller without the right does not learn what exists. */

@@ -60,7 +60,7 @@ export function deleteVersion(asked: Asked, subject: string, name: VersionName, 
 /** A context exists through its subjects, so only its settings are left to delete. */
 export function deleteContext(asked: Asked, context: string): Promise<object> {
   const { state, rights } = asked;
-  rights.demandCluster(`delete context ${quote(context)}`);
+  rights.demandContext(qualify("", context), `delete context ${quote(context)}`);
   if (context === DEFAULT_CONTEXT) throw new RegistryError("OPERATION_NOT_PERMITTED", "The default context cannot be deleted.");
   return asked.change(async ({ write }) => {
     if (state.listSubjects().some((subject) => getContext(subject) === context)) {
@@ -82,14 +82,14 @@ function planReset({ state }: Asked, subject: string): StoredRecord[] {
 }
 
 /** A soft-deleted schema still decodes records, so what it refers to must stay. */
-function planDeletion({ state, rights }: Asked, versions: readonly Version[], isPermanent: boolean): StoredRecord[] {
+function planDeletion({ state, rights, names: { member } }: Asked, versions: readonly Version[], isPermanent: boolean): StoredRecord[] {
   const deleted = new Set(versions);
   for (const version of versions) {
     const referrers = state.listReferrers(version).filter((each) => !deleted.has(each) && (isPermanent || isLive(each)));
     if (referrers.length === 0) continue;
     const shown = referrers.filter(({ subject }) => rights.may("list", subject)).slice(0, MAX_NAMED_REFERRERS);
     const names = shown.map((each) => `version ${each.version} of ${quote(each.subject)}`);
-    if (referrers.length > shown.length) names.push(`${referrers.length - shown.length} not named here`);
+    if (referrers.length > shown.length) names.push(`${member === undefined ? referrers.length - shown.length : "some"} not named here`);
     throw new RegistryError(
       "REFERENCE_EXISTS",
       `One or more references exist to version ${version.version} of subject ${quote(version.subject)}: ${names.join(", ")}. ` +

@@ -70,7 +70,9 @@ async function addVersion(asked: Asked, change: Change, candidate: Candidate, ve
     throw new RegistryError("INCOMPATIBLE_SCHEMA", [message, ...problems.map(describeProblem)].join(" "), { problems });
   }
   const digest = digestContent(subject, content);
-  const twin = state.findByDigest(digest).find((each) => getContext(each.subject) === getContext(subject));
+  const twin = state
+    .findByDigest(digest)
+    .find((each) => getContext(each.subject) === getContext(subject) && !asked.names.isOutside(each.subject));
   const { id, guid } = twin === undefined ? { id: await change.assignId(), guid: digest } : toStoredValue(twin);
   await change.write([{ kind: "SCHEMA", subject, version, value: { id, guid, content, isDeleted: false, unknownFields: undefined } }]);
   asked.report(`registered version ${version} of subject ${quote(subject)} with id ${id}`);
@@ -82,6 +84,8 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
   const { subject, guid: given } = registration;
   const content = { ...registration.content, ...mergeContract({}, registration.content, undefined) };
   const wanted = registration.version === "next" ? undefined : registration.version;
+  // All subjects share the ids, so a member must not choose one.
+  if (asked.names.member !== undefined) asked.rights.demandCluster("import a schema");
   checkSize(content.text);
   for (const reference of content.references) asked.rights.demand("read", qualify(reference.subject, getContext(subject)));
   const digest = digestContent(subject, content);
@@ -112,11 +116,12 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
 }
 
 /** A producer that makes a schema for each record would otherwise exhaust the memory of one owner after the other. */
-function expectNotFull({ state, config }: Asked): void {
+function expectNotFull({ state, config, names }: Asked): void {
   const maxBytes = config.getNumber("schema.registry.max.bytes");
   if (state.sizeBytes < maxBytes) return;
+  const count = names.member === undefined ? `${state.versionCount} ` : "";
   throw notPermitted(
-    `The registry is full. Its ${state.versionCount} versions have reached ${maxBytes} bytes. ` +
+    `The registry is full. Its ${count}versions have reached ${maxBytes} bytes. ` +
       "Delete unused schemas permanently, or raise schema.registry.max.bytes on all brokers.",
   );
 }

@@ -350,6 +350,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
       caller: { principal: "User:a", host: "10.0.0.1", groups: ["Group:b"] },
       withinMs: 20_000,
       roomBytes: 65_536,
+      hasStoredNames: true,
     },
     { status: 200, body: Uint8Array.of(123, 125), lasting: { subject: "orders-value", purges: 2 } },
   ),

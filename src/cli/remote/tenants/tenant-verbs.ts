@@ -24,7 +24,7 @@ export function addTenantVerbs(program: Command, finish: Finish): void {
   const load = () => import("./tenant-command.ts");
   const tenant = program.command("tenant").description("create, list, change and close tenants").addHelpText("after", EXAMPLES);
   withSettings(tenant.command("create <name>").description("create a tenant, which has all names that begin with NAME and a dot"))
-    .option("--adopt", "take over the topics and groups that have the prefix already", false)
+    .option("--adopt", "take over the topics, groups and subjects that have the prefix already", false)
     .action((name: string, flags: BrokerFlags & TenantFlags) =>
       run(flags, async (session) => (await load()).createTenant(session, name, flags)),
     );

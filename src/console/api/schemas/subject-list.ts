@@ -3,6 +3,7 @@ import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { Turns } from "../../../base/turns.ts";
 import { RegistryRefusal, unlessRefused } from "../../../client/registry/answers.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
+import { findTenantOfName } from "../../../metadata/tables/tenants.ts";
 import { RegistryErrorCodes } from "../../../protocol/registry-request.ts";
 import type { SubjectQuery, SubjectRow } from "./subject-schemas.ts";
 import { askAsVisitor, makeRights, type Visit } from "./visit-registry.ts";
@@ -21,13 +22,23 @@ async function listNames(visit: Visit, { topic, deleted }: SubjectQuery): Promis
   return deleted === "true" ? [...new Set(await registry.listSubjects({ deleted: true })).difference(new Set(live))] : live;
 }
 
+/** The subjects of a tenant's topic may be in either context. They are listed under the topic's stored name, which finds both. */
+async function listOfTenantTopic(visit: Visit, query: SubjectQuery, topic: string): Promise<string[]> {
+  const rights = makeRights(visit);
+  const own = (await listNames(visit, { ...query, topic: undefined })).filter(
+    (subject) => /-(?:key|value)$/.test(subject) && rights.findTopic(subject) === topic,
+  );
+  return [...new Set(own.map((subject) => topic + subject.slice(subject.lastIndexOf("-"))))].sort();
+}
+
 export async function listSubjects(visit: Visit, query: SubjectQuery): Promise<{ items: SubjectRow[]; total: number }> {
   const { topic, skip, limit } = query;
   const wanted = query.search?.toLowerCase() ?? "";
   const turns = new Turns(visit.services.clock, "the schema registry");
   const items: SubjectRow[] = [];
   let total = 0;
-  for (const subject of await listNames(visit, query)) {
+  const isOfTenant = topic !== undefined && findTenantOfName(visit.services.metadata.image, topic) !== undefined;
+  for (const subject of await (isOfTenant ? listOfTenantTopic(visit, query, topic) : listNames(visit, query))) {
     if (turns.isOver) await turns.next();
     if (topic !== undefined && subject !== `${topic}-key` && subject !== `${topic}-value`) continue;
     if (wanted !== "" && !subject.toLowerCase().includes(wanted)) continue;

@@ -6,7 +6,6 @@ import { diffLines, prettySchema } from "../../../client/registry/schema-diff.ts
 import { allows } from "../../../metadata/cluster-format.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
-import { toResourceName } from "../../../registry/registry-rights.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
@@ -89,7 +88,8 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
   api.openapi(LIST, async (context) => {
     const page = await listSubjects(context.var, context.req.valid("query"));
     const { level, mode } = await readSettings(openRegistry(context.var), "");
-    const allowed = { configure: quietRights(context.var)(Operation.ALTER_CONFIGS, AclResource.CLUSTER, CLUSTER_NAME) };
+    const isOperator = quietRights(context.var)(Operation.ALTER_CONFIGS, AclResource.CLUSTER, CLUSTER_NAME);
+    const allowed = { configure: isOperator || makeRights(context.var).administersContext() };
     return context.json({ ...page, state: getState(metadata.image), level: level.value, mode: mode.value, allowed }, 200);
   });
 
@@ -103,7 +103,7 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
       state: getState(metadata.image),
       versions: all.map((version) => ({ version, isDeleted: !live.has(version) })),
       ...(await readSettings(registry, subject)),
-      topic: metadata.image.getTopic(toResourceName(subject))?.name ?? null,
+      topic: rights.findTopic(subject) ?? null,
       allowed: {
         register: rights.may("register", subject),
         delete: rights.may("delete", subject),

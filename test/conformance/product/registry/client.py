@@ -19,6 +19,10 @@ def connect(command):
     return SchemaRegistryClient({"url": command["registry"], **login})
 
 
+def to_kafka_settings(command):
+    return {"bootstrap.servers": command["bootstrap"], **command.get("kafka", {})}
+
+
 def clear_json_names(messages):
     for message in messages:
         clear_json_names(message.nested_type)
@@ -53,7 +57,7 @@ def write(command):
         serialize = AvroSerializer(client, schema, conf=conf)
     contexts = [SerializationContext(command["topic"], MessageField.VALUE, []) for _ in values]
     payloads = [serialize(value, context) for value, context in zip(values, contexts)]
-    producer = Producer({"bootstrap.servers": command["bootstrap"]})
+    producer = Producer(to_kafka_settings(command))
     errors = []
     for payload, context in zip(payloads, contexts):
         producer.produce(command["topic"], payload, headers=context.headers, on_delivery=lambda error, _: errors.append(error))
@@ -72,7 +76,7 @@ def read(command):
         deserialize = JSONDeserializer(None, schema_registry_client=client)
     else:
         deserialize = AvroDeserializer(client)
-    consumer = Consumer({"bootstrap.servers": command["bootstrap"], "group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 10})
+    consumer = Consumer({**to_kafka_settings(command), "group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 10})
     try:
         consumer.assign([TopicPartition(command["topic"], 0, 0)])
         records = consumer.consume(command["count"], 30)

@@ -27,6 +27,8 @@ export interface Address {
 
 interface OnTopic extends Address {
   readonly bootstrap: string;
+  /** Only Python: more settings of its Kafka clients. */
+  readonly kafka?: Readonly<Record<string, string>>;
   readonly topic: string;
   /** For Protobuf: the message's full name, and a FileDescriptorSet in base64. Go uses the registry's text instead of the set. */
   readonly message?: string | undefined;

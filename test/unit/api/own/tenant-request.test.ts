@@ -47,6 +47,22 @@ test("a change keeps what it does not name, and is in the audit log", async () =
   ]);
 });
 
+test("way 6: subjects with the tenant's names need --adopt, and the table of another topic refuses the creation", async () => {
+  const { api, create } = start();
+  for (const subject of [":.shop:orders-value", "bank.pay-key", "free.Order"]) {
+    const request = { method: "POST", target: `/subjects/${subject}/versions`, body: Buffer.from(JSON.stringify({ schema: '"int"' })) };
+    expect((await drive(api.clock, api.services.registry.ask(request, "broker"))).status).toBe(200);
+  }
+  for (const name of ["shop", "bank"]) {
+    expect(await drive(api.clock, create(name))).toMatch(/^tenant-prefix-used: The subject .* --adopt/);
+    expect(await create(name, {}, true)).toBe(name);
+  }
+  expect(await drive(api.clock, create("free"))).toBe("free");
+  for (const name of ["a-b", "own.b"]) api.metadata.addTopic(name, 1, { "weir.table": "append" });
+  expect(await create("a", {}, true)).toStartWith("tenant-table-exists: The prefix a_ is in use by the table a_b of the topic a-b.");
+  expect(await create("own", {}, true)).toBe("own");
+});
+
 test("a question that is not valid is refused, and changes nothing", async () => {
   const { ask, create, stored } = start();
   await create("shop");

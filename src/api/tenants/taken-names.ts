@@ -1,0 +1,33 @@
+/** The tables and subjects of others that have names of a tenant which is about to be created. */
+import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { findTableInTheWay } from "../../metadata/tables/tenant-tables.ts";
+import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
+import { refuse } from "../own/tenant-question.ts";
+import type { ApiServices } from "../services.ts";
+
+/** With `adopts`, the tenant gets the subjects. It cannot get a table without its topic. */
+export async function findTakenName(services: ApiServices, tenant: string, adopts: boolean): Promise<TenantAnswer | undefined> {
+  const { metadata, registry, config } = services;
+  const found = findTableInTheWay(metadata.image, tenant);
+  if (found !== undefined) {
+    const remedy = "Choose another name, or give that topic another weir.table.name and rebuild its table with `weir table drop`.";
+    return refuse(
+      "tenant-table-exists",
+      `The prefix ${tenant}_ is in use by the table ${found.table} of the topic ${found.topic}.`,
+      remedy,
+    );
+  }
+  if (adopts || metadata.image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return undefined;
+  for (const prefix of [`:.${tenant}:`, `${tenant}.`]) {
+    const target = `/subjects?deleted=true&subjectPrefix=${prefix}`;
+    const { status, body } = await registry.ask({ method: "GET", target, body: new Uint8Array() }, "broker");
+    if (status !== 200)
+      return refuse("registry-unavailable", `The schema registry cannot list the subjects ${prefix}*.`, "Try again, or add --adopt.");
+    const subjects: readonly string[] = JSON.parse(Buffer.from(body).toString());
+    const subject = subjects.find((each) => each.startsWith(":") || /-(?:key|value)$/.test(each));
+    if (subject === undefined) continue;
+    const remedy = "Choose another name, or give such subjects to the tenant with --adopt.";
+    return refuse("tenant-prefix-used", `The subject ${JSON.stringify(subject)} would belong to the tenant.`, remedy);
+  }
+  return undefined;
+}

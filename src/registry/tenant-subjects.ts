@@ -1,0 +1,110 @@
+/**
+ * The subjects of tenants, and their names for one caller. The tenant `shop` has the context `.shop`. It also has the subjects
+ * `shop.T-key` and `shop.T-value` of the default context, which an adopted topic brings along.
+ *
+ * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. Members call it
+ * `orders-value`, and others `shop.orders-value`. These names are only convenience: `registry-rights.ts` decides by the stored name.
+ */
+import type { ConfigSource } from "../metadata/tables/metadata-table.ts";
+import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/tables/tenants.ts";
+import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
+import type { Caller } from "./cluster/registry-call.ts";
+import type { RegistryState } from "./state/registry-state.ts";
+import { getMode } from "./state/settings.ts";
+
+const TOPIC_SUBJECT = /^([\w.-]{1,249})-(?:key|value)$/;
+
+/** The topic resource whose ACLs a subject of this name follows. */
+const toResource = (name: string): string => TOPIC_SUBJECT.exec(name)?.[1] ?? `subject:${name}`;
+
+export const toTenantContext = (tenant: string): string => `.${tenant}`;
+
+/** It means the same subject in every context. */
+function toExplicit(subject: string): string {
+  const { context, name } = splitSubject(subject);
+  return `:${context}:${name}`;
+}
+
+export class TenantSubjects {
+  /** The tenant whose member the caller is. */
+  readonly member: string | undefined;
+  /** The context of the caller's subjects. */
+  readonly home: string;
+  readonly #image: ConfigSource;
+  readonly #hasStoredNames: boolean;
+
+  /** `hasStoredNames`: as in `RegistryRequest`. */
+  constructor(image: ConfigSource, caller: Caller, hasStoredNames = false) {
+    this.#image = image;
+    this.member = caller === "broker" ? undefined : findTenantOfMember(image, caller.principal)?.name;
+    this.home = this.member === undefined ? DEFAULT_CONTEXT : toTenantContext(this.member);
+    this.#hasStoredNames = hasStoredNames;
+  }
+
+  findTenant(subject: string): string | undefined {
+    const { context, name } = splitSubject(subject);
+    return context === DEFAULT_CONTEXT ? this.findTenantOfTopic(toResource(name)) : TENANTS.get(this.#image, context.slice(1))?.name;
+  }
+
+  findTenantOfTopic(topic: string): string | undefined {
+    return findTenantOfName(this.#image, topic)?.name;
+  }
+
+  /** True: the caller is a member, and the subject or context is not of its tenant. */
+  isOutside(subject: string): boolean {
+    return this.member !== undefined && this.findTenant(subject) !== this.member;
+  }
+
+  isInTenantContext(subject: string): boolean {
+    return getContext(subject) !== DEFAULT_CONTEXT && this.findTenant(subject) !== undefined;
+  }
+
+  toResourceName(subject: string): string {
+    if (!this.isInTenantContext(subject)) return toResource(subject);
+    const { context, name } = splitSubject(subject);
+    return toTenantPrefix(context.slice(1)) + toResource(name);
+  }
+
+  /** The stored name of what the caller has written. Without `state` it is one with the same rights. */
+  read(written: string, state?: RegistryState, context = this.home): string {
+    if (written.startsWith(":.") || context !== this.home) return qualify(written, context);
+    const named = this.#hasStoredNames && this.findTenant(written) === this.member ? written : qualify(written, context);
+    const twin = this.#findTwin(named);
+    if (twin === undefined || state === undefined) return named;
+    const [inContext, adopted] = named.startsWith(":.") ? [named, twin] : [twin, named];
+    const exists = (subject: string): boolean =>
+      state.getVersions(subject).length > 0 || (state.getSetting("CONFIG", subject) ?? state.getSetting("MODE", subject)) !== undefined;
+    // The list of a member shows short names, and that of others stored ones. Each must find what it has listed.
+    if (this.member === undefined) return exists(adopted) || getMode(state, adopted) === "IMPORT" ? adopted : inContext;
+    return exists(inContext) || !exists(adopted) ? inContext : adopted;
+  }
+
+  /** The name that `read` turns into `subject`. */
+  show(subject: string, state: RegistryState): string {
+    if (this.member === undefined) return subject;
+    const { name } = splitSubject(subject.startsWith(":.") ? subject : (this.#findTwin(subject) ?? subject));
+    return this.read(name, state) === subject ? name : toExplicit(subject);
+  }
+
+  /** The subject of a reference or an alias as `from` stores it, if the caller has written it without a look at the context of `from`. */
+  readReference(from: string, written: string, state: RegistryState): string {
+    const target = this.read(written, state);
+    return getContext(target) === getContext(from) ? splitSubject(target).name : toExplicit(target);
+  }
+
+  /** The reverse of `readReference`. */
+  showReference(from: string, stored: string, state: RegistryState): string {
+    const target = qualify(stored, getContext(from));
+    return this.member === undefined ? toExplicit(target) : this.show(target, state);
+  }
+
+  /** The other place for the subject of a tenant's topic. */
+  #findTwin(subject: string): string | undefined {
+    const tenant = this.findTenant(subject);
+    if (tenant === undefined) return undefined;
+    const [{ context, name }, prefix] = [splitSubject(subject), toTenantPrefix(tenant)];
+    const short = context === DEFAULT_CONTEXT ? name.slice(prefix.length) : name;
+    if (!TOPIC_SUBJECT.test(short) || !TOPIC_SUBJECT.test(prefix + short)) return undefined;
+    return context === DEFAULT_CONTEXT ? qualify(short, toTenantContext(tenant)) : prefix + short;
+  }
+}
