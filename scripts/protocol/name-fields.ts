@@ -24,9 +24,9 @@ const UNMARKED_NAMES: Fields = {
 /** Another field says whether it is a name. `src/api/tenants/short-names.ts` renames it. */
 const RENAMED_BY_HAND: Fields = {
   CreateTopics: "value",
-  DescribeConfigs: "resourceName value",
-  AlterConfigs: "resourceName value",
-  IncrementalAlterConfigs: "resourceName value",
+  DescribeConfigs: "resourceName",
+  AlterConfigs: "resourceName",
+  IncrementalAlterConfigs: "resourceName",
   ListConfigResources: "resourceName",
   DescribeAcls: "resourceNameFilter principalFilter resourceName principal",
   CreateAcls: "resourceName principal",
@@ -41,14 +41,14 @@ const ALWAYS_HARMLESS = `errorMessage acknowledgeErrorMessage batchIndexErrorMes
   clusterId host hostFilter rack rackId clientId clientHost memberId instanceId groupInstanceId processId subtopologyId
   groupState groupType protocolType protocolName assignorName transactionState principalType tokenRequesterPrincipalType tokenId`;
 
-/** Quotas need a right on the cluster, which no member has. */
+/** Quotas need a right on the cluster, which no member has. The name of a group's dead-letter topic is stored as a short name. */
 const HARMLESS: Fields = {
   ApiVersions: "clientSoftwareName clientSoftwareVersion name",
   SaslHandshake: "mechanism mechanisms",
   CreateTopics: "name",
-  DescribeConfigs: "configurationKeys name",
-  AlterConfigs: "name",
-  IncrementalAlterConfigs: "name",
+  DescribeConfigs: "configurationKeys name value",
+  AlterConfigs: "name value",
+  IncrementalAlterConfigs: "name value",
   JoinGroup: "name leader",
   DescribeGroups: "protocolData",
   ListGroups: "statesFilter typesFilter",

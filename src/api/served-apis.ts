@@ -88,6 +88,7 @@ import { RelayedProduce } from "./relay/relayed-produce.ts";
 import { timeHandlers } from "./request-time.ts";
 import { guardHandlers } from "./rights.ts";
 import type { ApiServices } from "./services.ts";
+import { addShortNames } from "./tenants/short-names.ts";
 
 export function createApiHandlers(services: ApiServices): readonly ApiHandler[] {
   const { relay } = services;
@@ -180,5 +181,5 @@ export function createApiHandlers(services: ApiServices): readonly ApiHandler[] 
   const { authorizer, config, logger } = services;
   const audited = authorizer.isEnabled || config.get("audit.log") !== "" ? auditHandlers(logger, guarded) : guarded;
   const fenced = fenceHandlers(services.fencing, audited);
-  return relay === undefined ? fenced : addRelaying(services, relay, produce, fenced);
+  return addShortNames(services, relay === undefined ? fenced : addRelaying(services, relay, produce, fenced));
 }

@@ -11,6 +11,7 @@
  */
 import { DecodeError } from "./codec-error.ts";
 import { Reader } from "./reader.ts";
+import { Writer } from "./writer.ts";
 
 export interface EmbeddedSubscription {
   readonly version: number;
@@ -46,6 +47,56 @@ export function readAssignment(bytes: Uint8Array): EmbeddedAssignment | undefine
     const partitions = readPartitions(reader);
     return { partitions, hasUserData: (reader.readNullableBytes()?.length ?? 0) > 0 };
   });
+}
+
+type Rename = (topic: string) => string;
+
+/** Changes only the names of topics. Bytes that are no subscription stay as they are. */
+export function renameSubscription(metadata: Uint8Array, rename: Rename): Uint8Array {
+  return rewrite(metadata, (reader, writer, version, keep) => {
+    const topics = reader.readStringArray(reader.readArrayLength("topics"), "topics");
+    writer.writeArrayLength(topics.length);
+    for (const topic of topics) writer.writeString(rename(topic), "topic");
+    // Some clients put their assignor's version first, and send no owned partitions all the same.
+    keep();
+    if (version < 1) return;
+    const userDataAt = reader.pos;
+    reader.readNullableBytes();
+    writer.writeRaw(metadata.subarray(userDataAt, reader.pos));
+    renamePartitions(reader, writer, rename);
+  });
+}
+
+/** As `renameSubscription`. */
+export function renameAssignment(bytes: Uint8Array, rename: Rename): Uint8Array {
+  return rewrite(bytes, (reader, writer) => renamePartitions(reader, writer, rename));
+}
+
+/** `copy` begins behind the version. What follows its end is appended. If it cannot read on, only what it wrote before `keep` counts. */
+function rewrite(bytes: Uint8Array, copy: (reader: Reader, writer: Writer, version: number, keep: () => void) => void): Uint8Array {
+  const writer = new Writer();
+  let [readBytes, writtenBytes] = [0, 0];
+  tryRead(bytes, (reader) => {
+    const keep = (): void => {
+      [readBytes, writtenBytes] = [reader.pos, writer.sizeBytes];
+    };
+    const version = reader.readInt16();
+    writer.writeInt16(version);
+    copy(reader, writer, version, keep);
+    keep();
+  });
+  return Buffer.concat([writer.toBytes().subarray(0, writtenBytes), bytes.subarray(readBytes)]);
+}
+
+function renamePartitions(reader: Reader, writer: Writer, rename: Rename): void {
+  const length = reader.readArrayLength("topics");
+  writer.writeArrayLength(length);
+  for (let index = 0; index < length; index++) {
+    writer.writeString(rename(reader.readString("topic")), "topic");
+    const count = reader.readArrayLength("partitions");
+    writer.writeArrayLength(count);
+    writer.writeRaw(reader.readRaw(4 * count));
+  }
 }
 
 function readPartitions(reader: Reader): Map<string, readonly number[]> {

@@ -311,13 +311,13 @@ function isState(name: string): boolean {
 
 /** Undefined: the pattern is no regular expression of RE2's, or too large a one. */
 function makeFilter(filter: ListFilter, nowMs: number): ((entry: TransactionEntry) => boolean) | undefined {
-  const { producerIds, stateNames, durationMs, pattern } = filter;
+  const { producerIds, stateNames, durationMs, pattern, prefix = "" } = filter;
   const compiled = pattern === undefined || pattern === "" ? undefined : compilePattern(pattern);
   if (compiled?.kind === "invalid-pattern") return undefined;
   return ({ transactionalId, fields }) => {
     if (producerIds.size > 0 && !producerIds.has(fields.producerId)) return false;
     if (stateNames.length > 0 && !stateNames.includes(fields.state)) return false;
     if (durationMs >= 0 && nowMs - fields.startTimestampMs <= durationMs) return false;
-    return compiled === undefined || compiled.matches(transactionalId);
+    return transactionalId.startsWith(prefix) && (compiled === undefined || compiled.matches(transactionalId.slice(prefix.length)));
   };
 }

@@ -100,6 +100,8 @@ export interface ListFilter {
   readonly durationMs: number;
   /** A regular expression that the whole transactional id must match; undefined or "": all. */
   readonly pattern: string | undefined;
+  /** Only ids that begin with it. The pattern must match the rest. */
+  readonly prefix?: string | undefined;
 }
 
 export interface ListedTransaction {

@@ -30,6 +30,7 @@ export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest
       stateNames: request.stateFilters,
       durationMs: Number(request.durationFilter),
       pattern: request.transactionalIdPattern ?? undefined,
+      prefix: context.connection.namePrefix,
     });
     if (typeof listed === "string") return newListTransactionsResponse({ errorCode: transactionErrorCode(listed) });
     const shown = listed.transactions.filter(({ transactionalId }) =>

@@ -15,6 +15,7 @@ import {
   tryReadAclTenant,
   tryReadPrincipalTenant,
   tryReadUserTenant,
+  widenFromTenant,
 } from "../../security/tenants/tenant-acls.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
@@ -53,7 +54,9 @@ export class AccessScope {
   matches(filter: AclFilter, acl: Acl): boolean {
     if (this.#tenants === undefined) return matchesAcl(filter, acl);
     const tenant = tryReadAclTenant(acl);
-    return tenant !== undefined && this.#tenants.has(tenant) && matchesTenantAcl(filter, acl, tenant);
+    if (tenant === undefined || !this.#tenants.has(tenant)) return false;
+    const { namePrefix } = this.#context.connection;
+    return namePrefix ? matchesAcl(filter, widenFromTenant(acl, namePrefix)) : matchesTenantAcl(filter, acl, tenant);
   }
 
   /** The principal says which tenant `*` stands for. */

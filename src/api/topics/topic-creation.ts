@@ -9,6 +9,7 @@ import { isRunning } from "../../metadata/broker-status.ts";
 import { findTopicFormatError } from "../../metadata/cluster-format.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-metadata.ts";
 import { findPartitionExcess } from "../../metadata/tables/tenant-rules.ts";
+import { findNamePrefix } from "../../metadata/tables/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
@@ -39,7 +40,7 @@ export function planTopic(
   { isVisible = () => true, mayRead = () => false, mayAdopt = () => false }: Partial<TopicRights & { mayAdopt(): boolean }> = {},
 ): NewTopic | ApiError {
   const { image } = services.metadata;
-  const nameError = findTopicNameError(request.name);
+  const nameError = findTopicNameError(request.name) ?? findTopicNameError(request.name.slice(findNamePrefix(image, request.name).length));
   if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
   if (image.getTopic(request.name) !== undefined) return topicExists(request.name);
   const colliding = image.findCollidingTopic(request.name);

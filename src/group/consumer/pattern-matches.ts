@@ -3,6 +3,8 @@
  * came and went since. With many topics and patterns that takes long, so it is done in stretches, others are served in between, and who has
  * not asked before waits for it.
  *
+ * `prefix` is that of the group's tenant, or empty. Only its topics match, by their short names. The answers are stored names.
+ *
  * Invariant: what `find` answers is what all topics of now, matched again, would give, in order.
  *
  * Neighbours: `topic-watch.ts` (the topics), `pattern-topics.ts` (what a group makes of it), `base/linear-pattern.ts` (the engine).
@@ -27,6 +29,7 @@ interface Names {
 
 interface Entry {
   readonly pattern: LinearPattern;
+  readonly prefix: string;
   matched: Names | undefined;
   /** While it is in the queue. */
   waiting: PromiseWithResolvers<void> | undefined;
@@ -47,8 +50,8 @@ export class PatternMatches {
   }
 
   /** The topics of now. Takes as long as it takes: `prepare` before keeps that short. */
-  find(pattern: string): readonly string[] | InvalidPattern {
-    const entry = this.#entryOf(pattern);
+  find(pattern: string, prefix = ""): readonly string[] | InvalidPattern {
+    const entry = this.#entryOf(pattern, prefix);
     if ("kind" in entry) return entry;
     const work = this.#bringUp(entry);
     while (work.next().done !== true);
@@ -56,31 +59,31 @@ export class PatternMatches {
   }
 
   /** False: `find` would take long, and it is prepared from now on, one pattern after the other. */
-  isReady(patterns: Iterable<string>): boolean {
-    const unready = this.#listUnready(patterns);
-    for (const pattern of unready) void this.#enqueue(pattern, false);
+  isReady(patterns: Iterable<string>, prefix = ""): boolean {
+    const unready = this.#listUnready(patterns, prefix);
+    for (const pattern of unready) void this.#enqueue(pattern, prefix, false);
     return unready.length === 0;
   }
 
   /** Before what nobody waits for. Undefined: there is nothing to wait for. */
-  prepare(pattern: string): Promise<void> | undefined {
-    return this.#listUnready([pattern]).length === 0 ? undefined : this.#enqueue(pattern, true);
+  prepare(pattern: string, prefix = ""): Promise<void> | undefined {
+    return this.#listUnready([pattern], prefix).length === 0 ? undefined : this.#enqueue(pattern, prefix, true);
   }
 
   /** None when all of them together are a matter of a few names. */
-  #listUnready(patterns: Iterable<string>): string[] {
+  #listUnready(patterns: Iterable<string>, prefix: string): string[] {
     const unready: string[] = [];
     let names = 0;
     for (const pattern of patterns) {
-      const missing = this.#countMissing(pattern);
+      const missing = this.#countMissing(pattern, prefix);
       names += missing;
       if (missing > 0) unready.push(pattern);
     }
     return names <= MOST_AT_ONCE ? [] : unready;
   }
 
-  #enqueue(pattern: string, isAwaited: boolean): Promise<void> {
-    const entry = this.#entryOf(pattern);
+  #enqueue(pattern: string, prefix: string, isAwaited: boolean): Promise<void> {
+    const entry = this.#entryOf(pattern, prefix);
     if ("kind" in entry) return Promise.resolve();
     const at = this.#queue.indexOf(entry);
     entry.waiting ??= Promise.withResolvers();
@@ -103,22 +106,23 @@ export class PatternMatches {
     }
   }
 
-  #entryOf(pattern: string): Entry | InvalidPattern {
-    const known = this.#entries.get(pattern);
+  #entryOf(pattern: string, prefix: string): Entry | InvalidPattern {
+    const key = toKey(pattern, prefix);
+    const known = this.#entries.get(key);
     if (known !== undefined) {
-      this.#entries.set(pattern, known);
+      this.#entries.set(key, known);
       return known;
     }
     const compiled = compilePattern(pattern);
     if (compiled.kind === "invalid-pattern") return compiled;
-    const entry: Entry = { pattern: compiled, matched: undefined, waiting: undefined };
-    this.#entries.set(pattern, entry);
+    const entry: Entry = { pattern: compiled, prefix, matched: undefined, waiting: undefined };
+    this.#entries.set(key, entry);
     return entry;
   }
 
   /** Names that have to be looked at. */
-  #countMissing(pattern: string): number {
-    const matched = this.#entries.get(pattern)?.matched;
+  #countMissing(pattern: string, prefix: string): number {
+    const matched = this.#entries.get(toKey(pattern, prefix))?.matched;
     const changes = matched === undefined ? undefined : this.#watch.position - matched.position;
     return Math.min(changes ?? Number.POSITIVE_INFINITY, this.#watch.topicCount);
   }
@@ -126,7 +130,8 @@ export class PatternMatches {
   // --- the work, in pieces ---
 
   *#bringUp(entry: Entry): Generator<void> {
-    const matches = (name: string): boolean => entry.pattern.matches(name);
+    const { pattern, prefix } = entry;
+    const matches = (name: string): boolean => name.startsWith(prefix) && pattern.matches(name.slice(prefix.length));
     for (;;) {
       const { position } = this.#watch;
       const names = entry.matched === undefined ? undefined : yield* this.#update(entry.matched, matches);
@@ -158,6 +163,9 @@ export class PatternMatches {
     return merge(kept, come.sort());
   }
 }
+
+/** A prefix has no space. */
+const toKey = (pattern: string, prefix: string): string => `${prefix} ${pattern}`;
 
 function newest(a: Names | undefined, b: Names): Names {
   return a !== undefined && a.position > b.position ? a : b;

@@ -18,6 +18,8 @@ export interface PatternContext {
   /** Rises when topics come, go or grow. */
   readonly topicsVersion: number;
   readonly patterns: Pick<PatternMatches, "find" | "isReady">;
+  /** Of the group's tenant, or empty. */
+  readonly namePrefix: string;
 }
 
 export interface PatternUpdate {
@@ -39,7 +41,7 @@ export function updatePatterns(
   const changes: GroupChange[] = [];
   for (const pattern of known.keys()) if (!counts.has(pattern)) changes.push({ kind: "pattern", pattern, value: undefined });
   // What is not ready is looked at again with a later heartbeat.
-  const isAllDue = isRefreshDue(group, context) && context.patterns.isReady(counts.keys());
+  const isAllDue = isRefreshDue(group, context) && context.patterns.isReady(counts.keys(), context.namePrefix);
   const resolved = new Map<string, ResolvedPattern>();
   let haveTopicsChanged = false;
   for (const pattern of counts.keys()) {
@@ -48,7 +50,7 @@ export function updatePatterns(
       resolved.set(pattern, before);
       continue;
     }
-    const topics = context.patterns.find(pattern);
+    const topics = context.patterns.find(pattern, context.namePrefix);
     if ("kind" in topics) return refuseInvalid(pattern, topics);
     const value = { topics, version: BigInt(context.topicsVersion), timestampMs: context.nowMs };
     resolved.set(pattern, value);

@@ -5,6 +5,7 @@
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
+import { findNamePrefix } from "../../metadata/tables/tenants.ts";
 import { ClassicGroup } from "../classic/classic-group.ts";
 import type { GroupHost } from "../classic/group-host.ts";
 import { encodeGroup, encodeGroupTombstone } from "../group-records.ts";
@@ -77,9 +78,10 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
 
   async heartbeat(request: ConsumerHeartbeat): Promise<HeartbeatAnswer | Refusal> {
     if (request.memberEpoch < 0) return this.leave(request);
-    const { pattern } = request;
+    const { groupId, pattern = "" } = request;
+    const { patterns, image } = this.#options;
     // What a pattern matches may take long to find among many topics: others are served meanwhile.
-    const finding = pattern === undefined || pattern === "" ? undefined : this.#options.patterns.prepare(pattern);
+    const finding = pattern === "" ? undefined : patterns.prepare(pattern, findNamePrefix(image(), groupId));
     if (finding !== undefined) await finding;
     return this.#beat(request);
   }
@@ -301,6 +303,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
       patternRefreshIntervalMs: config.getNumber("group.consumer.regex.refresh.interval.ms"),
       topicsVersion: topicsVersion(),
       patterns,
+      namePrefix: findNamePrefix(image, groupId),
       defaultAssignor: this.#defaultAssignor,
       maxSize: config.getNumber("group.consumer.max.size"),
       heartbeatIntervalMs: this.setting(groupId, "consumer.heartbeat.interval.ms"),

@@ -5,7 +5,7 @@ import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { ForwardLetters } from "../../share/dead-letters/letter-appender.ts";
-import { NAME_SETTING } from "../../share/dead-letters/letter-targets.ts";
+import { NAME_SETTING, toLetterTopic } from "../../share/dead-letters/letter-targets.ts";
 import type { Forwarder } from "./forwarder.ts";
 import { isFailure } from "./source-answers.ts";
 
@@ -31,7 +31,7 @@ export function forwardLetters(forwarder: Forwarder, metadata: { readonly image:
 
 export function warnOfDeadLetters(image: ImageView, link: Link): LinkProblem[] {
   return [...image.configuredResources(ConfigResourceType.GROUP)].flatMap((group) => {
-    const topic = image.getConfigs(ConfigResourceType.GROUP, group).get(NAME_SETTING) ?? "";
+    const topic = toLetterTopic(image, group, image.getConfigs(ConfigResourceType.GROUP, group).get(NAME_SETTING) ?? "");
     const entry = findCopy(image, image.getTopic(topic)?.topicId ?? "");
     if (entry?.link !== link.name || (link.forwards && entry.state !== "stopped")) return [];
     const message = `the share group ${group} stalls here at its first dead letter, because its dead-letter topic ${topic} is a copy`;

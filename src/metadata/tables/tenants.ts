@@ -59,6 +59,12 @@ export function findTenantOfName(source: ConfigSource, storedName: string): Tena
   return name === undefined ? undefined : TENANTS.get(source, name);
 }
 
+/** Empty: the name belongs to no tenant. */
+export function findNamePrefix(source: ConfigSource, storedName: string): string {
+  const tenant = findTenantOfName(source, storedName);
+  return tenant === undefined ? "" : toTenantPrefix(tenant.name);
+}
+
 export function findTenantOfMember(source: ConfigSource, principal: string): Tenant | undefined {
   return findTenantOfName(source, tryReadUserName(principal) ?? "");
 }

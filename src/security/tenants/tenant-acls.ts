@@ -43,6 +43,12 @@ export function narrowToTenant<Pattern extends AclPattern>(pattern: Pattern, ten
     : pattern;
 }
 
+/** A client with short names sees the pattern of the whole tenant as `*`. Any other pattern stays the same object. */
+export function widenFromTenant<Pattern extends AclPattern>(pattern: Pattern, prefix: string): Pattern {
+  const isAll = pattern.patternType === PatternType.PREFIXED && pattern.resourceName === NAME_STARTS[pattern.resourceType] + prefix;
+  return isAll ? { ...pattern, patternType: PatternType.LITERAL, resourceName: WILDCARD } : pattern;
+}
+
 /** A filter also finds an ACL by the name that it had before `narrowToTenant`. */
 export function matchesTenantAcl(filter: AclFilter, acl: Acl, tenant: string): boolean {
   if (matchesAcl(filter, acl)) return true;

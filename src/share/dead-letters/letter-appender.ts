@@ -6,6 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, type PlainRecord, recordBytes } from "../../coordinator/plain-batch.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { findTenantOfName } from "../../metadata/tables/tenants.ts";
 import { type BatchRules, type CheckedBatch, type Decompress, validateFramedBatch } from "../../partition/batch/batch-validation.ts";
 import type { Compress } from "../../partition/batch/record-content.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
@@ -76,7 +77,8 @@ export class LetterAppender {
     if (!(log instanceof PartitionLog) || topic === undefined) throw notNow("the partition of the dead-letter topic has moved");
     if (!takesLetters(topic)) throw notNow(`the settings of topic ${topic.name} have changed`);
     const rules = topicRules.get(topic);
-    const fitted = letters.map((letter) => fitLetter(source, letter, rules));
+    const tenant = findTenantOfName(metadata.image, source.groupId)?.name;
+    const fitted = letters.map((letter) => fitLetter(toLetterRecord(source, letter, tenant), rules));
     const records = fitted.flatMap(({ record }) => record ?? []);
     for (const together of inBatches(records, rules.maxMessageBytes)) {
       const nowMs = clock.latestWallMs();
@@ -115,9 +117,8 @@ export class LetterAppender {
   }
 }
 
-function fitLetter(source: LetterSource, letter: Letter, rules: BatchRules): { readonly fate: LetterFate; readonly record?: PlainRecord } {
+function fitLetter(whole: PlainRecord, rules: BatchRules): { readonly fate: LetterFate; readonly record?: PlainRecord } {
   const fits = (record: PlainRecord): boolean => BATCH_HEADROOM_BYTES + recordBytes(record) <= rules.maxMessageBytes;
-  const whole = toLetterRecord(source, letter);
   const record = fits(whole) ? whole : { ...whole, key: null, value: null };
   if (!fits(record)) return { fate: "too-large" };
   if (rules.isCompacted && record.key === null) return { fate: "no-key" };

@@ -1,5 +1,7 @@
 /** A dead letter as a record, with the headers and words of Kafka 4.4 (KIP-1191). A copy has the source's key and value, and none of its headers. */
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
+import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
+import { removePrefix } from "../../protocol/tenants/name-prefix.ts";
 import type { DeadLetterCause } from "../dead-letter-port.ts";
 
 export interface LetterSource {
@@ -30,8 +32,15 @@ export function countCopyBytes(copy: RecordCopy | undefined): number {
   return (copy?.key?.length ?? 0) + (copy?.value?.length ?? 0);
 }
 
-export function toLetterRecord({ groupId, topic, partition }: LetterSource, { offset, deliveryCount, cause, copy }: Letter): PlainRecord {
-  const fields = { topic, partition, offset, group: groupId, "delivery.count": deliveryCount, message: MESSAGES[cause] };
+/** `tenant`: of the group. The headers then have short names, and one more header names the tenant. */
+export function toLetterRecord(
+  { groupId, topic, partition }: LetterSource,
+  { offset, deliveryCount, cause, copy }: Letter,
+  tenant?: string,
+): PlainRecord {
+  const shorten = (name: string): string => (tenant === undefined ? name : removePrefix(toTenantPrefix(tenant), name));
+  const origin = { topic: shorten(topic), partition, offset, group: shorten(groupId) };
+  const fields = { ...origin, "delivery.count": deliveryCount, message: MESSAGES[cause], ...(tenant !== undefined && { tenant }) };
   const headers = Object.entries(fields).map(([name, value]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(value)) }));
   return { key: copy?.key ?? null, value: copy?.value ?? null, headers };
 }

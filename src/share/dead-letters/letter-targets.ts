@@ -1,15 +1,17 @@
 /**
  * Where the dead letters of a share-partition go. No principal writes them, so ACLs do not apply. The prefix and the topic's own consent
- * take their place, and are checked before every write.
+ * take their place, and are checked before every write. The group of a tenant names its topic by the short name, and its letters stay inside.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
 import type { Config } from "../../config/config.ts";
 import type { SharePartitionKey } from "../../coordinator/share-state-port.ts";
-import type { ClusterMetadata, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
+import type { ClusterMetadata, ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { DEAD_LETTERS_LEVEL, getShareLevel } from "../../metadata/features.ts";
+import { findNamePrefix } from "../../metadata/tables/tenants.ts";
 import { findTopicRefusal } from "../../metadata/topic-refusals.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
+import { addPrefix } from "../../protocol/tenants/name-prefix.ts";
 
 export interface LetterTargetsOptions {
   readonly config: Config;
@@ -34,6 +36,11 @@ export function takesLetters(topic: TopicView): boolean {
   return topic.configs.get(CONSENT_SETTING)?.trim().toLowerCase() === "true";
 }
 
+/** The stored name for the value of the group's `NAME_SETTING`. */
+export function toLetterTopic(image: ImageView, groupId: string, setting: string): string {
+  return addPrefix(findNamePrefix(image, groupId), setting);
+}
+
 export function notNow(message: string): Trouble {
   return new Trouble({ code: "dead-letters-wait", message, retryable: true });
 }
@@ -52,7 +59,8 @@ export class LetterTargets {
 
   /** Empty: the group has no dead letters. */
   getTopicName(groupId: string): string {
-    return getShareLevel(this.#options.metadata.image) < DEAD_LETTERS_LEVEL ? "" : this.getSetting(groupId, NAME_SETTING);
+    const { image } = this.#options.metadata;
+    return getShareLevel(image) < DEAD_LETTERS_LEVEL ? "" : toLetterTopic(image, groupId, this.getSetting(groupId, NAME_SETTING));
   }
 
   /** A string says which setting is wrong. Rejects with a Trouble that may pass. */
@@ -80,10 +88,14 @@ export class LetterTargets {
     const { config, metadata } = this.#options;
     const name = this.getTopicName(groupId);
     if (name === "") return `the group has no ${NAME_SETTING}, or share.version is below ${DEAD_LETTERS_LEVEL}`;
-    if (name.startsWith("__")) return `the name of topic ${name} begins with __`;
-    const prefix = config.get(PREFIX_SETTING);
+    const { image } = metadata;
+    const own = findNamePrefix(image, groupId);
+    if (findNamePrefix(image, name) !== own) return `topic ${name} belongs to a tenant, and the group does not`;
+    if (image.getTopicById(topicId)?.name.startsWith(own) === false) return "the source of these records is outside the group's tenant";
+    if (name.startsWith(`${own}__`)) return `the name of topic ${name} begins with __`;
+    const prefix = own + config.get(PREFIX_SETTING);
     if (!name.startsWith(prefix)) return `the name of topic ${name} does not begin with ${JSON.stringify(prefix)} (${PREFIX_SETTING})`;
-    const topic = metadata.image.getTopic(name);
+    const topic = image.getTopic(name);
     if (topic === undefined) return undefined;
     if (topic.topicId === topicId) return `topic ${name} is the source of these records`;
     const refusal = findTopicRefusal(topic, "dead-letters");

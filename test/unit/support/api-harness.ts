@@ -255,10 +255,11 @@ export class ApiHarnessOver<Held extends Storage> {
     const sent = new Writer();
     api.writeRequest(sent, request, apiVersion);
     const frame = sent.toBytes();
-    const answer = await this.call(api, apiVersion, api.readRequest(new Reader(frame), apiVersion));
+    const { namePrefix = "" } = this.connection;
+    const answer = await this.call(api, apiVersion, api.readRequest(Object.assign(new Reader(frame), { namePrefix }), apiVersion));
     if (answer === undefined) throw new Error(`${api.name} has no answer`);
     if (handler.kind === "pipelined" && handler.isFrameFreeAfterAnswer === true) frame.fill(POISON_BYTE);
-    const received = new Writer();
+    const received = Object.assign(new Writer(), { namePrefix });
     api.writeResponse(received, answer, apiVersion);
     const reader = new Reader(received.toBytes());
     const decoded = api.readResponse(reader, apiVersion);

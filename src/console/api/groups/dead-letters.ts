@@ -14,6 +14,7 @@ import { Producer, splitBySize } from "../../../client/producer.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { ConfigResourceType } from "../../../protocol/config-resource.ts";
 import type { RecordInput } from "../../../protocol/records.ts";
+import { NAME_SETTING, toLetterTopic } from "../../../share/dead-letters/letter-targets.ts";
 import { ApiProblem } from "../problems.ts";
 import { tryWithLock } from "./group-lock.ts";
 import type { DeadLetters, LetterReturn, LetterStep } from "./group-schemas.ts";
@@ -73,7 +74,7 @@ export async function returnLetters(visit: ReturnVisit, groupId: string, request
   });
 }
 
-async function tryReadTopicName({ kafka }: GroupVisit, groupId: string): Promise<string | undefined> {
+async function tryReadTopicName({ kafka, services }: GroupVisit, groupId: string): Promise<string | undefined> {
   const group = await readGroup(kafka, groupId).catch((error: unknown) => {
     // Only a classic group can be malformed.
     if (!(error instanceof DecodeError)) throw error;
@@ -84,7 +85,7 @@ async function tryReadTopicName({ kafka }: GroupVisit, groupId: string): Promise
     resourceType: ConfigResourceType.GROUP,
     resourceName: groupId,
   });
-  return configs.find(({ name }) => name === "errors.deadletterqueue.topic.name")?.value || undefined;
+  return toLetterTopic(services.metadata.image, groupId, configs.find(({ name }) => name === NAME_SETTING)?.value ?? "") || undefined;
 }
 
 /** A topic that does not exist yet has no spans. */

@@ -4,6 +4,7 @@ import { keyOf } from "../../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
+import { toTenantPrefix } from "../../../metadata/tables/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
 import type { GroupVisit } from "./group-visit.ts";
 
@@ -39,9 +40,10 @@ export class LetterSources {
   async resolve(letter: DecodedRecord): Promise<Return | Skip> {
     const header = (name: string): string =>
       Buffer.from(letter.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value ?? []).toString();
-    const [name, partitionText, offsetText] = [header("topic"), header("partition"), header("offset")];
+    const prefix = header("tenant") && toTenantPrefix(header("tenant"));
+    const [name, partitionText, offsetText] = [prefix + header("topic"), header("partition"), header("offset")];
     const isWellFormed = /^(?!\.\.?$)[\w.-]{1,249}$/.test(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
-    if (!isWellFormed || header("group") !== this.#groupId) return "foreign";
+    if (!isWellFormed || prefix + header("group") !== this.#groupId) return "foreign";
     const topic = await this.#tryReadTopic(name);
     const partition = Number(partitionText);
     if (topic === undefined || partition >= topic.partitions.length) return "gone";

@@ -38,7 +38,9 @@ export function tryReadOrigin(headers: TopicRecord["headers"]): Origin | undefin
       const { decoder, text } = bytes ? decodePlain(toBytes(bytes)) : {};
       return decoder !== "hex" && /^\d{1,19}$/.test(text ?? "") ? text : undefined;
     };
-    return { writer: writer.name, topic: toText(value), partition: readNumber("partition"), offset: readNumber("offset") };
+    const tenant = headers.find((header) => header.key === `${writer.origin}tenant`)?.value;
+    const topic = tenant && isTopicName(toText(tenant)) ? `${toText(tenant)}.${toText(value)}` : toText(value);
+    return { writer: writer.name, topic, partition: readNumber("partition"), offset: readNumber("offset") };
   }
   return undefined;
 }

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { planOwnTopic } from "../../../../src/api/topics/topic-creation.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { buildPlainBatch } from "../../../../src/coordinator/plain-batch.ts";
+import { TENANTS } from "../../../../src/metadata/tables/tenants.ts";
 import { viewOf } from "../../../../src/partition/batch/batch-layout.ts";
 import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { DecodeError } from "../../../../src/protocol/codec-error.ts";
@@ -33,16 +34,24 @@ interface Setup {
   readonly target?: Settings | null;
   readonly broker?: Settings;
   readonly source?: string;
+  readonly groupId?: string;
+  readonly targetName?: string;
+  readonly tenant?: string;
   readonly parts?: Partial<DeadLettersOptions>;
 }
 
 /** Two brokers. The first owns partition 3 of the source, and the target unless a test moves it. */
-function start({ group = {}, target = CONSENT, broker = {}, source = "jobs", parts = {} }: Setup = {}) {
+function start({ group = {}, target = CONSENT, broker = {}, source = "jobs", parts = {}, ...names }: Setup = {}) {
+  const { groupId = "g", targetName = "dlq.jobs", tenant } = names;
   const metadata = new FakeMetadata();
+  if (tenant !== undefined)
+    void metadata.alterConfigs([
+      TENANTS.change(metadata.image, tenant, [[tenant, { name: tenant, admins: [], limits: {}, isClosed: false }]]),
+    ]);
   const peers = new FakePeers();
-  const key = { groupId: "g", topicId: metadata.addTopic(source, 4, CONSENT).topicId, partition: 3 };
-  if (target !== null) metadata.addTopic("dlq.jobs", 2, target);
-  metadata.configs.set(`${ConfigResourceType.GROUP}:g`, new Map(Object.entries({ [NAME]: "dlq.jobs", ...group })));
+  const key = { groupId, topicId: metadata.addTopic(source, 4, CONSENT).topicId, partition: 3 };
+  if (target !== null) metadata.addTopic(targetName, 2, target);
+  metadata.configs.set(`${ConfigResourceType.GROUP}:${groupId}`, new Map(Object.entries({ [NAME]: "dlq.jobs", ...group })));
   let readSeries: () => Iterable<Series> = () => [];
   const counted: Metrics = { ...NO_METRICS, observedSeries: (_name, _help, _labels, read) => (readSeries = read) };
   const makeBroker = (nodeId: number, metrics: Metrics) => {
@@ -52,7 +61,7 @@ function start({ group = {}, target = CONSENT, broker = {}, source = "jobs", par
   };
   const [{ api, port }, { api: other }] = [makeBroker(1, counted), makeBroker(2, NO_METRICS)];
   const life = new AbortController();
-  const getTargetId = () => metadata.image.getTopic("dlq.jobs")?.topicId ?? "";
+  const getTargetId = () => metadata.image.getTopic(targetName)?.topicId ?? "";
   const listBatches = (at = api, partition = 1) => at.storage.streams.get(`${getTargetId()}-${partition}`)?.batches ?? [];
   return {
     ...{ api, other, port, metadata, peers, key, life, listBatches },
@@ -133,6 +142,27 @@ test("way 25: letters have Kafka's headers, share a batch, and are sent only whe
     true,
   ]);
   expect(world.getCounts()).toEqual({ sent: 5, "sent-without-copy": 0, dropped: 0 });
+});
+
+const IN_SHOP = { tenant: "shop", groupId: "shop.g", source: "shop.jobs", targetName: "shop.dlq.jobs" };
+
+test("the letters of a tenant's group go to the tenant's topic, and have short names", async () => {
+  const world = start({ ...IN_SHOP, target: null, broker: CREATE });
+  world.metadata.addTopic("dlq.jobs", 2, CONSENT);
+  expect(await world.send(4)).toBe("sent");
+  expect(world.listLetters(world.api, 0).map(({ headers }) => headers)).toMatchObject([
+    { "__dlq.errors.topic": "jobs", "__dlq.errors.group": "g", "__dlq.errors.tenant": "shop" },
+  ]);
+});
+
+test.each<[string, Setup]>([
+  ["out of a tenant", { ...IN_SHOP, targetName: "dlq.jobs" }],
+  ["to a tenant's topic without dlq.", { ...IN_SHOP, group: { [NAME]: "other" }, targetName: "shop.other" }],
+  ["from another source into a tenant", { ...IN_SHOP, source: "jobs" }],
+  ["from an ordinary group into a tenant", { tenant: "dlq" }],
+])("no letter goes %s", async (_name, setup) => {
+  const world = start(setup);
+  expect([await world.send(4), world.listLetters()]).toEqual(["dropped", []]);
 });
 
 test("a range larger than a bundle has each letter once", async () => {

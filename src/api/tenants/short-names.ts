@@ -1,0 +1,217 @@
+/**
+ * The names that the codecs cannot rename for a member's Kafka client, because another field says whether they are names. They are those of
+ * settings, ACLs, delegation tokens and the bytes of classic groups. `scripts/protocol/name-fields.ts` lists their fields.
+ *
+ * These handlers stand before all others. So rights, the audit log and relays see stored names only.
+ */
+import { FORK_SOURCE, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
+import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";
+import type { ApiDefinition } from "../../protocol/api-definition.ts";
+import { ConfigResourceType } from "../../protocol/config-resource.ts";
+import { renameAssignment, renameSubscription } from "../../protocol/consumer-protocol.ts";
+import { alterConfigsApi } from "../../protocol/messages/alter-configs.ts";
+import { createAclsApi } from "../../protocol/messages/create-acls.ts";
+import { createDelegationTokenApi } from "../../protocol/messages/create-delegation-token.ts";
+import { createTopicsApi } from "../../protocol/messages/create-topics.ts";
+import { deleteAclsApi } from "../../protocol/messages/delete-acls.ts";
+import { type DescribeAclsRequest, describeAclsApi } from "../../protocol/messages/describe-acls.ts";
+import { describeConfigsApi } from "../../protocol/messages/describe-configs.ts";
+import { describeDelegationTokenApi } from "../../protocol/messages/describe-delegation-token.ts";
+import { describeGroupsApi } from "../../protocol/messages/describe-groups.ts";
+import { incrementalAlterConfigsApi } from "../../protocol/messages/incremental-alter-configs.ts";
+import { joinGroupApi } from "../../protocol/messages/join-group.ts";
+import { listConfigResourcesApi } from "../../protocol/messages/list-config-resources.ts";
+import { newSyncGroupResponse, syncGroupApi } from "../../protocol/messages/sync-group.ts";
+import { addPrefix, removePrefix } from "../../protocol/tenants/name-prefix.ts";
+import { type AclPattern, EVERY_USER, PatternType, WILDCARD } from "../../security/acl.ts";
+import { AclResource } from "../../security/authorizer.ts";
+import { widenFromTenant } from "../../security/tenants/tenant-acls.ts";
+import { groupErrorCode } from "../group-answers.ts";
+import { type ApiHandler, factsOf } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+type Rename = (name: string) => string;
+
+interface Names {
+  readonly prefix: string;
+  readonly toStored: Rename;
+  readonly toShort: Rename;
+}
+
+/** It changes the request and the answer in place. Both are made for this one call. */
+type Renaming<Request, Response> = (
+  request: Request,
+  names: Names,
+  handle: () => Promise<Response>,
+  services: ApiServices,
+) => Promise<Response>;
+
+const renaming = <Request, Response>({ key }: ApiDefinition<Request, Response>, rename: Renaming<Request, Response>) =>
+  [key, rename as Renaming<unknown, unknown>] as const;
+
+/** For an API whose request and answer are renamed each by itself. */
+function fields<Request, Response>(
+  api: ApiDefinition<Request, Response>,
+  steps: { request?(request: Request, toStored: Rename): void; response?(response: Response, toShort: Rename, prefix: string): void },
+) {
+  return renaming(api, async (request, { prefix, toStored, toShort }, handle) => {
+    steps.request?.(request, toStored);
+    const response = await handle();
+    steps.response?.(response, toShort, prefix);
+    return response;
+  });
+}
+
+const RENAMINGS = new Map([
+  fields(createTopicsApi, {
+    request({ topics }, toStored) {
+      for (const config of topics.flatMap(({ configs }) => configs))
+        if (config.name === FORK_SOURCE || config.name === UNDELETE_SOURCE) config.value &&= toStored(config.value);
+    },
+  }),
+  fields(describeConfigsApi, {
+    request: ({ resources }, toStored) => renameConfigured(resources, toStored),
+    response: ({ results }, toShort) => renameConfigured(results, toShort),
+  }),
+  fields(alterConfigsApi, {
+    request: ({ resources }, toStored) => renameConfigured(resources, toStored),
+    response: ({ responses }, toShort) => renameConfigured(responses, toShort),
+  }),
+  fields(incrementalAlterConfigsApi, {
+    request: ({ resources }, toStored) => renameConfigured(resources, toStored),
+    response: ({ responses }, toShort) => renameConfigured(responses, toShort),
+  }),
+  fields(listConfigResourcesApi, { response: ({ configResources }, toShort) => renameConfigured(configResources, toShort) }),
+
+  fields(createAclsApi, {
+    request({ creations }, toStored) {
+      for (const acl of creations) {
+        const isAll = acl.resourceName === WILDCARD && acl.resourcePatternType === PatternType.LITERAL;
+        if (!isAll) acl.resourceName = renameResource(acl.resourceType, acl.resourceName, toStored);
+        acl.principal = renamePrincipal(acl.principal, toStored);
+      }
+    },
+  }),
+  fields(describeAclsApi, {
+    request: storeFilter,
+    response({ resources }, toShort, prefix) {
+      for (const resource of resources) shortenAcls(resource, resource.acls, toShort, prefix);
+    },
+  }),
+  fields(deleteAclsApi, {
+    request({ filters }, toStored) {
+      for (const filter of filters) storeFilter(filter, toStored);
+    },
+    response({ filterResults }, toShort, prefix) {
+      for (const acl of filterResults.flatMap(({ matchingAcls }) => matchingAcls)) shortenAcls(acl, [acl], toShort, prefix);
+    },
+  }),
+
+  fields(createDelegationTokenApi, {
+    request(request, toStored) {
+      request.ownerPrincipalName &&= toStored(request.ownerPrincipalName);
+      renameUsers(request.renewers, toStored);
+    },
+    response: shortenToken,
+  }),
+  fields(describeDelegationTokenApi, {
+    request: ({ owners }, toStored) => renameUsers(owners ?? [], toStored),
+    response({ tokens }, toShort) {
+      for (const token of tokens) {
+        shortenToken(token, toShort);
+        renameUsers(token.renewers, toShort);
+      }
+    },
+  }),
+
+  // The coordinator reads these bytes too. With short names in them, a group with both protocols gives a partition two owners.
+  renaming(joinGroupApi, async ({ protocolType, protocols }, { toStored, toShort }, handle) => {
+    if (protocolType !== CONSUMER_PROTOCOL_TYPE) return handle();
+    for (const protocol of protocols) protocol.metadata = renameSubscription(protocol.metadata, toStored);
+    const response = await handle();
+    for (const member of response.members) member.metadata = renameSubscription(member.metadata, toShort);
+    return response;
+  }),
+  renaming(syncGroupApi, async ({ groupId, assignments }, { toStored, toShort }, handle, { groups }) => {
+    // Only the leader sends assignments. Before version 5 it does not name the protocol type.
+    const group = assignments.length === 0 || groupId === "" ? "group-not-found" : await groups.describe(groupId);
+    if (typeof group === "string" && group !== "group-not-found" && group !== "other-type")
+      return newSyncGroupResponse({ errorCode: groupErrorCode(group) });
+    if (typeof group === "string" || group.protocolType === CONSUMER_PROTOCOL_TYPE)
+      for (const each of assignments) each.assignment = renameAssignment(each.assignment, toStored);
+    const response = await handle();
+    if (response.protocolType === CONSUMER_PROTOCOL_TYPE) response.assignment = renameAssignment(response.assignment, toShort);
+    return response;
+  }),
+  fields(describeGroupsApi, {
+    response({ groups }, toShort) {
+      for (const member of groups.flatMap(({ protocolType, members }) => (protocolType === CONSUMER_PROTOCOL_TYPE ? members : []))) {
+        member.memberMetadata = renameSubscription(member.memberMetadata, toShort);
+        member.memberAssignment = renameAssignment(member.memberAssignment, toShort);
+      }
+    },
+  }),
+]);
+
+/** Members cannot log in without an authorizer, so the handlers then stay the same objects. */
+export function addShortNames(services: ApiServices, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
+  if (!services.authorizer.isEnabled) return handlers;
+  return handlers.map((handler): ApiHandler => {
+    const rename = RENAMINGS.get(handler.api.key);
+    if (rename === undefined || handler.kind !== "serial") return handler;
+    return {
+      ...factsOf(handler),
+      ...(handler.noteArrival && { noteArrival: handler.noteArrival.bind(handler) }),
+      handle(request, context) {
+        const { namePrefix: prefix = "" } = context.connection;
+        if (prefix === "") return handler.handle(request, context);
+        const names: Names = { prefix, toStored: (name) => addPrefix(prefix, name), toShort: (name) => removePrefix(prefix, name) };
+        return rename(request, names, async () => handler.handle(request, context), services);
+      },
+    };
+  });
+}
+
+function renameConfigured(resources: readonly { readonly resourceType: number; resourceName: string }[], rename: Rename): void {
+  for (const resource of resources) {
+    const { resourceType: type } = resource;
+    if (type === ConfigResourceType.TOPIC || type === ConfigResourceType.GROUP) resource.resourceName = rename(resource.resourceName);
+  }
+}
+
+/** `User:*` stays, and is refused. */
+function renamePrincipal(principal: string, rename: Rename): string {
+  const nameAt = principal.indexOf(":") + 1;
+  return nameAt === 0 || principal === EVERY_USER ? principal : principal.slice(0, nameAt) + rename(principal.slice(nameAt));
+}
+
+function renameResource(type: number, name: string, rename: Rename): string {
+  if (type === AclResource.CLUSTER || type === AclResource.DELEGATION_TOKEN) return name;
+  return type === AclResource.USER ? renamePrincipal(name, rename) : rename(name);
+}
+
+/** The resource `*` stays. `access-scope.ts` knows that it is stored as the prefix. */
+function storeFilter(filter: DescribeAclsRequest, toStored: Rename): void {
+  const { resourceTypeFilter, patternTypeFilter, resourceNameFilter: name } = filter;
+  if (name !== null && (name !== WILDCARD || patternTypeFilter === PatternType.PREFIXED))
+    filter.resourceNameFilter = renameResource(resourceTypeFilter, name, toStored);
+  filter.principalFilter &&= renamePrincipal(filter.principalFilter, toStored);
+}
+
+function shortenAcls(resource: AclPattern, acls: readonly { principal: string }[], toShort: Rename, prefix: string): void {
+  const wide = widenFromTenant(resource, prefix);
+  Object.assign(
+    resource,
+    wide === resource ? { resourceName: renameResource(resource.resourceType, resource.resourceName, toShort) } : wide,
+  );
+  for (const acl of acls) acl.principal = renamePrincipal(acl.principal, toShort);
+}
+
+function renameUsers(users: readonly { principalName: string }[], rename: Rename): void {
+  for (const user of users) user.principalName = rename(user.principalName);
+}
+
+function shortenToken(token: { principalName: string; tokenRequesterPrincipalName: string }, toShort: Rename): void {
+  token.principalName = toShort(token.principalName);
+  token.tokenRequesterPrincipalName = toShort(token.tokenRequesterPrincipalName);
+}
