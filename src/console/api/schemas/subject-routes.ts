@@ -118,7 +118,9 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
     const registry = openRegistry(context.var);
     const found = await registry.readVersion(path.subject, path.version, true);
     const { subject, version, id, schemaType: type } = found;
-    const references = found.references.map((each) => ({ ...each, subject: qualifyReference(subject, each.subject) }));
+    // The registry has named them for a member already.
+    const isMember = context.var.services.authorizer.findTenant(context.var.visitor) !== undefined;
+    const references = found.references.map((each) => (isMember ? each : { ...each, subject: qualifyReference(subject, each.subject) }));
     return context.json(
       { subject, version, id, type, text: prettySchema(found), references, ...(await readReferrers(registry, found)) },
       200,
