@@ -23,6 +23,7 @@ import { retryConflicts } from "./retry-conflicts.ts";
 import { findConfigRefusal, mayAdoptSchemas, RIGHTS } from "./rights.ts";
 import { readOnIfUnconfigured } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
+import { findPlacementRefusal } from "./tenants/placement.ts";
 import { findRegistryTopicError, pinRegistrySettings, readOnIfSchemas } from "./topics/registry-topic.ts";
 import { findTableChangeError, getTopicRights } from "./topics/table-topic.ts";
 import { findInternalSettingError, findRepeated, findTopicNameError } from "./topics/topic-names.ts";
@@ -142,7 +143,10 @@ function plan(services: ApiServices, context: RequestContext, { resource, edit }
   const registryError = findRegistryTopicError({ ...topic, configs: wanted }, current, () =>
     mayAdoptSchemas(services, context, resourceName),
   );
-  const error = registryError ?? findTableChangeError(image, { ...topic, configs: wanted }, current, getTopicRights(services, context));
+  const error =
+    registryError ??
+    findPlacementRefusal(services, context, { name: resourceName, configs: sets }) ??
+    findTableChangeError(image, { ...topic, configs: wanted }, current, getTopicRights(services, context));
   return error ?? { resource: { kind: "topic", topicId: topic.topicId }, sets: pinRegistrySettings(topic, sets) };
 }
 

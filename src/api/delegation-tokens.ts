@@ -28,6 +28,12 @@ export function mayUseTokens({ principal, login }: ConnectionView): boolean {
   return login === undefined ? principal !== "User:ANONYMOUS" : !login.isByToken;
 }
 
+/** For a member of a tenant, only its members exist: as owners, requesters and renewers. Whoever sees a token can log in as its owner. */
+export function isWithinReach({ authorizer }: Pick<ApiServices, "authorizer">, asker: string, principal: string): boolean {
+  const tenant = authorizer.findTenant({ principal: asker });
+  return tenant === undefined || authorizer.findTenant({ principal })?.name === tenant.name;
+}
+
 /** What a client asks of one token: when it shall expire (undefined: it is removed at once), or an error code. */
 export type ExpiryRule = (token: DelegationToken, nowMs: number) => { readonly expiresMs: number | undefined } | number;
 
@@ -49,7 +55,8 @@ export async function changeExpiry(
   const attempts = { subject: "delegation tokens", failedEvent: "token.change-failed" } as const;
   const outcome = await retryConflicts(services, attempts, async ({ deadlineMs, endMs }) => {
     const found = findByHmac(tokens, hmac);
-    if (found === undefined) return refuse(ErrorCodes.DELEGATION_TOKEN_NOT_FOUND);
+    if (found === undefined || !isWithinReach(services, connection.principal, found.token.owner))
+      return refuse(ErrorCodes.DELEGATION_TOKEN_NOT_FOUND);
     const { tokenId, token } = found;
     const nowMs = clock.latestWallMs();
     const wanted = rule(token, nowMs);

@@ -51,6 +51,9 @@ export const CHANGE_LINKS = cluster(ALTER);
 /** For every command of `weir tenant` except the list. */
 export const CHANGE_TENANTS = cluster(ALTER);
 
+/** For the zone, the relays and the replicas of a tenant's topic, besides the right on that topic. */
+export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);
+
 /** A table shows the topic's records. So its settings need this besides their own right, and so do its columns and errors. */
 export const READ_TABLE = topic(READ);
 

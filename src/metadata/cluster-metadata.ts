@@ -105,8 +105,8 @@ export interface ImageView {
   readonly controllerNodeId: number;
   readonly controllerEpoch: number;
   getTopic(name: string): TopicView | undefined;
-  /** The name of a topic that is equal to `name` if '.' and '_' count as the same. */
-  findCollidingTopic(name: string): string | undefined;
+  /** The names of topics that are equal to `name` if '.' and '_' count as the same. */
+  listCollidingTopics(name: string): readonly string[];
   /** Of the topics with the tenant's prefix, also before the tenant exists. */
   countTenantPartitions(tenant: string): number;
   getTopicById(topicId: string): TopicView | undefined;

@@ -130,9 +130,9 @@ export class ClusterImage implements ImageView {
     return topicId === undefined ? undefined : this.parts.topicsById.get(topicId);
   }
 
-  findCollidingTopic(name: string): string | undefined {
+  listCollidingTopics(name: string): readonly string[] {
     const unified = unifyCollisionChars(name);
-    return this.getTopic(unified)?.name ?? this.parts.dotted.byUnified.get(unified)?.[0];
+    return [...(this.getTopic(unified) === undefined ? [] : [unified]), ...(this.parts.dotted.byUnified.get(unified) ?? [])];
   }
 
   countTenantPartitions(tenant: string): number {

@@ -18,6 +18,7 @@ import {
 import { clientHostOf, groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
+import { namesForeignTopic } from "../tenants/embedded-topics.ts";
 
 export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupResponse> {
   readonly api = joinGroupApi;
@@ -31,7 +32,7 @@ export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupRes
     const noName = apiVersion >= 7 ? null : "";
     if (!isAllowed(this.services, context, RIGHTS[11].group, groupId))
       return newJoinGroupResponse({ errorCode: RIGHTS[11].group.refusal, protocolName: noName });
-    const refusal = this.#findRefusal(request);
+    const refusal = namesForeignTopic(this.services, context, request) ? ErrorCodes.TOPIC_AUTHORIZATION_FAILED : this.#findRefusal(request);
     if (refusal !== ErrorCodes.NONE) return newJoinGroupResponse({ errorCode: refusal, memberId, protocolName: noName });
     const answer = await this.services.groups.join({
       groupId,

@@ -12,6 +12,7 @@ import { newSyncGroupResponse, type SyncGroupRequest, type SyncGroupResponse, sy
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
+import { namesForeignTopic } from "../tenants/embedded-topics.ts";
 
 export class SyncGroupHandler extends BaseHandler<SyncGroupRequest, SyncGroupResponse> {
   readonly api = syncGroupApi;
@@ -25,6 +26,8 @@ export class SyncGroupHandler extends BaseHandler<SyncGroupRequest, SyncGroupRes
     }
     if (!isAllowed(this.services, context, RIGHTS[14].group, groupId)) return newSyncGroupResponse({ errorCode: RIGHTS[14].group.refusal });
     if (groupId === "") return newSyncGroupResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
+    if (namesForeignTopic(this.services, context, request))
+      return newSyncGroupResponse({ errorCode: ErrorCodes.TOPIC_AUTHORIZATION_FAILED });
     const answer = await this.services.groups.sync({
       groupId,
       memberId,

@@ -33,6 +33,7 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, RIGHTS } from "../rights.ts";
+import { findPlacementRefusal } from "../tenants/placement.ts";
 import { findSameTable, getTopicRights, nameTaken } from "../topics/table-topic.ts";
 import {
   ABOVE_MUTATION_QUOTA,
@@ -126,6 +127,8 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
       assignments: topic.assignments,
       configs: topic.configs,
     };
+    const misplaced = findPlacementRefusal(this.services, context, wanted);
+    if (misplaced !== undefined) return misplaced;
     const rights = { ...getTopicRights(this.services, context), mayAdopt: () => mayAdoptSchemas(this.services, context, topic.name) };
     if (!isFork(wanted) && !isUndelete(wanted)) return planTopic(this.services, wanted, rights);
     // A coordinator would take the records for its own state.

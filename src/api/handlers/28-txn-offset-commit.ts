@@ -3,8 +3,13 @@
  *
  * Behaviour: offsets that count when the producer's transaction commits; answered when durable. Member and generation, or member epoch (KIP-848), are checked from v3
  * (KIP-447); up to v4 the group's partition must be part of the transaction (AddOffsetsToTxn), from v5 the request adds it (KIP-890); topic ids from v6.
+ *
+ * Tenants share the partitions of __consumer_offsets, and producer ids are easy to guess. So a member's commit is always verified, and its
+ * producer id must be that of its transactional id. Otherwise it could fence a foreign producer there, or write into its open transaction.
  */
 
+import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
 import type { OffsetToCommit } from "../../group/group-types.ts";
 import type { TransactionalCommitResult } from "../../group/offsets/transactional-commits.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -24,11 +29,14 @@ const KNOWS_LOADING_FROM = 2;
 const KNOWS_ABORTABLE_FROM = 4;
 const ADDS_PARTITION_FROM = 5;
 const FIRST_WITH_TOPIC_IDS = 6;
+const MAX_PROVEN_PRODUCERS = 10_000;
 
 export class TxnOffsetCommitHandler extends BaseHandler<TxnOffsetCommitRequest, TxnOffsetCommitResponse> {
   readonly api = txnOffsetCommitApi;
   readonly minVersion = 0;
   readonly maxVersion = 6;
+  /** The transactional ids of members, by producer id. A producer id is never assigned again. */
+  readonly #proven = new BoundedMap<bigint, string>(MAX_PROVEN_PRODUCERS);
 
   async handle(request: TxnOffsetCommitRequest, context: RequestContext): Promise<TxnOffsetCommitResponse> {
     const { apiVersion } = context;
@@ -43,7 +51,7 @@ export class TxnOffsetCommitHandler extends BaseHandler<TxnOffsetCommitRequest, 
       apiVersion >= FIRST_WITH_TOPIC_IDS,
     );
     if (offsets.length > 0) {
-      const result = await this.#commit(request, apiVersion, offsets);
+      const result = await this.#commit(request, context, offsets);
       answers.forEach((answer, index) => {
         answer.errorCode = codeOf(result, index, apiVersion);
       });
@@ -53,12 +61,15 @@ export class TxnOffsetCommitHandler extends BaseHandler<TxnOffsetCommitRequest, 
 
   async #commit(
     request: TxnOffsetCommitRequest,
-    apiVersion: number,
+    { apiVersion, connection }: RequestContext,
     offsets: readonly OffsetToCommit[],
   ): Promise<TransactionalCommitResult> {
-    const { groups, config } = this.services;
+    const { groups, config, authorizer } = this.services;
     if (request.groupId === "") return { gateCode: ErrorCodes.INVALID_GROUP_ID };
     const addsPartition = apiVersion >= ADDS_PARTITION_FROM;
+    const isMember = authorizer.findTenant(connection) !== undefined;
+    const gateCode = isMember ? await this.#proveProducer(request, addsPartition) : ErrorCodes.NONE;
+    if (gateCode !== ErrorCodes.NONE) return { gateCode };
     return groups.commitTransactional({
       groupId: request.groupId,
       memberId: request.memberId,
@@ -68,10 +79,30 @@ export class TxnOffsetCommitHandler extends BaseHandler<TxnOffsetCommitRequest, 
       producerId: toProducerId(request.producerId),
       producerEpoch: request.producerEpoch,
       addsPartition,
-      isVerified: addsPartition || config.getBoolean("transaction.partition.verification.enable"),
+      isVerified: addsPartition || isMember || config.getBoolean("transaction.partition.verification.enable"),
       isNewClient: apiVersion >= FIRST_WITH_TOPIC_IDS,
       offsets,
     });
+  }
+
+  /** Asks the transaction coordinator once for each producer id. */
+  async #proveProducer(
+    { transactionalId, producerId, producerEpoch, groupId }: TxnOffsetCommitRequest,
+    addsPartition: boolean,
+  ): Promise<number> {
+    if (this.#proven.get(producerId) === transactionalId) return ErrorCodes.NONE;
+    const { gate, groups, metadata } = this.services;
+    const [topicId, partition] = [metadata.image.getTopic(GROUPS_TOPIC)?.topicId, groups.partitionOf(groupId)];
+    if (topicId === undefined || partition === undefined) return ErrorCodes.NOT_COORDINATOR;
+    const [code = ErrorCodes.COORDINATOR_NOT_AVAILABLE] = await gate.verify({
+      transactionalId,
+      producerId: toProducerId(producerId),
+      producerEpoch,
+      partitions: [{ topicName: GROUPS_TOPIC, topicId, partition }],
+      mode: addsPartition ? "add" : "verify",
+    });
+    if (code === ErrorCodes.NONE) this.#proven.set(producerId, transactionalId);
+    return code;
   }
 }
 

@@ -22,6 +22,7 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS, refusalOf } from "../rights.ts";
 import { readOnIfUnknown } from "../served-log.ts";
+import { findPlacementRefusal } from "../tenants/placement.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
 import {
@@ -65,7 +66,11 @@ export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest
     const quota = this.services.quotas.limitMutations(context, context.apiVersion >= STRICT_SINCE);
     for (const topic of request.topics) {
       if (results.has(topic.name)) continue;
-      const plan = repeated.has(topic.name) ? REPEATED : refused.has(topic.name) ? refusalOf(right) : this.#plan(topic);
+      const plan = repeated.has(topic.name)
+        ? REPEATED
+        : refused.has(topic.name)
+          ? refusalOf(right)
+          : (findPlacementRefusal(this.services, context, topic) ?? this.#plan(topic));
       if ("code" in plan) results.set(topic.name, describe(topic.name, plan));
       else if (!quota.tryCount(plan.additionalCount)) results.set(topic.name, describe(topic.name, ABOVE_MUTATION_QUOTA));
       else if (request.validateOnly) results.set(topic.name, describe(topic.name, undefined));

@@ -4,7 +4,7 @@
  * Behaviour: a token with which clients can log in as its owner. Its HMAC is returned here and by DescribeDelegationToken, and stored nowhere. Answered when the
  * other brokers know the token.
  *
- * Beyond Kafka: one user can have asked for at most `MAX_TOKENS` tokens, and names and number of renewers are bounded, because all brokers keep them in memory.
+ * Beyond Kafka: one user, or all members of a tenant together, can have asked for at most `MAX_TOKENS` tokens, and names and number of renewers are bounded, because all brokers keep them in memory.
  */
 import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -16,7 +16,7 @@ import {
 } from "../../protocol/messages/create-delegation-token.ts";
 import type { Who } from "../../security/authorizer.ts";
 import type { DelegationToken } from "../../security/token-store.ts";
-import { formatPrincipal, mayUseTokens, parsePrincipal, UNKNOWN_MS } from "../delegation-tokens.ts";
+import { formatPrincipal, isWithinReach, mayUseTokens, parsePrincipal, UNKNOWN_MS } from "../delegation-tokens.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { awaitGrant } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
@@ -48,13 +48,16 @@ export class CreateDelegationTokenHandler extends BaseHandler<CreateDelegationTo
 
   #findError({ renewers }: CreateDelegationTokenRequest, context: RequestContext, owner: string): number | undefined {
     const requester = context.connection.principal;
-    const { tokens } = this.services;
+    const { tokens, authorizer } = this.services;
     if (!mayUseTokens(context.connection)) return ErrorCodes.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
     if (owner !== requester && !isAllowed(this.services, context, RIGHTS[38].owner, owner)) return RIGHTS[38].owner.refusal;
     if (renewers.some(({ principalType }) => principalType !== "User")) return ErrorCodes.INVALID_PRINCIPAL_TYPE;
+    if (!renewers.every((renewer) => isWithinReach(this.services, requester, formatPrincipal(renewer)))) return RIGHTS[38].owner.refusal;
     if (!tokens.isEnabled) return ErrorCodes.DELEGATION_TOKEN_AUTH_DISABLED;
     if (JSON.stringify([owner, renewers]).length > MAX_NAMES_LENGTH) return ErrorCodes.INVALID_REQUEST;
-    const count = [...tokens.list()].filter(([, token]) => token.requester === requester).length;
+    const payerOf = (principal: string): string => authorizer.findTenant({ principal })?.name ?? principal;
+    const payer = payerOf(requester);
+    const count = [...tokens.list()].filter(([, token]) => payerOf(token.requester) === payer).length;
     return count >= MAX_TOKENS ? ErrorCodes.POLICY_VIOLATION : undefined;
   }
 

@@ -14,7 +14,7 @@ import {
   newDescribedDelegationTokenRenewer,
 } from "../../protocol/messages/describe-delegation-token.ts";
 import type { DelegationToken } from "../../security/token-store.ts";
-import { formatPrincipal, mayRenew, mayUseTokens, parsePrincipal } from "../delegation-tokens.ts";
+import { formatPrincipal, isWithinReach, mayRenew, mayUseTokens, parsePrincipal } from "../delegation-tokens.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
 
@@ -30,12 +30,23 @@ export class DescribeDelegationTokenHandler extends BaseHandler<DescribeDelegati
     if (!tokens.isEnabled) return newDescribeDelegationTokenResponse({ errorCode: ErrorCodes.DELEGATION_TOKEN_AUTH_DISABLED });
     await metadata.readOn();
     const wanted = owners?.map(formatPrincipal);
-    const shown = [...tokens.list()].filter(
+    const shown = this.#listFor(context.connection.principal).filter(
       ([tokenId, token]) => (wanted === undefined || wanted.some((each) => isOf(token, each))) && this.#maySee(context, tokenId, token),
     );
     return newDescribeDelegationTokenResponse({
       tokens: shown.map(([tokenId, token]) => this.#describe(tokenId, token, context.apiVersion)),
     });
+  }
+
+  /** An operator may have asked for a member's token. The member does not learn that name. */
+  #listFor(asker: string): (readonly [string, DelegationToken])[] {
+    const isKnown = (principal: string): boolean => isWithinReach(this.services, asker, principal);
+    return [...this.services.tokens.list()]
+      .filter(([, { owner }]) => isKnown(owner))
+      .map(([tokenId, token]) => [
+        tokenId,
+        { ...token, requester: isKnown(token.requester) ? token.requester : "User:", renewers: token.renewers.filter(isKnown) },
+      ]);
   }
 
   #maySee(context: RequestContext, tokenId: string, token: DelegationToken): boolean {

@@ -2,6 +2,7 @@
  * Creates the internal topics of streams groups, with the rights and the quota of the member whose heartbeat found them missing.
  * The heartbeat does not wait. A topic has one attempt at a time, and after a failure none for a while.
  */
+
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { TopicInfo } from "../../group/streams/topology.ts";
@@ -12,6 +13,7 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
+import { findPlacementRefusal } from "../tenants/placement.ts";
 import { getTopicRights } from "./table-topic.ts";
 import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reservedByLink } from "./topic-creation.ts";
 
@@ -64,7 +66,7 @@ export class StreamsTopics {
       const wanted = { name, partitionCount: partitions, replicationFactor: replicationFactor || -1, assignments: [], configs };
       // It may have come while the heartbeat waited for the log.
       if (this.#services.metadata.image.getTopic(name) !== undefined) continue;
-      const plan = planTopic(this.#services, wanted, rights);
+      const plan = findPlacementRefusal(this.#services, context, wanted) ?? planTopic(this.#services, wanted, rights);
       if ("code" in plan) this.#fail(name, plan, pauseMs);
       else if (!quota.tryCount(partitions)) this.#fail(name, ABOVE_MUTATION_QUOTA, pauseMs);
       else {

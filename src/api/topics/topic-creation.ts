@@ -43,7 +43,10 @@ export function planTopic(
   const nameError = findTopicNameError(request.name) ?? findTopicNameError(request.name.slice(findNamePrefix(image, request.name).length));
   if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
   if (image.getTopic(request.name) !== undefined) return topicExists(request.name);
-  const colliding = image.findCollidingTopic(request.name);
+  // Otherwise `shop.a` would tell a member whether `shop_a` exists.
+  const colliding = image
+    .listCollidingTopics(request.name)
+    .find((other) => findNamePrefix(image, other) === findNamePrefix(image, request.name));
   if (colliding !== undefined) {
     const what = isVisible(colliding) ? `existing topic: ${colliding}` : "an existing topic";
     return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: `Topic '${request.name}' collides with ${what}` };

@@ -83,7 +83,7 @@ const ASKS_AGAIN: ReadonlySet<PushOutcome | undefined> = new Set<PushOutcome | u
 
 export class ClientMetrics {
   readonly #options: ClientMetricsOptions;
-  /** By id, the one that was silent for longest first. */
+  /** By id and principal, so that nobody pushes for another user's client. The one that was silent for longest is first. */
   readonly #instances = new Map<string, Instance>();
   readonly #table: ClientSeriesTable;
   readonly #pushes: Counter;
@@ -148,9 +148,10 @@ export class ClientMetrics {
     this.#expire();
     const nowMs = this.#options.clock.monotonicMs();
     const token = this.#refresh();
-    let instance = this.#instances.get(id);
+    const { principal } = client.connection;
+    const key = `${id} ${principal}`;
+    let instance = this.#instances.get(key);
     if (instance === undefined) {
-      const { principal } = client.connection;
       const series = new ClientSeries(principal.slice(principal.indexOf(":") + 1), client.clientId ?? "", id);
       const never = Number.NEGATIVE_INFINITY;
       const requested = this.#request(id, client);
@@ -161,17 +162,17 @@ export class ClientMetrics {
       Object.assign(instance, { requested: this.#request(id, client), token, askedMs: never, pushedMs: never, refusal: undefined });
     }
     instance.expiresMs = nowMs + Math.max(MIN_EXPIRY_MS, 3 * instance.requested.intervalMs);
-    this.#instances.delete(id);
-    this.#instances.set(id, instance);
+    this.#instances.delete(key);
+    this.#instances.set(key, instance);
     return instance;
   }
 
   /** Looks at those that were silent for longest. Another one with a shorter interval may stay until it is its turn. */
   #expire(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    for (const [id, { expiresMs, series }] of this.#instances) {
+    for (const [key, { expiresMs, series }] of this.#instances) {
       if (nowMs < expiresMs && this.#instances.size < MAX_INSTANCES) return;
-      this.#instances.delete(id);
+      this.#instances.delete(key);
       this.#table.forget(series);
     }
   }

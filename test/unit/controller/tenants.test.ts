@@ -54,11 +54,11 @@ test("the indexes follow deletions, keep names that collide, and are the same af
   for (const name of ["a.b.c", "a.b_c", "a_b.c", "x_y", "gone.soon"]) topicIds.push(await run(createTopic(broker, name, 2)));
   await run(broker.deleteTopics([topicIds[0]!, topicIds[4]!], DEADLINE_MS));
   for (const { image } of [broker, await start(2)]) {
-    expect(["a_b_c", "x.y", "gone_soon", "a"].map((name) => image.findCollidingTopic(name))).toEqual([
-      "a.b_c",
-      "x_y",
-      undefined,
-      undefined,
+    expect(["a_b_c", "x.y", "gone_soon", "a"].map((name) => image.listCollidingTopics(name))).toEqual([
+      ["a.b_c", "a_b.c"],
+      ["x_y"],
+      [],
+      [],
     ]);
     expect(["a", "a_b", "gone"].map((prefix) => image.countTenantPartitions(prefix))).toEqual([2, 2, 0]);
   }

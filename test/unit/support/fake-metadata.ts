@@ -66,7 +66,7 @@ export class FakeMetadata implements ClusterMetadata {
       controllerNodeId: this.nodeId,
       controllerEpoch: 1,
       getTopic: (name) => topics.get(name),
-      findCollidingTopic: (name) => topics.keys().find((each) => unifyCollisionChars(each) === unifyCollisionChars(name)),
+      listCollidingTopics: (name) => [...topics.keys()].filter((each) => unifyCollisionChars(each) === unifyCollisionChars(name)),
       countTenantPartitions: (tenant) =>
         topics.values().reduce((sum, { name, partitionCount }) => sum + (name.startsWith(`${tenant}.`) ? partitionCount : 0), 0),
       getTopicById: (id) => [...topics.values()].find((topic) => topic.topicId === id),

@@ -1,0 +1,24 @@
+/** Where a tenant's partitions lie, and how they are relayed, costs the other tenants too. So it needs a right on the cluster. */
+import { findTenantOfName } from "../../metadata/tables/tenants.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { ApiError } from "../answers.ts";
+import type { RequestContext } from "../handler.ts";
+import { isAllowedOnCluster, PLACE_FOR_TENANT } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+
+const PLACEMENT_SETTING = /^weir\.(?:zone|balance$)/;
+
+interface TopicChange {
+  readonly name: string;
+  /** Those that the request sets or removes. A fork keeps what an operator has set for its source. */
+  readonly configs?: readonly { readonly name: string }[];
+  readonly assignments?: readonly unknown[] | null;
+}
+
+export function findPlacementRefusal(services: ApiServices, context: RequestContext, change: TopicChange): ApiError | undefined {
+  const what = change.assignments?.length ? "assign replicas" : change.configs?.find(({ name }) => PLACEMENT_SETTING.test(name))?.name;
+  if (what === undefined || findTenantOfName(services.metadata.image, change.name) === undefined) return undefined;
+  if (isAllowedOnCluster(services, context, PLACE_FOR_TENANT)) return undefined;
+  const action = change.assignments?.length ? what : `change ${what}`;
+  return { code: ErrorCodes.POLICY_VIOLATION, message: `To ${action} in a tenant needs ALTER_CONFIGS on the cluster. Ask an operator.` };
+}
