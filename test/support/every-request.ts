@@ -531,3 +531,31 @@ export const REQUESTS: ReadonlyMap<number, MakeRequest> = new Map<number, MakeRe
 function aboutState(topicId: string, fields: object) {
   return { groupId: "queue", topics: [{ topicId, partitions: [{ partition: 0, ...fields }] }] };
 }
+
+/** What asks for everything that there is, or for what others have to do with the group "g", the consumer group "c" and the transactional id "x". */
+export const ASK_FOR_ALL: Readonly<Record<number, (version: number) => unknown>> = {
+  3: (version) => newMetadataRequest({ topics: version === 0 ? [] : null }),
+  9: (version) =>
+    version < 8
+      ? newOffsetFetchRequest({ groupId: "g", topics: version < 2 ? [] : null })
+      : newOffsetFetchRequest({ groups: [newOffsetFetchRequestGroup({ groupId: "g", topics: null })] }),
+  16: () => newListGroupsRequest(),
+  29: () =>
+    newDescribeAclsRequest({
+      resourceNameFilter: null,
+      principalFilter: null,
+      hostFilter: null,
+      resourceTypeFilter: 1,
+      patternTypeFilter: 1,
+      operation: 1,
+      permissionType: 1,
+    }),
+  35: () => newDescribeLogDirsRequest({ topics: null }),
+  43: () => newElectLeadersRequest({ topicPartitions: null }),
+  46: () => newListPartitionReassignmentsRequest({ topics: null }),
+  48: () => newDescribeClientQuotasRequest(),
+  50: () => newDescribeUserScramCredentialsRequest({ users: null }),
+  66: () => newListTransactionsRequest(),
+  74: () => newListConfigResourcesRequest(),
+  75: () => newDescribeTopicPartitionsRequest({ responsePartitionLimit: 2000 }),
+};

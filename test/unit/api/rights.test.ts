@@ -15,19 +15,10 @@ import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../../sr
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../src/protocol/messages/create-topics.ts";
 import { deleteAclsApi, newDeleteAclsFilter, newDeleteAclsRequest } from "../../../src/protocol/messages/delete-acls.ts";
 import { deleteTopicsApi, newDeleteTopicState, newDeleteTopicsRequest } from "../../../src/protocol/messages/delete-topics.ts";
-import { newDescribeAclsRequest } from "../../../src/protocol/messages/describe-acls.ts";
-import { newDescribeClientQuotasRequest } from "../../../src/protocol/messages/describe-client-quotas.ts";
-import { newDescribeLogDirsRequest } from "../../../src/protocol/messages/describe-log-dirs.ts";
 import { describeTopicPartitionsApi, newDescribeTopicPartitionsRequest } from "../../../src/protocol/messages/describe-topic-partitions.ts";
-import { newDescribeUserScramCredentialsRequest } from "../../../src/protocol/messages/describe-user-scram-credentials.ts";
-import { newElectLeadersRequest } from "../../../src/protocol/messages/elect-leaders.ts";
 import { type FetchRequest, fetchApi, newFetchPartition, newFetchRequest, newFetchTopic } from "../../../src/protocol/messages/fetch.ts";
 import { getTelemetrySubscriptionsApi } from "../../../src/protocol/messages/get-telemetry-subscriptions.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../../../src/protocol/messages/init-producer-id.ts";
-import { newListConfigResourcesRequest } from "../../../src/protocol/messages/list-config-resources.ts";
-import { newListGroupsRequest } from "../../../src/protocol/messages/list-groups.ts";
-import { newListPartitionReassignmentsRequest } from "../../../src/protocol/messages/list-partition-reassignments.ts";
-import { newListTransactionsRequest } from "../../../src/protocol/messages/list-transactions.ts";
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../src/protocol/messages/metadata.ts";
 import {
   newOffsetCommitRequest,
@@ -35,12 +26,11 @@ import {
   newOffsetCommitRequestTopic,
   offsetCommitApi,
 } from "../../../src/protocol/messages/offset-commit.ts";
-import { newOffsetFetchRequest, newOffsetFetchRequestGroup } from "../../../src/protocol/messages/offset-fetch.ts";
 import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../src/protocol/messages/produce.ts";
 import { pushTelemetryApi } from "../../../src/protocol/messages/push-telemetry.ts";
 import { AclResource, ALLOW_ALL, Operation } from "../../../src/security/authorizer.ts";
 import { type AclAnswers, type Ask, aclAnswersPath, askEverything, KNOWN_TOPIC } from "../../conformance/kafka/security/acl-requests.ts";
-import { REQUESTS } from "../../support/every-request.ts";
+import { ASK_FOR_ALL, REQUESTS } from "../../support/every-request.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import { makeBatch } from "../support/record-batches.ts";
 
@@ -118,25 +108,6 @@ describe("no answer names a topic that the client may not describe", () => {
     expect(result).toMatchObject({ errorCode: 17, errorMessage: "Topic 'a.secret' collides with an existing topic" });
   });
 });
-
-/** What asks for everything that there is, or for what others have to do with the group "g", the consumer group "c" and the transactional id "x". */
-const ASK_FOR_ALL: Readonly<Record<number, (version: number) => unknown>> = {
-  3: (version) => newMetadataRequest({ topics: version === 0 ? [] : null }),
-  9: (version) =>
-    version < 8
-      ? newOffsetFetchRequest({ groupId: "g", topics: version < 2 ? [] : null })
-      : newOffsetFetchRequest({ groups: [newOffsetFetchRequestGroup({ groupId: "g", topics: null })] }),
-  16: () => newListGroupsRequest(),
-  29: () => newDescribeAclsRequest({ resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 }),
-  35: () => newDescribeLogDirsRequest({ topics: null }),
-  43: () => newElectLeadersRequest({ topicPartitions: null }),
-  46: () => newListPartitionReassignmentsRequest({ topics: null }),
-  48: () => newDescribeClientQuotasRequest(),
-  50: () => newDescribeUserScramCredentialsRequest({ users: null }),
-  66: () => newListTransactionsRequest(),
-  74: () => newListConfigResourcesRequest(),
-  75: () => newDescribeTopicPartitionsRequest({ responsePartitionLimit: 2000 }),
-};
 
 /** Metadata, OffsetFetch, DescribeLogDirs, ElectLeaders, DescribeTransactions, ConsumerGroupDescribe, ListConfigResources, DescribeTopicPartitions. */
 const NAMING_TOPICS = [3, 9, 35, 43, 65, 69, 74, 75];

@@ -1,5 +1,5 @@
 /** The ACLs and users that a tenant's administrator manages, with stored names. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { MAX_TENANT_ENTRIES } from "../../../../src/api/tenants/access-scope.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { alterUserScramCredentialsApi } from "../../../../src/protocol/messages/alter-user-scram-credentials.ts";
@@ -13,6 +13,8 @@ import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { expandRole, listRevocations, summarizeRoles } from "../../../../src/security/roles.ts";
 import type { Ask } from "../../../conformance/kafka/security/acl-requests.ts";
 import { OPERATOR, startTenants } from "./tenant-harness.ts";
+
+setDefaultTimeout(30_000);
 
 const { CLUSTER_AUTHORIZATION_FAILED: REFUSED, POLICY_VIOLATION } = ErrorCodes;
 const { LITERAL, PREFIXED } = PatternType;

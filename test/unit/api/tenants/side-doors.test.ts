@@ -1,0 +1,179 @@
+/** Ways out of a tenant that ACLs do not close in Kafka. */
+import { describe, expect, test } from "bun:test";
+import { writeAssignment } from "../../../../src/group/consumer/embedded-protocol.ts";
+import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import { alterConfigsApi } from "../../../../src/protocol/messages/alter-configs.ts";
+import { createDelegationTokenApi, newCreateDelegationTokenRequest } from "../../../../src/protocol/messages/create-delegation-token.ts";
+import { createPartitionsApi, newCreatePartitionsRequest } from "../../../../src/protocol/messages/create-partitions.ts";
+import {
+  type CreatableTopic,
+  createTopicsApi,
+  newCreatableTopic,
+  newCreateTopicsRequest,
+} from "../../../../src/protocol/messages/create-topics.ts";
+import { deleteTopicsApi, newDeleteTopicsRequest } from "../../../../src/protocol/messages/delete-topics.ts";
+import { describeDelegationTokenApi } from "../../../../src/protocol/messages/describe-delegation-token.ts";
+import { getTelemetrySubscriptionsApi } from "../../../../src/protocol/messages/get-telemetry-subscriptions.ts";
+import { incrementalAlterConfigsApi } from "../../../../src/protocol/messages/incremental-alter-configs.ts";
+import { joinGroupApi, newJoinGroupRequest } from "../../../../src/protocol/messages/join-group.ts";
+import { newPushTelemetryRequest, pushTelemetryApi } from "../../../../src/protocol/messages/push-telemetry.ts";
+import {
+  newStreamsGroupHeartbeatRequest,
+  newSubtopology,
+  streamsGroupHeartbeatApi,
+} from "../../../../src/protocol/messages/streams-group-heartbeat.ts";
+import { newSyncGroupRequest, syncGroupApi } from "../../../../src/protocol/messages/sync-group.ts";
+import {
+  newTxnOffsetCommitRequest,
+  newTxnOffsetCommitRequestPartition,
+  newTxnOffsetCommitRequestTopic,
+  txnOffsetCommitApi,
+} from "../../../../src/protocol/messages/txn-offset-commit.ts";
+import { ZERO_UUID } from "../../../../src/protocol/reader.ts";
+import { Writer } from "../../../../src/protocol/writer.ts";
+import type { Ask } from "../../../conformance/kafka/security/acl-requests.ts";
+import { OPERATOR, startTenants } from "./tenant-harness.ts";
+import { startTwin } from "./twin-brokers.ts";
+
+const ALICE = "User:shop.alice";
+const { POLICY_VIOLATION, TOPIC_AUTHORIZATION_FAILED } = ErrorCodes;
+
+async function create(ask: Ask, name: string, fields: Partial<CreatableTopic> = {}): Promise<number | undefined> {
+  const topics = [newCreatableTopic({ name, numPartitions: -1, replicationFactor: -1, ...fields })];
+  return (await ask(createTopicsApi, 7, newCreateTopicsRequest({ topics }))).topics[0]?.errorCode;
+}
+
+test("an administrator cannot delete a foreign topic by its id, even as a super user", async () => {
+  const { api, as } = await startTenants({ "super.users": ALICE });
+  const topics = ["bank.loans", "shop.orders"].map((name) => ({ name: null, topicId: api.metadata.addTopic(name).topicId }));
+  const { responses } = await as(ALICE)(deleteTopicsApi, 6, newDeleteTopicsRequest({ topics }));
+  expect(responses).toMatchObject([
+    { errorCode: TOPIC_AUTHORIZATION_FAILED, name: null },
+    { errorCode: 0, name: "shop.orders" },
+  ]);
+  expect([...api.metadata.topics.keys()]).toEqual(["bank.loans"]);
+});
+
+test("names collide only with those of the same owner", async () => {
+  const { as } = await startTenants();
+  expect([await create(as(OPERATOR), "shop_a_b"), await create(as(ALICE), "shop.a_b"), await create(as(ALICE), "shop.c")]).toEqual([
+    0, 0, 0,
+  ]);
+  expect([await create(as(ALICE), "shop.a.b"), await create(as(OPERATOR), "shop_a.b"), await create(as(OPERATOR), "shop_c")]).toEqual([
+    17, 17, 0,
+  ]);
+});
+
+describe("only an operator places a tenant's partitions", () => {
+  test.each([
+    ["weir.zone", "a"],
+    ["weir.zone.relay", "all"],
+    ["weir.balance", "false"],
+  ])("with %s", async (name, value) => {
+    const { api, as } = await startTenants();
+    const resource = { resourceType: 2, resourceName: "shop.orders" };
+    const set = async (ask: Ask, config: { name: string; value: string }) => {
+      const resources = [{ ...resource, configs: [{ ...config, configOperation: 0 }] }];
+      return (await ask(incrementalAlterConfigsApi, 1, { resources, validateOnly: false })).responses[0]?.errorCode;
+    };
+    for (const admin of [ALICE, "User:olga"])
+      expect(await create(as(admin), "shop.orders", { configs: [{ name, value }] })).toBe(POLICY_VIOLATION);
+    await create(as(ALICE), "shop.orders");
+    expect([await set(as(ALICE), { name, value }), await set(as(OPERATOR), { name, value })]).toEqual([POLICY_VIOLATION, 0]);
+    expect(await set(as(ALICE), { name: "retention.ms", value: "1000" })).toBe(0);
+    const emptied = await as(ALICE)(alterConfigsApi, 2, { resources: [{ ...resource, configs: [] }], validateOnly: false });
+    expect(emptied.responses[0]?.errorCode).toBe(POLICY_VIOLATION);
+    expect(api.metadata.topics.get("shop.orders")?.configs.get(name)).toBe(value);
+  });
+
+  test("with assignments", async () => {
+    const { as } = await startTenants();
+    const assigned = { assignments: [{ partitionIndex: 0, brokerIds: [1] }] };
+    expect([await create(as(ALICE), "shop.a", assigned), await create(as(OPERATOR), "shop.a", assigned)]).toEqual([POLICY_VIOLATION, 0]);
+    const grow = async (assignments: { brokerIds: number[] }[] | null) =>
+      (await as(ALICE)(createPartitionsApi, 3, newCreatePartitionsRequest({ topics: [{ name: "shop.a", count: 2, assignments }] })))
+        .results[0]?.errorCode;
+    expect([await grow([{ brokerIds: [1] }]), await grow(null)]).toEqual([POLICY_VIOLATION, 0]);
+  });
+
+  test("with the topology of a streams group", async () => {
+    const { api, as } = await startTwin("lonely", {});
+    const changelog = { name: "shop.log", partitions: 0, replicationFactor: 0, topicConfigs: [{ key: "weir.balance", value: "false" }] };
+    const subtopologies = [newSubtopology({ subtopologyId: "0", sourceTopics: ["shop.orders"], stateChangelogTopics: [changelog] })];
+    const joining = { memberId: "m", rebalanceTimeoutMs: 1000, processId: "p", activeTasks: [], standbyTasks: [], warmupTasks: [] };
+    const request = newStreamsGroupHeartbeatRequest({ groupId: "shop.app", topology: { epoch: 0, subtopologies }, ...joining });
+    const { status } = await as(ALICE)(streamsGroupHeartbeatApi, 0, request);
+    expect(JSON.stringify(status)).toContain("To change weir.balance in a tenant needs ALTER_CONFIGS on the cluster");
+    expect(api.metadata.topics.has("shop.log")).toBe(false);
+  });
+});
+
+test("the bytes of a classic member cannot name a foreign topic", async () => {
+  const { as } = await startTwin("crowded", {});
+  const join = async (topic: string) => {
+    const writer = new Writer();
+    writer.writeInt16(0);
+    writer.writeInt32(1);
+    writer.writeString(topic, "topic");
+    writer.writeInt32(-1);
+    const protocols = [{ name: "range", metadata: writer.toBytes() }];
+    const timeouts = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 };
+    return (await as(ALICE)(joinGroupApi, 3, newJoinGroupRequest({ groupId: "shop.c", protocolType: "consumer", protocols, ...timeouts })))
+      .errorCode;
+  };
+  const sync = async (topic: string) => {
+    const assignments = [{ memberId: "m", assignment: writeAssignment(new Map([[topic, [0]]]), 0, String) }];
+    return (await as(ALICE)(syncGroupApi, 3, newSyncGroupRequest({ groupId: "shop.g", memberId: "m", assignments }))).errorCode;
+  };
+  expect([await join("bank.orders"), await join("shop.orders")]).toEqual([TOPIC_AUTHORIZATION_FAILED, 0]);
+  expect([await sync("bank.orders"), await sync("shop.orders")]).toEqual([TOPIC_AUTHORIZATION_FAILED, ErrorCodes.UNKNOWN_MEMBER_ID]);
+});
+
+test.each(["true", "false"])(
+  "a guessed producer id neither joins nor fences a foreign transaction, with verification %s",
+  async (isVerified) => {
+    const { as, shop, others } = await startTwin("crowded", { "transaction.partition.verification.enable": isVerified });
+    const commit = async (ask: Ask, prefix: string, producerId: bigint, producerEpoch: number) => {
+      const topics = [newTxnOffsetCommitRequestTopic({ name: `${prefix}orders`, partitions: [newTxnOffsetCommitRequestPartition()] })];
+      const request = newTxnOffsetCommitRequest({
+        transactionalId: `${prefix}x`,
+        groupId: `${prefix}g`,
+        producerId,
+        producerEpoch,
+        topics,
+      });
+      return (await ask(txnOffsetCommitApi, 3, request)).topics[0]?.partitions[0]?.errorCode;
+    };
+    const { producerId } = others[0]!;
+    expect(await commit(as("User:bank.boss"), "bank.", producerId, 0)).toBe(0);
+    for (const epoch of [0, 9]) expect(await commit(as(ALICE), "shop.", producerId, epoch)).toBe(ErrorCodes.INVALID_PRODUCER_ID_MAPPING);
+    expect([await commit(as(ALICE), "shop.", shop.producerId, 0), await commit(as("User:bank.boss"), "bank.", producerId, 0)]).toEqual([
+      0, 0,
+    ]);
+  },
+);
+
+test("a member sees and names only members in delegation tokens, also as a renewer of others", async () => {
+  const { as } = await startTwin("crowded", {});
+  const { tokens } = await as("User:shop.bob")(describeDelegationTokenApi, 3, { owners: null });
+  const renewers = ["shop.alice", "shop.bob"].map((principalName) => ({ principalName }));
+  expect(tokens).toMatchObject([{ principalName: "shop.app", tokenRequesterPrincipalName: "", renewers }]);
+  const createFor = async (principalName: string) =>
+    (
+      await as(ALICE)(
+        createDelegationTokenApi,
+        3,
+        newCreateDelegationTokenRequest({ ownerPrincipalName: null, renewers: [{ principalType: "User", principalName }] }),
+      )
+    ).errorCode;
+  expect([await createFor("carol"), await createFor("shop.bob")]).toEqual([ErrorCodes.DELEGATION_TOKEN_AUTHORIZATION_FAILED, 0]);
+});
+
+test("a member cannot end the metrics of another user's client", async () => {
+  const { as } = await startTenants();
+  const { clientInstanceId, subscriptionId } = await as("User:bank.boss")(getTelemetrySubscriptionsApi, 0, { clientInstanceId: ZERO_UUID });
+  const push = (ask: Ask, terminating: boolean) =>
+    ask(pushTelemetryApi, 0, newPushTelemetryRequest({ clientInstanceId, subscriptionId, terminating }));
+  await push(as(ALICE), true);
+  expect((await push(as("User:bank.boss"), false)).errorCode).toBe(0);
+});

@@ -1,0 +1,80 @@
+/** The rule for tenants of each API and of each of Weir's own calls. `boundary.test.ts` fails for one that is served and is missing here. */
+import { BALANCE_CALL } from "../../../../src/protocol/balance-report.ts";
+import { BROKERS_CALL, EVENTS_CALL, FORMAT_CALL } from "../../../../src/protocol/broker-report.ts";
+import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
+import { DELETED_TOPICS_CALL } from "../../../../src/protocol/deleted-topics.ts";
+import { FIGURES_CALL } from "../../../../src/protocol/figure-report.ts";
+import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
+import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/lag/transaction-abort.ts";
+import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
+import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
+import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
+import { DROP_TABLE_CALL, RESUME_TABLE_CALL, TABLES_CALL } from "../../../../src/protocol/tables/table-calls.ts";
+import { TENANT_CALL } from "../../../../src/protocol/tenants/tenant-call.ts";
+import { TENANT_COSTS_CALL } from "../../../../src/protocol/tenants/tenant-costs.ts";
+
+/**
+ * Under every rule, a member's answer does not depend on what exists outside its tenant, and nothing changes there.
+ * - "operators": it is always refused.
+ * - "inside": it is refused if it names something outside.
+ * - "filtered": it is answered, with what is inside or with what is the same for all clients.
+ */
+export type Rule = "operators" | "inside" | "filtered";
+
+const APIS: Readonly<Record<Rule, string>> = {
+  operators: `WriteTxnMarkers AlterReplicaLogDirs DescribeLogDirs ElectLeaders AlterPartitionReassignments ListPartitionReassignments
+    DescribeClientQuotas AlterClientQuotas DescribeQuorum UpdateFeatures UnregisterBroker UnregisterController ListConfigResources
+    AddRaftVoter RemoveRaftVoter InitializeShareGroupState ReadShareGroupState WriteShareGroupState DeleteShareGroupState
+    ReadShareGroupStateSummary`,
+  inside: `Produce Fetch ListOffsets Metadata OffsetForLeaderEpoch DescribeTopicPartitions DescribeProducers
+    CreateTopics DeleteTopics DeleteRecords CreatePartitions DescribeConfigs AlterConfigs IncrementalAlterConfigs
+    FindCoordinator JoinGroup SyncGroup Heartbeat LeaveGroup DescribeGroups DeleteGroups OffsetCommit OffsetFetch OffsetDelete
+    ConsumerGroupHeartbeat ConsumerGroupDescribe StreamsGroupHeartbeat StreamsGroupDescribe StreamsGroupTopologyDescriptionUpdate
+    ShareGroupHeartbeat ShareGroupDescribe ShareFetch ShareAcknowledge DescribeShareGroupOffsets AlterShareGroupOffsets DeleteShareGroupOffsets
+    InitProducerId AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit DescribeTransactions
+    CreateAcls DescribeUserScramCredentials AlterUserScramCredentials CreateDelegationToken`,
+  filtered: `ListGroups ListTransactions DescribeAcls DeleteAcls DescribeDelegationToken RenewDelegationToken ExpireDelegationToken
+    ApiVersions SaslHandshake SaslAuthenticate DescribeCluster GetTelemetrySubscriptions PushTelemetry`,
+};
+
+/** By the name of the API. */
+export const API_RULES: ReadonlyMap<string, Rule> = new Map(
+  Object.entries(APIS).flatMap(([rule, names]) => names.split(/\s+/).map((name) => [name, rule as Rule] as const)),
+);
+
+/** `ask` gets the names of a topic and of a group. */
+function ofCall<Question>(name: string, call: OwnCall<Question, unknown>, rule: Rule, ask: (topic: string, group: string) => Question[]) {
+  return { name, call, rule, write: (topic: string, group: string) => ask(topic, group).map(call.question.write) };
+}
+
+const get = (target: string) => ({ method: "GET", target, body: new Uint8Array() });
+
+export const CALL_RULES = [
+  ofCall("brokers", BROKERS_CALL, "operators", () => [null]),
+  ofCall("costs", COSTS_CALL, "operators", () => [null]),
+  ofCall("balance", BALANCE_CALL, "operators", () => [{ isExplained: true }]),
+  ofCall("events", EVENTS_CALL, "operators", () => [{}]),
+  ofCall("links", LINK_CALL, "operators", () => [{ verb: "status", name: null }]),
+  ofCall("drop of a table", DROP_TABLE_CALL, "inside", (topic) => [{ topic, isDryRun: false }]),
+  ofCall("resumption of a table", RESUME_TABLE_CALL, "inside", (topic) => [{ topic, isDryRun: false }]),
+  ofCall("tables", TABLES_CALL, "filtered", (topic) => [null, [topic]].map((topics) => ({ topics, hasDetail: true, isForHealth: false }))),
+  ofCall("registry", SCHEMAS_CALL, "filtered", (topic) => [get("/subjects"), get("/schemas"), get(`/subjects/${topic}-value/versions`)]),
+  ofCall("format", FORMAT_CALL, "filtered", () => [null]),
+  ofCall("deleted topics", DELETED_TOPICS_CALL, "filtered", () => [null]),
+  ofCall("figures", FIGURES_CALL, "filtered", (topic, group) => [
+    { topics: "all" as const, isSurveyed: true, hasMoves: true, history: null },
+    { topics: "busiest" as const, isSurveyed: true },
+    { topics: [topic], history: topic },
+    { group, span: { endStep: 0, steps: 1 } },
+  ]),
+  ofCall("lag", GROUP_LAG_CALL, "filtered", (_topic, group) => [{ groups: [group], hasPartitions: true }]),
+  ofCall("findings of lag", LAG_FINDINGS_CALL, "filtered", () => [null]),
+  ofCall("open transactions", OPEN_TRANSACTIONS_CALL, "filtered", (topic) => [{ topics: null }, { topics: [topic] }]),
+  ofCall("outcome of a transaction", TRANSACTION_OUTCOME_CALL, "filtered", (topic) => [{ topic, partition: 0, firstOffset: 0 }]),
+  ofCall("costs of tenants", TENANT_COSTS_CALL, "filtered", () => [null]),
+  ofCall("tenants", TENANT_CALL, "filtered", () => [
+    { verb: "list" as const },
+    { verb: "create" as const, name: "plain", settings: {}, adopts: true },
+    ...["shop", "bank"].map((name) => ({ verb: "set" as const, name, settings: { addAdmins: ["User:shop.bob"] } })),
+  ]),
+];
