@@ -30,6 +30,7 @@ import { PROTOBUF_RULES } from "./unit/protobuf.ts";
 import { REGISTRY_RULES } from "./unit/registry.ts";
 import { RELAY_RULES } from "./unit/relays.ts";
 import { SUSPICION_RULES } from "./unit/suspicions.ts";
+import { TENANT_RULES } from "./unit/tenants.ts";
 import { WAL_RULES } from "./unit/wal.ts";
 
 export const MUTANTS: readonly Mutant[] = [
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_RULES,
   ...DRAFT_RULES,
   ...JOB_RULES,
+  ...TENANT_RULES,
   ...BROKER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...CONSUMER_MUTANTS,
