@@ -20,6 +20,7 @@ import { addUserRoutes } from "./rights/user-routes.ts";
 import { addSubjectRoutes } from "./schemas/subject-routes.ts";
 import { addSecuritySchemes, addSessionRoutes } from "./session/session-routes.ts";
 import { addTableRoutes } from "./tables/table-routes.ts";
+import { addTenantRoutes } from "./tenants/tenant-routes.ts";
 import { addTopicRoutes } from "./topics/topic-routes.ts";
 
 export const API_PATH = "/api/v1";
@@ -40,6 +41,7 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   addRoleRoutes,
   addAclRoutes,
   addQuotaRoutes,
+  addTenantRoutes,
 ];
 
 /** `identify` sets the visitor, or refuses the request. */
@@ -53,7 +55,7 @@ export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<A
     info: {
       title: "Weir",
       version: services.version,
-      description: "Topics, records, tables, schemas, groups, brokers, links and rights of a Weir cluster.",
+      description: "Topics, records, tables, schemas, groups, brokers, links, rights and tenants of a Weir cluster.",
     },
     servers: [{ url: (readConsoleUrl(services.config)?.prefix ?? "") + API_PATH }],
     security: addSecuritySchemes(api, logins),

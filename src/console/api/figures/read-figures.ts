@@ -4,8 +4,9 @@ import { readVisitedNode } from "../../../api/visit-endpoint.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askBroker } from "../../../client/own-calls.ts";
+import { tryReadTenantName } from "../../../metadata/tables/tenants.ts";
 import { DAY_STEPS, FIGURES_CALL, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../../protocol/figure-report.ts";
-import { addTopics, nameRates } from "./add-figures.ts";
+import { addTopics, nameRates, round } from "./add-figures.ts";
 import { addHistories } from "./add-histories.ts";
 import type { History, HistoryRange, LagHistory, MissingBroker, TopicFigures } from "./figure-schemas.ts";
 import { joinLagHistories } from "./join-lag-histories.ts";
@@ -23,6 +24,20 @@ export async function readTopicFigures(kafka: KafkaClient, names?: readonly stri
   const { reports, missing } = await askBrokers(kafka, { topics: names ?? "all", isSurveyed: names === undefined }, readVisitedNode);
   const topics = addTopics(reports.values());
   return { get: (name) => topics.get(name) ?? IDLE, missing };
+}
+
+/** `get` takes the name of a tenant, and answers the sum of its topics. */
+export async function readTenantFigures(kafka: KafkaClient): Promise<FiguresOfTopics> {
+  const { reports, missing } = await askBrokers(kafka, { topics: "all", isSurveyed: true }, readVisitedNode);
+  const byTenant = Map.groupBy(addTopics(reports.values()), ([name]) => tryReadTenantName(name));
+  const get = (tenant: string): TopicFigures => {
+    const sum = { ...IDLE };
+    for (const [, topic] of byTenant.get(tenant) ?? []) {
+      for (const field of Object.keys(sum) as (keyof TopicFigures)[]) sum[field] = round(sum[field] + topic[field]);
+    }
+    return sum;
+  };
+  return { get, missing };
 }
 
 /** It is taken before the brokers are asked, so that each has ended the last step. */

@@ -30,16 +30,19 @@ export function addAccessRoutes(api: ApiRouter): void {
       responses: { 200: answers(AccessRules, "By the settings of the broker that answers."), ...PROBLEMS },
     }),
     (context) => {
-      const { config } = context.var.services;
+      const { config, authorizer } = context.var.services;
+      const who = whoIs(context.var);
+      // The role admin is for the whole cluster.
+      const roles = ROLE_NAMES.filter((name) => name !== "admin" || authorizer.findTenant(who) === undefined);
       const settings = readAuthorizerSettings(config);
       const rules: AccessRules = {
         principal: context.var.visitor.principal,
         acls: settings === undefined ? "off" : settings.isLogOnly ? "log-only" : "enforced",
         isAllowedWithoutAcl: settings?.isAllowedWithoutAcl ?? true,
         hasLogins: config.listeners.some(({ security }) => security?.sasl !== undefined),
-        mayChangeRights: mayOnCluster(context.var, Operation.ALTER),
+        mayChangeRights: mayOnCluster(context.var, Operation.ALTER) || authorizer.listAdministered(who).length > 0,
         mayChangeQuotas: mayOnCluster(context.var, Operation.ALTER_CONFIGS),
-        roles: ROLE_NAMES.map((name) => ({
+        roles: roles.map((name) => ({
           name,
           summary: ROLES[name].summary,
           takes: SCOPES.filter((type) => name !== "admin" && ROLES[name].rights.has(type)).map(toWord),

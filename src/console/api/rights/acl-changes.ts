@@ -2,27 +2,46 @@
 import { createAcls, deleteAcls, everythingOf, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
+import { toTenantPrefix } from "../../../metadata/tables/tenants.ts";
 import { type Acl, matchesAcl } from "../../../security/acl.ts";
 import { parseAclHost } from "../../../security/acl-host.ts";
+import { Operation } from "../../../security/authorizer.ts";
 import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
-import { type Visit, whoIs } from "./access-routes.ts";
+import { narrowToTenant, tryReadAclTenant, tryReadPrincipalTenant } from "../../../security/tenants/tenant-acls.ts";
+import { ApiProblem } from "../problems.ts";
+import { mayOnCluster, type Visit, whoIs } from "./access-routes.ts";
 import { findOwnLoss } from "./own-loss.ts";
 import type { AclChange, AclRow } from "./rights-schemas.ts";
 
 /** Stored ACLs have only known numbers. */
 export const toRow = (acl: Acl): AclRow => rowOf(acl) as AclRow;
 
-/** `choose` gets all ACLs of the cluster. */
+/** What the handler stores for an administrator of these tenants. It refuses the same ACLs, but a dry run does not reach it. */
+function keepInside(tenants: readonly string[], kind: "add" | "remove", given: Acl): Acl {
+  const tenant = tenants.find((name) => name === tryReadPrincipalTenant(given.principal));
+  const acl = tenant !== undefined && kind === "add" ? narrowToTenant(given, tenant) : given;
+  if (tenant !== undefined && tryReadAclTenant(acl) === tenant) return acl;
+  const prefixes = tenants.map((name) => JSON.stringify(toTenantPrefix(name))).join(" or ");
+  throw new ApiProblem(403, "cluster-authorization-failed", "a tenant's administrator changes only the ACLs inside the tenant", {
+    remedy: `the names of the resource and of the user or group must both begin with ${prefixes}`,
+  });
+}
+
+/** `choose` gets all ACLs that the visitor may see. */
 export async function changeAcls(
   visit: Visit,
   { kind, dryRun }: { readonly kind: "add" | "remove"; readonly dryRun: boolean },
   choose: (present: readonly Acl[]) => readonly Acl[],
 ): Promise<AclChange> {
   const before = await findAcls(visit.kafka, [everythingOf(null)]);
-  const changed = choose(before);
+  const tenants = mayOnCluster(visit, Operation.ALTER)
+    ? []
+    : visit.services.authorizer.listAdministered(whoIs(visit)).map(({ name }) => name);
+  const changed = tenants.length === 0 ? choose(before) : choose(before).map((acl) => keepInside(tenants, kind, acl));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
   const settings = readAuthorizerSettings(visit.services.config);
-  const ownLoss = settings === undefined ? "none" : findOwnLoss(whoIs(visit), settings, { before, after, changed });
+  // No ACL takes anything from a tenant's administrator.
+  const ownLoss = settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(whoIs(visit), settings, { before, after, changed });
   const warnings = (kind === "add" ? changed : [])
     .filter(({ host }) => parseAclHost(host) === "none")
     .map(({ host }) => `The host ${JSON.stringify(host)} matches no client. Use an IP address or a network such as 10.0.0.0/8.`);

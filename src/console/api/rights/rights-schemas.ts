@@ -7,7 +7,7 @@ export const TAGS = ["Access"];
 const NAME_LENGTH_MAX = 2000;
 const Name = z.string().min(1).max(NAME_LENGTH_MAX);
 const UserName = Name.openapi({ example: "billing" });
-const Principal = Name.regex(/^[^:]+:[\s\S]/, "a principal is TYPE:NAME, as in User:alice").openapi({ example: "User:billing" });
+export const Principal = Name.regex(/^[^:]+:[\s\S]/, "a principal is TYPE:NAME, as in User:alice").openapi({ example: "User:billing" });
 const Password = z.string().min(1).max(1000).openapi({ format: "password", description: "Only SCRAM keys made from it are stored." });
 const Mechanism = z.enum(["SCRAM-SHA-256", "SCRAM-SHA-512"]);
 const RoleName = z.enum(["admin", "operator", "producer", "consumer", "viewer"]);
@@ -38,7 +38,7 @@ export const AccessRules = z
     acls: z.enum(["off", "log-only", "enforced"]).openapi({ description: "By `authorizer.class.name` and `authorizer.log.only`." }),
     isAllowedWithoutAcl: z.boolean().openapi({ description: "A resource without any ACL is open to everybody." }),
     hasLogins: z.boolean().openapi({ description: "A Kafka listener of this broker asks for a login by SASL." }),
-    mayChangeRights: z.boolean().openapi({ description: "The visitor may change users, roles and ACLs." }),
+    mayChangeRights: z.boolean().openapi({ description: "The visitor may change users, roles and ACLs, at least those of a tenant." }),
     mayChangeQuotas: z.boolean(),
     roles: z.array(z.object({ name: RoleName, summary: z.string(), takes: z.array(Resource), needs: z.array(Resource) })),
   })

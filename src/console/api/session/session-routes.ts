@@ -2,12 +2,13 @@
 import { createRoute } from "@hono/zod-openapi";
 import { isGroup } from "../../../security/sasl/token-groups.ts";
 import type { Login, Logins } from "../../access/logins.ts";
-import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { toWho } from "../../visits/visitor.ts";
+import { type ApiEnv, type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { Credentials, ProviderAnswer, ProviderPage, Session } from "./session-schemas.ts";
 
 const COMMON = { path: "/session" as const, tags: ["Session"], security: [] };
 
-function describe(logins: Logins, login: Login): Session {
+function describe(logins: Logins, { services: { authorizer } }: ApiEnv["Variables"], login: Login): Session {
   const { by, principal, groups = [], session } = login;
   return {
     access: logins.access.mode === "open" ? "open" : "login",
@@ -15,6 +16,8 @@ function describe(logins: Logins, login: Login): Session {
     principal: by === "nothing" ? null : principal,
     groups: groups.filter(isGroup),
     groupsWarning: logins.findGroupsWarning(login),
+    tenant: authorizer.findTenant(login)?.name ?? null,
+    administers: authorizer.listAdministered(toWho(login)).map(({ name }) => name),
     by,
     endsAtMs: session?.endsAtMs ?? null,
     takesLogins: logins.takesLogins,
@@ -33,7 +36,7 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       summary: "Who is logged in, and whether a login is needed",
       responses: { 200: answers(Session, "Also for a visitor without a login."), ...PROBLEMS },
     }),
-    (context) => context.json(describe(logins, context.var.visitor as Login), 200),
+    (context) => context.json(describe(logins, context.var, context.var.visitor as Login), 200),
   );
 
   api.openapi(
@@ -50,7 +53,7 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       const { user, password } = context.req.valid("json");
       const { login, cookie } = await logins.logIn(context.req.raw, context.env.caller, user, password);
       context.header("set-cookie", cookie);
-      return context.json(describe(logins, login), 200);
+      return context.json(describe(logins, context.var, login), 200);
     },
   );
 
@@ -103,7 +106,7 @@ function addSingleSignOnRoutes(api: ApiRouter, logins: Logins): void {
     async (context) => {
       const { login, cookie } = await logins.finishSingleSignOn(context.req.raw, context.env.caller, context.req.valid("json").query);
       context.header("set-cookie", cookie);
-      return context.json(describe(logins, login), 200);
+      return context.json(describe(logins, context.var, login), 200);
     },
   );
 }

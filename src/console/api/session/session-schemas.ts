@@ -13,6 +13,8 @@ export const Session = z
     principal: z.string().nullable().openapi({ description: "Null: not logged in.", example: "User:alice" }),
     groups: z.array(z.string()).openapi({ description: "Of a token, or of single sign-on.", example: ["Group:kafka-admins"] }),
     groupsWarning: z.string().nullable().openapi({ description: "Why groups are missing or have no effect. Null: all of them count." }),
+    tenant: z.string().nullable().openapi({ description: "The tenant whose member the visitor is.", example: "shop" }),
+    administers: z.array(z.string()).openapi({ description: "The tenants whose administrator the visitor is." }),
     by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).openapi({ description: "How this request has logged in." }),
     endsAtMs: z.number().nullable().openapi({ description: "When the cookie expires." }),
     takesLogins: z.boolean().openapi({ description: "False: everybody may do everything without one." }),

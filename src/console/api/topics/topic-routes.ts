@@ -9,7 +9,7 @@ import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
 import { LATEST } from "../../../client/consumer.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS } from "../../../metadata/links/link-tables.ts";
-import { findTenantOfMember } from "../../../metadata/tables/tenants.ts";
+import { findTenantOfMember, findTenantOfName } from "../../../metadata/tables/tenants.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { readTopicFigures } from "../figures/read-figures.ts";
@@ -96,6 +96,7 @@ function addReads(api: ApiRouter): void {
         id: topicId,
         isInternal,
         partitions: partitions.length,
+        tenant: findTenantOfName(context.var.services.metadata.image, name)?.name ?? null,
         copy: describeCopy(context.var.services.metadata.image, topicId, context.var.visitor.principal),
       };
       return context.json({ ...about, ...figures.get(name), allowed, missing: [...figures.missing] }, 200);

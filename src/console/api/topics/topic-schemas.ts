@@ -41,6 +41,7 @@ export const TopicDetail = z
   .object({
     ...TopicRow.shape,
     id: z.string(),
+    tenant: z.string().nullable().openapi({ description: "The tenant whose prefix it has." }),
     copy: z.object({ link: z.string(), forwards: z.boolean(), isStopped: z.boolean() }).nullable().openapi({
       description: "The link that writes the topic. Its name is empty for a member of a tenant. Null: it is an ordinary topic.",
     }),

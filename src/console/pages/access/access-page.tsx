@@ -1,9 +1,10 @@
-/** The page "Access": users, roles, ACLs and quotas, and the rules that are in force. */
+/** The page "Access": users, roles, ACLs, quotas and tenants, and the rules that are in force. */
 import type { AccessRules } from "../../api/rights/rights-schemas.ts";
-import { Await, Badge, Card, Command, Empty, Notice, PageHeader, useApi } from "../kit/kit.ts";
+import { Await, Badge, Card, Command, Empty, getTenant, Notice, PageHeader, useApi } from "../kit/kit.ts";
 import { Acls } from "./acls.tsx";
 import { Quotas } from "./quotas.tsx";
 import { Roles } from "./roles.tsx";
+import { Tenants } from "./tenants.tsx";
 import { Users } from "./users.tsx";
 import "./access.css";
 
@@ -11,7 +12,8 @@ const SECTIONS = [
   { name: "users", label: "Users", View: Users, needsAcls: false },
   { name: "roles", label: "Roles", View: Roles, needsAcls: true },
   { name: "acls", label: "ACLs", View: Acls, needsAcls: true },
-  { name: "quotas", label: "Quotas", View: Quotas, needsAcls: false },
+  { name: "quotas", label: "Quotas", View: Quotas, needsAcls: false, isOfCluster: true },
+  { name: "tenants", label: "Tenants", View: Tenants, needsAcls: false, isOfCluster: true },
 ];
 
 const STATES = {
@@ -23,6 +25,7 @@ const STATES = {
 export function AccessPage({ section = "users" }: { section?: string }) {
   const loaded = useApi<AccessRules>("/access");
   const current = SECTIONS.find(({ name }) => name === section);
+  const sections = SECTIONS.filter(({ isOfCluster }) => !isOfCluster || getTenant() === undefined);
   const state = loaded.data && STATES[loaded.data.acls];
   return (
     <>
@@ -36,7 +39,7 @@ export function AccessPage({ section = "users" }: { section?: string }) {
             </Badge>
           )
         }
-        tabs={SECTIONS.map(({ name, label }) => ({ href: `/access/${name}`, label, isCurrent: name === section }))}
+        tabs={sections.map(({ name, label }) => ({ href: `/access/${name}`, label, isCurrent: name === section }))}
       />
       <Await loaded={loaded}>
         {(rules) => {

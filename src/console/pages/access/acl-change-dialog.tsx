@@ -6,11 +6,14 @@ import {
   api,
   Checkbox,
   ErrorNotice,
+  explainPrefix,
   FormDialog,
   formatCount,
+  getTenant,
   Notice,
   TextField,
   toast,
+  toStoredName,
   UserText,
   useApi,
   useLoad,
@@ -28,12 +31,24 @@ export const RESOURCES: Readonly<Record<AclRow["resource"], string>> = {
   USER: "User",
 };
 
-export const toPrincipal = (user: string): string => (/^(?:User|Group):/.test(user) ? user : `User:${user}`);
+/** A name without a type is that of a user. */
+export function toPrincipal(typed: string): string {
+  return typed.startsWith("Group:") ? typed : `User:${toStoredName(typed.replace(/^User:/, ""))}`;
+}
+
+/** The name of a topic, a group or a transactional id. The broker knows what `*` stands for. */
+export const toResourceName = (typed: string): string => (typed === "*" ? typed : toStoredName(typed));
+
+export const isWholePrincipal = (typed: string): boolean => !["", "User:", "Group:"].includes(typed);
 
 export function UserField({ value, onChange }: { value: string; onChange: (value: string) => void }) {
   const users = useApi<{ items: { name: string }[] }>("/access/users", { query: { limit: 1000 } });
   const suggestions = users.data?.items.map(({ name }) => name) ?? [];
-  const hint = "Also the name in a certificate or a token. * stands for all users.";
+  const tenant = getTenant();
+  const hint =
+    tenant === undefined
+      ? "Also the name in a certificate or a token. * stands for all users, and Group:NAME for a group of tokens."
+      : `Also a group of tokens, as Group:${tenant}.NAME. ${value.startsWith("Group:") ? "" : explainPrefix(value.replace(/^User:/, ""))}`;
   return <TextField label="User" required warning={warnOfNames(value)} {...{ value, onChange, suggestions, hint }} />;
 }
 

@@ -5,7 +5,9 @@ import {
   Badge,
   Button,
   type Column,
+  explainPrefix,
   Facts,
+  getTenant,
   SearchField,
   Select,
   TextField,
@@ -14,7 +16,7 @@ import {
   useQuery,
   warnOfNames,
 } from "../kit/kit.ts";
-import { AclChangeDialog, RESOURCES, Resource, toPrincipal, UserField } from "./acl-change-dialog.tsx";
+import { AclChangeDialog, isWholePrincipal, RESOURCES, Resource, toPrincipal, toResourceName, UserField } from "./acl-change-dialog.tsx";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
 
 /** Those that mean something for a type of resource. */
@@ -27,6 +29,8 @@ const OPERATIONS: Readonly<Record<AclRow["resource"], readonly AclRow["operation
   USER: ["CREATE_TOKENS", "DESCRIBE_TOKENS", "ALL"],
 };
 const RESOURCE_OPTIONS = Object.entries(RESOURCES) as [AclRow["resource"], string][];
+const listResources = () =>
+  RESOURCE_OPTIONS.filter(([type]) => getTenant() === undefined || !["CLUSTER", "DELEGATION_TOKEN"].includes(type));
 const PERMISSIONS = [
   ["ALLOW", "Allow"],
   ["DENY", "Deny"],
@@ -74,7 +78,7 @@ export function Acls({ rules, onRightsChange }: SectionProps) {
       <Select
         hideLabel
         label="Type of resource"
-        options={[["", "All resources"], ...RESOURCE_OPTIONS]}
+        options={[["", "All resources"], ...listResources()]}
         value={resource}
         onChange={filter("resource")}
       />
@@ -132,20 +136,29 @@ function AddDialog(ends: { onDone: () => void; onClose: () => void }) {
   const isCluster = acl.resource === "CLUSTER";
   const operations = OPERATIONS[acl.resource];
   const operation = operations.includes(acl.operation) ? acl.operation : operations[0]!;
-  const pattern = isCluster ? { name: "kafka-cluster", pattern: "LITERAL" } : {};
+  const isMember = getTenant() !== undefined;
+  const name = isMember && acl.resource === "USER" && !["", "*"].includes(acl.name) ? toPrincipal(acl.name) : toResourceName(acl.name);
+  const pattern = isCluster ? { name: "kafka-cluster", pattern: "LITERAL" } : { name };
   const whole = { ...acl, operation, principal: toPrincipal(acl.principal), host: acl.host || "*", ...pattern };
-  const body = whole.principal !== "User:" && whole.name !== "" ? whole : undefined;
+  const body = isWholePrincipal(acl.principal) && whole.name !== "" ? whole : undefined;
   return (
     <AclChangeDialog title="Add an ACL" submitLabel="Add" path="/access/acls" body={body} {...ends}>
       <UserField {...bind("principal")} />
       <div class="field-row">
         <Select label="Permission" options={PERMISSIONS} {...bind("permission")} />
-        <Select label="Resource" options={RESOURCE_OPTIONS} {...bind("resource")} />
+        <Select label="Resource" options={listResources()} {...bind("resource")} />
         <Select label="Operation" options={operations} {...bind("operation")} value={operation} />
       </div>
       {!isCluster && (
         <div class="field-row">
-          <TextField label="Name" required mono hint="* stands for all." warning={warnOfNames(bind("name").value)} {...bind("name")} />
+          <TextField
+            label="Name"
+            required
+            mono
+            hint={name === acl.name ? `* stands for all. ${explainPrefix("") ?? ""}`.trim() : `Stored as ${name}`}
+            warning={warnOfNames(bind("name").value)}
+            {...bind("name")}
+          />
           <Select label="Match" options={PATTERNS} {...bind("pattern")} />
         </div>
       )}

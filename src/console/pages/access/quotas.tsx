@@ -127,7 +127,7 @@ export function Quotas({ rules }: SectionProps) {
 }
 
 /** "5 MB" or "5 MB/s". A string is the problem. */
-function parseByteRate(text: string): number | string {
+export function parseByteRate(text: string): number | string {
   const amount = parseAmount(text.replace(/\/s\s*$/, ""), "bytes");
   return "problem" in amount ? amount.problem : Number(amount.value);
 }

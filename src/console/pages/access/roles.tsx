@@ -1,8 +1,21 @@
 /** Who has which role. */
 import { useState } from "preact/hooks";
 import type { AccessRules, RoleEdit, RoleRow } from "../../api/rights/rights-schemas.ts";
-import { Badge, Button, type Column, Select, TextArea, toSentence, toVisibleText, UserText, warnOfNames, withQuery } from "../kit/kit.ts";
-import { AclChangeDialog, RESOURCES, toPrincipal, UserField } from "./acl-change-dialog.tsx";
+import {
+  Badge,
+  Button,
+  type Column,
+  explainPrefix,
+  getTenant,
+  Select,
+  TextArea,
+  toSentence,
+  toVisibleText,
+  UserText,
+  warnOfNames,
+  withQuery,
+} from "../kit/kit.ts";
+import { AclChangeDialog, isWholePrincipal, RESOURCES, toPrincipal, toResourceName, UserField } from "./acl-change-dialog.tsx";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
 
 const NAMES_SHOWN = 5;
@@ -103,8 +116,10 @@ export function GrantDialog({ roles, grantee, ...ends }: GrantDialogProps) {
   const [role, setRole] = useState<RoleEdit["role"]>("viewer");
   const [texts, setTexts] = useState<Readonly<Record<string, string>>>({});
   const { summary, takes, needs } = roles.find(({ name }) => name === role)!;
-  const scope = takes.flatMap((resource) => parseNames(texts[resource] ?? "").map((each) => ({ resource, ...each })));
-  const isComplete = !["", "User:"].includes(user) && needs.every((needed) => scope.some(({ resource }) => resource === needed));
+  const scope = takes.flatMap((resource) =>
+    parseNames(texts[resource] ?? "").map((each) => ({ resource, ...each, name: toResourceName(each.name) })),
+  );
+  const isComplete = isWholePrincipal(user) && needs.every((needed) => scope.some(({ resource }) => resource === needed));
   const body = isComplete ? { role, principal: toPrincipal(user), scope } : undefined;
   return (
     <AclChangeDialog title={title} submitLabel="Grant" path="/access/roles/grant" body={body} {...ends}>
@@ -129,7 +144,8 @@ export function GrantDialog({ roles, grantee, ...ends }: GrantDialogProps) {
           </div>
           <p class="small muted">
             One name a line. <code>orders-*</code> is a prefix, and <code>*</code> stands for all.
-            {needs.length === 0 && " Without any name, the role is for the whole cluster."}
+            {needs.length === 0 && ` Without any name, the role is for the whole ${getTenant() === undefined ? "cluster" : "tenant"}.`}{" "}
+            {explainPrefix("")}
           </p>
         </>
       )}

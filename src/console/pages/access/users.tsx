@@ -7,10 +7,12 @@ import {
   Button,
   type Column,
   ConfirmDialog,
+  explainPrefix,
   FormDialog,
   Notice,
   TextField,
   toast,
+  toStoredName,
   toVisibleText,
   UserText,
   warnOfNames,
@@ -156,10 +158,12 @@ function PasswordDialog({ user, isOwn, onSubmit, onClose }: PasswordDialogProps)
       title={user === undefined ? "Create a user" : `Change the password of ${user}`}
       submitLabel={user === undefined ? "Create" : "Change password"}
       canSubmit={password === repeated}
-      onSubmit={() => onSubmit({ name, password })}
+      onSubmit={() => onSubmit({ name: toStoredName(name), password })}
       onClose={onClose}
     >
-      {user === undefined && <TextField label="Name" required warning={warnOfNames(name)} value={name} onChange={setName} />}
+      {user === undefined && (
+        <TextField label="Name" hint={explainPrefix(name)} required warning={warnOfNames(name)} value={name} onChange={setName} />
+      )}
       <TextField {...secret} label="Password" hint="Choose a long one. It cannot be shown later." value={password} onChange={setPassword} />
       <TextField
         {...secret}

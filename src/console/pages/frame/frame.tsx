@@ -1,6 +1,7 @@
 /** What surrounds every view: the navigation, the skip link and the toasts. */
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
-import { Card, ErrorState, Icon, Logo, PageHeader, usePath } from "../kit/kit.ts";
+import type { Session } from "../../api/session/session-schemas.ts";
+import { Card, ErrorState, Icon, Logo, PageHeader, session, UserText, useApi, usePath } from "../kit/kit.ts";
 import { Toasts } from "../kit/toast.tsx";
 import { UserMenu } from "../login/user-menu.tsx";
 import { Routes } from "./routes.tsx";
@@ -16,15 +17,31 @@ const SECTIONS = [
   { href: "/access", label: "Access", icon: "access" },
 ] as const;
 
+/** A member has no rights on the cluster. Only an administrator has any on users and ACLs. */
+function isRefused(href: string, { tenant, administers }: Session): boolean {
+  return tenant !== null && (href === "/brokers" || href === "/links" || (href === "/access" && administers.length === 0));
+}
+
 function Sidebar({ path }: { path: string }) {
+  const { data } = useApi<Session>("/session");
+  useEffect(() => {
+    session.value = data;
+  }, [data]);
+  const sections = SECTIONS.filter(({ href }) => data === undefined || !isRefused(href, data));
   return (
     <header class="sidebar">
       <a class="brand" href="/">
         <Logo />
         Weir
       </a>
+      {data?.tenant && (
+        <p class="frame-tenant">
+          <Icon name="tenant" />
+          <span class="nav-wide">Tenant</span> <UserText truncate text={data.tenant} />
+        </p>
+      )}
       <nav aria-label="Main">
-        {SECTIONS.map(({ href, label, icon }) => (
+        {sections.map(({ href, label, icon }) => (
           <a key={href} class="nav-item" href={href} aria-current={`/${path.split("/")[1]}` === href ? "page" : undefined}>
             <Icon name={icon} />
             {label}
@@ -37,7 +54,7 @@ function Sidebar({ path }: { path: string }) {
           <span class="nav-wide">OpenAPI</span>
         </a>
         <ThemeSwitch />
-        <UserMenu />
+        <UserMenu session={data} />
       </div>
     </header>
   );

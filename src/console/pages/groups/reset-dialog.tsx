@@ -17,6 +17,7 @@ import {
   Table,
   TextField,
   toast,
+  toStoredName,
   UNKNOWN,
   UserText,
 } from "../kit/kit.ts";
@@ -64,7 +65,10 @@ function toRequest({ kind, value, topics }: Draft): GroupReset {
     offset: { kind: "offset", offset: value },
     shift: { kind: "shift", by: value.replace("+", "") },
   } as const;
-  const chosen = topics.map(({ name, partitions }) => ({ name: name.trim(), partitions: partitions.match(/\d+/g)?.map(Number) }));
+  const chosen = topics.map(({ name, partitions }) => ({
+    name: toStoredName(name.trim()),
+    partitions: partitions.match(/\d+/g)?.map(Number),
+  }));
   return { to: targets[kind], topics: chosen.length === 0 ? undefined : chosen, dryRun: true };
 }
 

@@ -40,6 +40,13 @@ export function formatRate(perSecond: Maybe<number>): string {
   return typeof perSecond === "number" ? `${formatCompact(perSecond)}/s` : UNKNOWN;
 }
 
+const cents = new Intl.NumberFormat("en", { style: "currency", currency: "USD" });
+
+export function formatDollars(dollars: Maybe<number>): string {
+  if (dollars === null || dollars === undefined) return UNKNOWN;
+  return dollars > 0 && dollars < 0.01 ? "< $0.01" : cents.format(dollars);
+}
+
 /** Of a share between 0 and 1. */
 export function formatPercent(share: Maybe<number>): string {
   return typeof share === "number" ? `${Number((share * 100).toFixed(share < 0.1 ? 1 : 0))}%` : UNKNOWN;

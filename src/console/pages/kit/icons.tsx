@@ -9,6 +9,7 @@ const PATHS = {
   brokers: "M3 3.5h14v5.5H3zM3 11h14v5.5H3zM6 6.25h.5M6 13.75h.5",
   links: "M2.5 3h6v6h-6zM11.5 11h6v6h-6zM5.5 11.5V14H9M11 6h3.5v2.5",
   access: "M4.5 9h11v8h-11zM7 9V6a3 3 0 0 1 6 0v3M10 12v2",
+  tenant: "M4 17V3h8v14M12 8h4v9M2.5 17h15M7 6.5h2M7 10h2M7 13.5h2",
   user: "M10 3a3.2 3.2 0 1 0 0 6.4A3.2 3.2 0 0 0 10 3zM4 17c0-6.5 12-6.5 12 0",
   message: "M3 4h14v10H9l-3.5 3v-3H3z",
   search: "M9 3.5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 0 0 0-11zM13 13l4 4",

@@ -12,6 +12,7 @@ export * from "./icons.tsx";
 export * from "./page-header.tsx";
 export { toBrowserUrl } from "./prefix.ts";
 export * from "./schema-types.ts";
+export * from "./session.ts";
 export * from "./states.tsx";
 export * from "./storage.ts";
 export * from "./table.tsx";

@@ -1,6 +1,6 @@
 /** The user who is logged in, at the end of the navigation. */
 import type { Session } from "../../api/session/session-schemas.ts";
-import { api, goToLogin, Icon, toast, toBrowserUrl, toSentence, UserText, useApi } from "../kit/kit.ts";
+import { api, goToLogin, Icon, toast, toBrowserUrl, toSentence, UserText } from "../kit/kit.ts";
 import "./login.css";
 
 async function logOut(): Promise<void> {
@@ -12,8 +12,7 @@ async function logOut(): Promise<void> {
   }
 }
 
-export function UserMenu() {
-  const session = useApi<Session>("/session").data;
+export function UserMenu({ session }: { session: Session | undefined }) {
   if (session?.takesLogins !== true) return null;
   if (session.principal === null) {
     return (

@@ -27,8 +27,11 @@ export const isTopicName = (name: string): boolean => /^(?!\.\.?$)[\w.-]{1,249}$
 
 export const isErrorHeader = (name: string): boolean => ERROR_PREFIXES.some((prefix) => name.startsWith(prefix));
 
-/** A record that has failed again has these headers several times. The first ones name the topic in which it began. */
-export function tryReadOrigin(headers: TopicRecord["headers"]): Origin | undefined {
+/**
+ * A record that has failed again has these headers several times. The first ones name the topic in which it began. `prefix`: of the letter's
+ * tenant, whose applications write short names.
+ */
+export function tryReadOrigin(headers: TopicRecord["headers"], prefix = ""): Origin | undefined {
   for (const { key, value } of headers) {
     const writer = WRITERS.find(({ origin }) => key === `${origin}topic`);
     if (writer === undefined || value === null || !isTopicName(toText(value))) continue;
@@ -39,13 +42,14 @@ export function tryReadOrigin(headers: TopicRecord["headers"]): Origin | undefin
       return decoder !== "hex" && /^\d{1,19}$/.test(text ?? "") ? text : undefined;
     };
     const tenant = headers.find((header) => header.key === `${writer.origin}tenant`)?.value;
-    const topic = tenant && isTopicName(toText(tenant)) ? `${toText(tenant)}.${toText(value)}` : toText(value);
+    const topic = tenant && isTopicName(toText(tenant)) ? `${toText(tenant)}.${toText(value)}` : prefix + toText(value);
     return { writer: writer.name, topic, partition: readNumber("partition"), offset: readNumber("offset") };
   }
   return undefined;
 }
 
-export function tryGuessOriginalTopic(topic: string): string | undefined {
-  const [, before, after] = DEAD_LETTER_TOPIC.exec(topic) ?? [];
-  return [before, after].find((name) => name !== undefined && isTopicName(name));
+export function tryGuessOriginalTopic(topic: string, prefix = ""): string | undefined {
+  const [, before, after] = DEAD_LETTER_TOPIC.exec(topic.slice(prefix.length)) ?? [];
+  const guess = [before, after].find((name) => name !== undefined && isTopicName(name));
+  return guess && prefix + guess;
 }

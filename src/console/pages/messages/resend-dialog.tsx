@@ -1,6 +1,7 @@
 /** "Edit and resend": appends a copy of a record to any topic. It reads the record again, because a list has only the start of a long one. */
 import { useState } from "preact/hooks";
 import type { TopicRecord } from "../../api/records/record-schemas.ts";
+import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
 import {
   ApiError,
   Await,
@@ -53,9 +54,11 @@ interface Proposal {
 }
 
 async function propose(topic: string, { headers, partition }: TopicRecord): Promise<Proposal> {
-  const origin = tryReadOrigin(headers);
+  const tenant = topic.includes(".") ? (await api<TopicDetail>(topicUrl(topic))).tenant : null;
+  const prefix = tenant === null ? "" : `${tenant}.`;
+  const origin = tryReadOrigin(headers, prefix);
   if (origin !== undefined) return { ...origin, origin, reason: `The original topic, by the headers of ${origin.writer}.` };
-  const guess = tryGuessOriginalTopic(topic);
+  const guess = tryGuessOriginalTopic(topic, prefix);
   if (guess !== undefined && (await isKnown(guess)))
     return { topic: guess, partition: undefined, reason: `Probably the original topic, by the name ${topic}.` };
   return { topic, partition: `${partition}` };

@@ -1,7 +1,7 @@
 /** The cluster's health with its reasons, and what needs attention. */
 
 import type { ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
-import { formatCount, Icon, streamState, UserText } from "../kit/kit.ts";
+import { Card, formatCount, getTenant, Icon, streamState, UserText } from "../kit/kit.ts";
 import { AttentionList } from "./attention-list.tsx";
 
 const LOOKS = {
@@ -22,6 +22,15 @@ function summarize({ health, attention, missing }: ClusterOverview): string {
 
 export function Health({ cluster }: { cluster: ClusterOverview }) {
   const isLost = streamState.value === "lost";
+  if (getTenant() !== undefined && !isLost) {
+    // The cluster's health is not a member's concern, but its own groups, transactions and tables are.
+    if (cluster.attention.length === 0) return null;
+    return (
+      <Card flush title="What needs attention">
+        <AttentionList label="What needs attention" items={cluster.attention} nowMs={cluster.atMs} hasLinks />
+      </Card>
+    );
+  }
   const { tone, icon, title } = LOOKS[isLost ? "lost" : cluster.health.status];
   return (
     <section class="card">

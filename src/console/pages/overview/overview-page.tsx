@@ -16,11 +16,13 @@ import {
   formatInteger,
   formatPercent,
   formatRate,
+  getTenant,
   LinkButton,
   LiveBadge,
   PageHeader,
   Stat,
   Stats,
+  session,
   Table,
   topicUrl,
   UNKNOWN,
@@ -31,6 +33,8 @@ import {
 import { EventsCard } from "./events-card.tsx";
 import { Health } from "./health.tsx";
 import { HistoryCharts } from "./history-charts.tsx";
+import { NoRights } from "./no-rights.tsx";
+import { TenantFacts } from "./tenant-facts.tsx";
 import "./overview.css";
 
 const TOPIC_COLUMNS: readonly Column<ClusterOverview["busiestTopics"][number]>[] = [
@@ -53,11 +57,13 @@ function Totals({ cluster: { totals, latency, counts } }: { cluster: ClusterOver
     <Stats>
       <Stat label="Produced" value={formatByteRate(totals?.producedBytes)} hint={records(totals?.producedRecords)} />
       <Stat label="Consumed" value={formatByteRate(totals?.fetchedBytes)} hint={records(totals?.fetchedRecords)} />
-      <Stat
-        label="Produce latency, p99"
-        value={formatDuration(latency?.p99Ms)}
-        hint={latency && `Median ${formatDuration(latency.p50Ms)}`}
-      />
+      {getTenant() === undefined && (
+        <Stat
+          label="Produce latency, p99"
+          value={formatDuration(latency?.p99Ms)}
+          hint={latency && `Median ${formatDuration(latency.p50Ms)}`}
+        />
+      )}
       <Stat
         label="Stored"
         value={formatBytes(totals?.storedBytes)}
@@ -116,7 +122,7 @@ function ClusterFacts({ cluster: { counts, wal, version, commit, clusterId } }: 
   );
 }
 
-function Welcome() {
+function Welcome({ tenant }: { tenant?: string }) {
   const create = (
     <LinkButton kind="primary" icon="plus" href="/topics?create=1">
       Create a topic
@@ -127,10 +133,10 @@ function Welcome() {
       <Empty icon="topics" title="Welcome to Weir" action={create}>
         <div class="stack">
           <p>
-            This cluster has no topics yet. Create one here, or send a first record with any Kafka client. Its traffic then appears on this
-            page.
+            {tenant === undefined ? "This cluster" : `The tenant ${tenant}`} has no topics yet. Create one here, or send a first record with
+            any Kafka client. Its traffic then appears on this page.
           </p>
-          <Command text="echo hello | weir produce greetings" />
+          <Command text={`echo hello | weir produce ${tenant === undefined ? "" : `${tenant}.`}greetings`} />
         </div>
       </Empty>
     </Card>
@@ -138,16 +144,15 @@ function Welcome() {
 }
 
 function Content({ cluster }: { cluster: ClusterOverview }) {
+  const tenant = getTenant();
+  const facts = tenant === undefined ? <ClusterFacts cluster={cluster} /> : <TenantFacts name={tenant} />;
   if (cluster.totals === null) {
+    const [administered] = session.value?.administers ?? [];
     return (
-      <Card>
-        <Empty icon="access" title="You may not see anything yet">
-          <div class="stack">
-            <p>Your user may describe neither the cluster nor a topic. An administrator can allow it:</p>
-            <Command text="weir acl grant viewer --user NAME" />
-          </div>
-        </Empty>
-      </Card>
+      <>
+        {administered === undefined ? <NoRights /> : <Welcome tenant={administered} />}
+        {tenant !== undefined && facts}
+      </>
     );
   }
   return (
@@ -156,7 +161,7 @@ function Content({ cluster }: { cluster: ClusterOverview }) {
       {cluster.counts.topics === 0 ? (
         <>
           <Welcome />
-          <ClusterFacts cluster={cluster} />
+          {facts}
         </>
       ) : (
         <>
@@ -164,7 +169,7 @@ function Content({ cluster }: { cluster: ClusterOverview }) {
           <HistoryCharts />
           <div class="columns">
             <BusiestTopics topics={cluster.busiestTopics} />
-            <ClusterFacts cluster={cluster} />
+            {facts}
           </div>
         </>
       )}

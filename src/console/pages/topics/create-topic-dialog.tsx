@@ -2,7 +2,7 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { findUnit, parseAmount } from "../../../base/units.ts";
 import type { CreatedTopic, NewTopic, SettingKinds } from "../../api/topics/topic-schemas.ts";
-import { api, Button, FormDialog, Select, TextField, topicUrl, useApi, useNavigate } from "../kit/kit.ts";
+import { api, Button, explainPrefix, FormDialog, Select, TextField, topicUrl, toStoredName, useApi, useNavigate } from "../kit/kit.ts";
 import { type FieldErrors, invalidField, useFieldErrors } from "./field-errors.ts";
 import { reportDone } from "./notices.tsx";
 import { explainValue } from "./setting-values.ts";
@@ -132,7 +132,7 @@ export function CreateTopicDialog({ onClose }: { onClose: () => void }) {
   const create = () =>
     errors.submit(["name", "partitions", ...shownSettings.map((setting) => `settings.${setting}`)], async () => {
       const settings = collectSettings(policy, amounts, others);
-      const body: NewTopic = { name: name.trim(), partitions: partitions === "" ? undefined : Number(partitions), settings };
+      const body: NewTopic = { name: toStoredName(name.trim()), partitions: partitions === "" ? undefined : Number(partitions), settings };
       reportDone(`Created topic ${body.name}`, await api<CreatedTopic>("/topics", { body }));
       // The way back leads to the list, and not to this form.
       onClose();
@@ -144,7 +144,7 @@ export function CreateTopicDialog({ onClose }: { onClose: () => void }) {
         label="Name"
         value={name}
         onChange={setName}
-        hint="Letters, digits, dots, underscores and hyphens."
+        hint={`Letters, digits, dots, underscores and hyphens. ${explainPrefix(name.trim()) ?? ""}`.trim()}
         error={errors.at("name")}
         required
         mono

@@ -11,6 +11,7 @@ import {
   type Column,
   ConfirmDialog,
   Empty,
+  explainPrefix,
   FormDialog,
   formatBytes,
   formatDuration,
@@ -23,6 +24,7 @@ import {
   TextField,
   toast,
   topicUrl,
+  toStoredName,
   UserText,
   useApi,
   useList,
@@ -54,7 +56,10 @@ function UndeleteDialog({ row, onClose }: DialogProps) {
   const navigate = useNavigate();
   const undelete = () =>
     errors.submit(["name"], async () => {
-      const body: Undeletion = { name: name.trim(), settings: keepsAll ? { "retention.ms": "-1", "retention.bytes": "-1" } : {} };
+      const body: Undeletion = {
+        name: toStoredName(name.trim()),
+        settings: keepsAll ? { "retention.ms": "-1", "retention.bytes": "-1" } : {},
+      };
       const created = await api<CreatedTopic>(`${pathOf(row)}/undelete`, { body });
       reportDone(`Undeleted ${row.name} as ${created.name}`, created);
       navigate(topicUrl(created.name));
@@ -65,7 +70,7 @@ function UndeleteDialog({ row, onClose }: DialogProps) {
         The topic comes back as it was at {formatTime(row.deletedAtMs)}, with {isRetention ? "its former retention" : "its settings"} and a
         new id. Records that were not uploaded by then are missing. The offsets of groups are not restored.
       </p>
-      <TextField label="Name" value={name} onChange={setName} error={errors.at("name")} required mono />
+      <TextField label="Name" hint={explainPrefix(name.trim())} value={name} onChange={setName} error={errors.at("name")} required mono />
       <Checkbox label="Turn retention off" value={keepsAll} onChange={setKeepsAll} />
     </FormDialog>
   );

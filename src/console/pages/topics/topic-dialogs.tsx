@@ -7,6 +7,7 @@ import {
   Checkbox,
   ConfirmDialog,
   describeZone,
+  explainPrefix,
   FormDialog,
   formatCount,
   formatDuration,
@@ -17,6 +18,7 @@ import {
   TextField,
   toast,
   topicUrl,
+  toStoredName,
   useApi,
   useLoad,
   useNavigate,
@@ -44,7 +46,7 @@ export function ForkDialog({ topic, onClose }: Props) {
   const navigate = useNavigate();
   const fork = () =>
     errors.submit(["name", "atMs"], async () => {
-      const body: NewFork = { name: name.trim(), atMs: moment === "now" ? undefined : new Date(time).getTime() };
+      const body: NewFork = { name: toStoredName(name.trim()), atMs: moment === "now" ? undefined : new Date(time).getTime() };
       reportDone(`Forked ${topic.name} as ${body.name}`, await api<CreatedFork>(`${topicUrl(topic.name)}/forks`, { body }));
       navigate(topicUrl(body.name));
     });
@@ -54,7 +56,15 @@ export function ForkDialog({ topic, onClose }: Props) {
         A fork is a new topic that begins with the records of this one, at the same offsets. Nothing is copied. From then on, each topic has
         its own records.
       </p>
-      <TextField label="Name of the fork" value={name} onChange={setName} error={errors.at("name")} required mono />
+      <TextField
+        label="Name of the fork"
+        hint={explainPrefix(name.trim())}
+        value={name}
+        onChange={setName}
+        error={errors.at("name")}
+        required
+        mono
+      />
       <div class="row">
         <Segmented label="Where the fork ends" options={MOMENTS} value={moment} onChange={setMoment} />
       </div>

@@ -12,6 +12,7 @@ import {
   formatBytes,
   formatCompact,
   formatCount,
+  formatDollars,
   formatDuration,
   formatInteger,
   Pager,
@@ -20,7 +21,6 @@ import {
   Table,
   TimeChart,
   topicUrl,
-  UNKNOWN,
   useApi,
   useChartRange,
   useList,
@@ -35,18 +35,13 @@ const TOPIC_MS = 30_000;
 const HISTORY_MS = 10_000;
 const PRICE_MS = 60_000;
 
-const cents = new Intl.NumberFormat("en", { style: "currency", currency: "USD" });
-const formatDollars = (dollars: number): string => (dollars > 0 && dollars < 0.01 ? "< $0.01" : cents.format(dollars));
-
 function Price({ name }: { name: string }) {
   const { data, error } = useApi<TopicPrice>(`${topicUrl(name)}/price`, { refreshMs: PRICE_MS });
   const basis =
     data &&
     (data.objectBytes === 0 ? "Nothing in the bucket yet" : `Estimated from ${formatDuration(data.measuredSeconds * 1000)} of uptime`);
   const hint = error ? "Not available now" : basis;
-  return (
-    <Stat label={`${data?.service ?? "Bucket"} for a month`} value={data ? formatDollars(data.dollarsPerMonth) : UNKNOWN} hint={hint} />
-  );
+  return <Stat label={`${data?.service ?? "Bucket"} for a month`} value={formatDollars(data?.dollarsPerMonth)} hint={hint} />;
 }
 
 function Figures({ topic }: { topic: TopicDetail }) {

@@ -12,6 +12,7 @@ import {
   formatBytes,
   formatCount,
   formatInteger,
+  getTenant,
   LinkButton,
   type List,
   PageHeader,
@@ -91,7 +92,9 @@ export function TopicsPage() {
       <Card flush>
         <div class="toolbar">
           <SearchField label="Search topics" value={list.search} onChange={list.setSearch} />
-          <Checkbox label="Internal topics" value={internal === "true"} onChange={(is) => change({ internal: String(is), page: "1" })} />
+          {getTenant() === undefined && (
+            <Checkbox label="Internal topics" value={internal === "true"} onChange={(is) => change({ internal: String(is), page: "1" })} />
+          )}
           <span class="muted topics-count" role="status">
             {topics.data && formatCount(topics.data.total, "topic")}
           </span>

@@ -20,6 +20,7 @@ const FIELDS: Readonly<Record<string, object>> = {
   changePassword: { name: "secret-user" },
   deleteUser: { name: "secret-user" },
   revokeRole: { role: "viewer", principal: "User:secret-user" },
+  changeTenant: { limits: { partitions: 1 } },
   setQuota: { entity: { user: "secret-user" } },
   removeQuota: { entity: { user: "secret-user" } },
 };

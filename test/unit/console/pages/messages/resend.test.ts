@@ -72,8 +72,15 @@ test("the letter of a share group names its record", () => {
   expect(tryReadOrigin(show(null, headers).headers)).toEqual({ writer: "a share group", topic: "jobs", partition: "1", offset: "1234" });
 });
 
+test("the letter of a tenant's application is not proposed for the ordinary topic of the short name", () => {
+  const { headers } = show(null, [{ key: "__connect.errors.topic", value: Buffer.from("orders") }]);
+  expect(tryReadOrigin(headers, "shop.")?.topic).toBe("shop.orders");
+  const names = ["shop.dlq.orders", "shop.orders.DLT", "shop.dlq"];
+  expect(names.map((name) => tryGuessOriginalTopic(name, "shop."))).toEqual(["shop.orders", "shop.orders", undefined]);
+});
+
 test("the name of a dead-letter topic suggests the original", () => {
   const names = ["orders.DLT", "orders-dlt", "orders.dlq", "orders_dead_letters", "dlq.orders"];
-  expect(names.map(tryGuessOriginalTopic)).toEqual(names.map(() => "orders"));
-  expect(["orders", "dlq", "ordersdlq"].map(tryGuessOriginalTopic)).toEqual([undefined, undefined, undefined]);
+  expect(names.map((name) => tryGuessOriginalTopic(name))).toEqual(names.map(() => "orders"));
+  expect(["orders", "dlq", "ordersdlq"].map((name) => tryGuessOriginalTopic(name))).toEqual([undefined, undefined, undefined]);
 });

@@ -1,0 +1,121 @@
+/** The routes that list, create, change, close and reopen tenants, as `weir tenant` does. */
+import { createRoute } from "@hono/zod-openapi";
+import { Trouble } from "../../../base/trouble.ts";
+import { tryInTime } from "../../../client/admin/ask-brokers.ts";
+import { readTenantCosts } from "../../../client/admin/tenant-costs.ts";
+import { askTenants } from "../../../client/admin/tenants.ts";
+import type { TenantQuestion, TenantReport, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
+import { Operation } from "../../../security/authorizer.ts";
+import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
+import { readTenantFigures } from "../figures/read-figures.ts";
+import { matches, takePage } from "../paging.ts";
+import { ApiProblem } from "../problems.ts";
+import { mayOnCluster, type Visit } from "../rights/access-routes.ts";
+import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
+
+const tags = ["Tenants"];
+const CHANGED = { 200: answers(Tenant, "All running brokers have applied it."), ...PROBLEMS };
+
+export function addTenantRoutes(api: ApiRouter): void {
+  addList(api);
+  addChanges(api);
+}
+
+function addList(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/tenants",
+      operationId: "listTenants",
+      summary: "List the tenants with their use, limits and cost",
+      description: "All with DESCRIBE on the cluster. Otherwise those that the visitor is a member or an administrator of.",
+      tags,
+      request: { query: PageQuery },
+      responses: { 200: answers(TenantList, "By name."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka, services } = context.var;
+      const query = context.req.valid("query");
+      const isFound = matches(query.search);
+      const found = (await kafka.retrying(() => askTenants(kafka, { verb: "list" }))).filter(({ name }) => isFound(name));
+      const list = { total: found.length, mayChange: mayOnCluster(context.var, Operation.ALTER) };
+      if (found.length === 0) return context.json({ ...list, items: [], missing: [] }, 200);
+      const figures = await readTenantFigures(kafka);
+      const costs = await tryInTime(services.clock, readTenantCosts(kafka));
+      const items = takePage(found, query).map((tenant) => ({
+        ...show(tenant),
+        ...figures.get(tenant.name),
+        dollarsPerMonth: costs?.tenants.find(({ name }) => name === tenant.name)?.dollarsPerMonth.total ?? null,
+      }));
+      return context.json({ ...list, items, missing: figures.missing }, 200);
+    },
+  );
+}
+
+function addChanges(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/tenants",
+      operationId: "createTenant",
+      summary: "Create a tenant",
+      description: "Each change of a tenant needs ALTER on the cluster. A tenant can be closed, but not removed.",
+      tags,
+      request: { body: body(NewTenant, "The name and a dot become the prefix of its topics, groups and users.") },
+      responses: { 201: answers(Tenant, "All running brokers know the tenant."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { name, admins, limits, adopt } = context.req.valid("json");
+      const settings = { addAdmins: admins, limits } as TenantSettings;
+      return context.json(await change(context.var, { verb: "create", name, settings, adopts: adopt }), 201);
+    },
+  );
+  api.openapi(
+    createRoute({
+      method: "patch",
+      path: "/tenants/{tenant}",
+      operationId: "changeTenant",
+      summary: "Change the administrators or the limits of a tenant",
+      tags,
+      request: { params: TenantPath, body: body(TenantChange, "What is not named stays.") },
+      responses: CHANGED,
+    }),
+    async (context) => {
+      const [name, settings] = [context.req.valid("param").tenant, context.req.valid("json") as TenantSettings];
+      return context.json(await change(context.var, { verb: "set", name, settings }), 200);
+    },
+  );
+  const summaries = {
+    close: "Close a tenant, and end the logins of its members",
+    reopen: "Let the members of a closed tenant log in again",
+  };
+  for (const [verb, summary] of Object.entries(summaries)) {
+    const route = { path: `/tenants/{tenant}/${verb}`, operationId: `${verb}Tenant`, summary, tags };
+    api.openapi(createRoute({ ...route, method: "post", request: { params: TenantPath }, responses: CHANGED }), async (context) => {
+      const [name, settings] = [context.req.valid("param").tenant, { isClosed: verb === "close" }];
+      return context.json(await change(context.var, { verb: "set", name, settings }), 200);
+    });
+  }
+}
+
+const show = (tenant: TenantReport): Tenant => ({ ...tenant, admins: [...tenant.admins] });
+
+/** By the code of a refusal. The first match counts. */
+const STATUSES: readonly (readonly [RegExp, number])[] = [
+  [/^tenant-unknown$/, 404],
+  [/^tenant-(?:.*-invalid|unchanged)$/, 400],
+  [/^(?:tenants?|cluster-format|authorizer)-/, 409],
+];
+
+/** It is not retried, because a creation without an answer may have taken effect. */
+async function change({ kafka }: Visit, question: TenantQuestion): Promise<Tenant> {
+  try {
+    return show((await askTenants(kafka, question))[0]!);
+  } catch (error) {
+    const status = error instanceof Trouble ? STATUSES.find(([pattern]) => pattern.test(error.code))?.[1] : undefined;
+    if (status === undefined) throw error;
+    const { code, message, remedy: forCommands } = error as Trouble;
+    const remedy = code === "tenant-prefix-used" ? "choose another name, or adopt such topics and groups" : forCommands;
+    throw new ApiProblem(status, code, message, remedy === undefined ? {} : { remedy });
+  }
+}

@@ -1,0 +1,65 @@
+/** Tenants in the API. */
+import { z } from "@hono/zod-openapi";
+import { TENANT_NAME } from "../../../metadata/tables/tenants.ts";
+import { pageOf } from "../api-router.ts";
+import { MissingBroker, TopicFigures } from "../figures/figure-schemas.ts";
+import { Principal } from "../rights/rights-schemas.ts";
+
+const count = z.number().int();
+const TenantName = z.string().regex(TENANT_NAME, "a tenant's name has 1 to 32 lower-case letters and digits").openapi({ example: "shop" });
+const Admins = z.array(Principal).max(100);
+const limit = (min: number, max: number) => z.number().int().min(min).max(max).nullable();
+
+const LIMITS = {
+  partitions: limit(0, 2 ** 31 - 1),
+  produceBytesPerSecond: limit(1, Number.MAX_SAFE_INTEGER),
+  fetchBytesPerSecond: limit(1, Number.MAX_SAFE_INTEGER),
+  requestPercentage: limit(1, 2 ** 31 - 1),
+};
+const ABOUT_LIMITS = { description: "Null: no limit. The rates and the request time hold for each broker." };
+
+export const Tenant = z
+  .object({
+    name: TenantName,
+    admins: z.array(z.string()).openapi({ description: "Principals. They may do everything inside the tenant." }),
+    isClosed: z.boolean().openapi({ description: "Its members cannot log in. Its data stays." }),
+    limits: z.object(LIMITS).openapi(ABOUT_LIMITS),
+    topics: count,
+    partitions: count,
+    users: count.openapi({ description: "Those with a password." }),
+  })
+  .openapi("Tenant");
+export type Tenant = z.infer<typeof Tenant>;
+
+export const TenantRow = Tenant.extend({
+  ...TopicFigures.shape,
+  dollarsPerMonth: z.number().nullable().openapi({
+    description: "As `weir cluster cost --by tenant` has it. Null if a broker does not answer.",
+  }),
+}).openapi("TenantRow", { description: "The rates and the size are those of the topics that the visitor may describe." });
+export type TenantRow = z.infer<typeof TenantRow>;
+
+export const TenantList = pageOf(TenantRow)
+  .extend({
+    mayChange: z.boolean().openapi({ description: "The visitor may create and change tenants." }),
+    missing: z.array(MissingBroker),
+  })
+  .openapi("TenantList");
+export type TenantList = z.infer<typeof TenantList>;
+
+export const TenantPath = z.object({ tenant: TenantName });
+
+const SomeLimits = z.strictObject(LIMITS).partial().openapi(ABOUT_LIMITS);
+
+export const NewTenant = z
+  .strictObject({
+    name: TenantName,
+    admins: Admins.default([]),
+    limits: SomeLimits.default({}),
+    adopt: z.boolean().default(false).openapi({ description: "Topics and groups that have the prefix already become the tenant's." }),
+  })
+  .openapi("NewTenant");
+
+export const TenantChange = z
+  .strictObject({ addAdmins: Admins.default([]), removeAdmins: Admins.default([]), limits: SomeLimits.default({}) })
+  .openapi("TenantChange");

@@ -1,0 +1,242 @@
+/** Tenants with their use, limits and cost. */
+import { useState } from "preact/hooks";
+import type { Tenant, TenantList, TenantRow } from "../../api/tenants/tenant-schemas.ts";
+import {
+  api,
+  Badge,
+  Button,
+  Checkbox,
+  type Column,
+  ConfirmDialog,
+  FormDialog,
+  formatByteRate,
+  formatBytes,
+  formatCount,
+  formatDollars,
+  formatInteger,
+  TextArea,
+  TextField,
+  toast,
+  toSentence,
+  UserText,
+  warnOfNames,
+  withQuery,
+} from "../kit/kit.ts";
+import { invalidField, useFieldErrors } from "../topics/field-errors.ts";
+import { MissingFigures } from "../topics/notices.tsx";
+import { toPrincipal } from "./acl-change-dialog.tsx";
+import { ListCard, useRows } from "./list-card.tsx";
+import { parseByteRate } from "./quotas.tsx";
+
+/** A figure above its limit. */
+function Use({ used, limit }: { used: string; limit: string | false }) {
+  return (
+    <>
+      <div class="nowrap">{used}</div>
+      {limit && <div class="small muted">{limit}</div>}
+    </>
+  );
+}
+
+const rateLimit = (bytes: number | null) => bytes !== null && `limit ${formatByteRate(bytes)}`;
+
+export function Admins({ tenant: { admins } }: { tenant: Tenant }) {
+  if (admins.length === 0) return <span class="muted">None</span>;
+  return (
+    <ul class="access-list">
+      {admins.map((admin) => (
+        <li key={admin}>
+          <UserText text={admin.replace(/^User:/, "")} />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+const COLUMNS: readonly Column<TenantRow>[] = [
+  {
+    title: "Name",
+    cell: ({ name, isClosed, topics, users }) => (
+      <>
+        <div class="row">
+          <a href={withQuery("/topics", { search: `${name}.` })}>{name}</a>
+          {isClosed && <Badge tone="warning">Closed</Badge>}
+        </div>
+        <div class="small muted">{`${formatCount(topics, "topic")}, ${formatCount(users, "user")}`}</div>
+      </>
+    ),
+  },
+  { title: "Administrators", cell: (tenant) => <Admins tenant={tenant} /> },
+  {
+    title: "Partitions",
+    numeric: true,
+    cell: ({ partitions, limits }) => (
+      <Use used={formatInteger(partitions)} limit={limits.partitions !== null && `limit ${formatInteger(limits.partitions)}`} />
+    ),
+  },
+  {
+    title: "Produced",
+    numeric: true,
+    cell: (row) => <Use used={formatByteRate(row.producedBytes)} limit={rateLimit(row.limits.produceBytesPerSecond)} />,
+  },
+  {
+    title: "Consumed",
+    numeric: true,
+    cell: (row) => <Use used={formatByteRate(row.fetchedBytes)} limit={rateLimit(row.limits.fetchBytesPerSecond)} />,
+  },
+  { title: "Size", numeric: true, cell: (row) => formatBytes(row.storedBytes) },
+  { title: "Cost a month", numeric: true, cell: (row) => formatDollars(row.dollarsPerMonth) },
+];
+
+type Task = { kind: "edit"; tenant?: Tenant } | { kind: "close"; tenant: Tenant };
+
+export function Tenants() {
+  const rows = useRows<TenantRow>("/tenants");
+  const { mayChange = false, missing = [], total = 0 } = (rows.loaded.data as TenantList | undefined) ?? {};
+  const [task, setTask] = useState<Task>();
+  const onClose = () => setTask(undefined);
+  const onDone = (done: string) => {
+    toast(done);
+    rows.loaded.reload();
+  };
+  const buttons = (tenant: Tenant) => (
+    <>
+      <Button kind="quiet" small icon="edit" label={`Change ${tenant.name}`} onClick={() => setTask({ kind: "edit", tenant })} />
+      <Button
+        kind="quiet"
+        small
+        icon={tenant.isClosed ? "play" : "access"}
+        label={`${tenant.isClosed ? "Reopen" : "Close"} ${tenant.name}`}
+        onClick={() => setTask({ kind: "close", tenant })}
+      />
+    </>
+  );
+  return (
+    <>
+      <MissingFigures missing={missing} />
+      <ListCard
+        things="tenants"
+        rows={rows}
+        columns={mayChange ? [...COLUMNS, { title: "", cell: buttons }] : COLUMNS}
+        add={mayChange && { label: "Create tenant", onClick: () => setTask({ kind: "edit" }) }}
+      >
+        A tenant gives a team its own names, administrators, limits and bill.
+      </ListCard>
+      {total > 0 && <p class="small muted">The limit of a rate holds for each broker. The cost is that of the object store.</p>}
+      {task?.kind === "edit" && <TenantDialog tenant={task.tenant} onDone={onDone} onClose={onClose} />}
+      {task?.kind === "close" && <CloseDialog tenant={task.tenant} onDone={onDone} onClose={onClose} />}
+    </>
+  );
+}
+
+interface DialogProps {
+  onDone: (done: string) => void;
+  onClose: () => void;
+}
+
+function CloseDialog({ tenant: { name, isClosed }, onDone, onClose }: DialogProps & { tenant: Tenant }) {
+  const send = (verb: string, done: string) => api(`/tenants/${name}/${verb}`, { method: "POST" }).then(() => onDone(done));
+  return isClosed ? (
+    <FormDialog title={`Reopen ${name}?`} submitLabel="Reopen" onSubmit={() => send("reopen", `Reopened ${name}`)} onClose={onClose}>
+      <p>Its members can log in again, and have their earlier rights.</p>
+    </FormDialog>
+  ) : (
+    <ConfirmDialog
+      title={`Close ${name}?`}
+      confirmLabel="Close tenant"
+      typeToConfirm={name}
+      onConfirm={() => send("close", `Closed ${name}`)}
+      onClose={onClose}
+    >
+      <p>The logins of its members end, and all its applications stop. Its data stays, and you can reopen it.</p>
+    </ConfirmDialog>
+  );
+}
+
+type LimitName = keyof Tenant["limits"];
+const LIMITS: readonly { readonly name: LimitName; readonly label: string; readonly isRate: boolean; readonly hint: string }[] = [
+  { name: "partitions", label: "Partitions", isRate: false, hint: "Of all its topics." },
+  { name: "requestPercentage", label: "Request time (% of a core)", isRate: false, hint: "At each broker." },
+  { name: "produceBytesPerSecond", label: "Produce (bytes a second)", isRate: true, hint: 'At each broker, such as "5 MB".' },
+  { name: "fetchBytesPerSecond", label: "Fetch (bytes a second)", isRate: true, hint: 'At each broker, such as "5 MB".' },
+];
+
+/** `tenant` undefined: a new one. Of another, only the changes are sent, so that those of other operators stay. */
+function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenant | undefined }) {
+  const [name, setName] = useState(tenant?.name ?? "");
+  const [adminLines, setAdminLines] = useState(tenant?.admins.join("\n") ?? "");
+  const [texts, setTexts] = useState<Partial<Record<LimitName, string>>>({});
+  const [adopt, setAdopt] = useState(false);
+  const errors = useFieldErrors();
+  const typedAdmins = adminLines.split("\n").flatMap((line) => line.trim() || []);
+  const read = ({ name: limit, isRate }: (typeof LIMITS)[number]) => {
+    const text = texts[limit] ?? String(tenant?.limits[limit] ?? "");
+    return { text, value: text.trim() === "" ? null : isRate ? parseByteRate(text) : Number(text) };
+  };
+  const readChangedLimits = () =>
+    LIMITS.filter((limit) => limit.name in texts).map((limit) => {
+      const { value } = read(limit);
+      if (typeof value === "string") throw invalidField(`limits.${limit.name}`, value);
+      return [limit.name, value];
+    });
+  const submit = () =>
+    errors.submit([...(tenant ? [] : ["name"]), ...LIMITS.map((limit) => `limits.${limit.name}`)], async () => {
+      const [admins, limits] = [typedAdmins.map(toPrincipal), Object.fromEntries(readChangedLimits())];
+      if (tenant === undefined) await api("/tenants", { body: { name: name.trim(), admins, limits, adopt } });
+      else {
+        const addAdmins = admins.filter((admin) => !tenant.admins.includes(admin));
+        const removeAdmins = tenant.admins.filter((admin) => !admins.includes(admin));
+        await api(`/tenants/${name}`, { method: "PATCH", body: { addAdmins, removeAdmins, limits } });
+      }
+      onDone(`${tenant ? "Changed" : "Created"} ${name}`);
+    });
+  const showLimit = (limit: (typeof LIMITS)[number]) => {
+    const { text, value } = read(limit);
+    const meaning = typeof value === "string" ? toSentence(value) : `${formatByteRate(value)} at each broker.`;
+    return (
+      <TextField
+        key={limit.name}
+        label={limit.label}
+        placeholder="no limit"
+        {...(limit.isRate ? {} : { type: "number", min: 0 })}
+        hint={limit.isRate && value !== null ? meaning : limit.hint}
+        error={errors.at(`limits.${limit.name}`)}
+        value={text}
+        onChange={(typed) => setTexts((old) => ({ ...old, [limit.name]: typed }))}
+      />
+    );
+  };
+  const prefix = `${name.trim() || "NAME"}.`;
+  return (
+    <FormDialog
+      title={tenant ? `Change ${name}` : "Create a tenant"}
+      submitLabel={tenant ? "Save" : "Create"}
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      {tenant === undefined && (
+        <TextField
+          label="Name"
+          required
+          mono
+          hint={`Lower-case letters and digits. Its topics, groups and users begin with "${prefix}". A tenant cannot be removed.`}
+          error={errors.at("name")}
+          value={name}
+          onChange={setName}
+        />
+      )}
+      <TextArea
+        label="Administrators"
+        rows={2}
+        mono
+        hint={`One a line: a user such as ${prefix}alice, or a group of tokens as Group:NAME.`}
+        warning={warnOfNames(...typedAdmins)}
+        value={adminLines}
+        onChange={setAdminLines}
+      />
+      <div class="field-row">{LIMITS.slice(0, 2).map(showLimit)}</div>
+      <div class="field-row">{LIMITS.slice(2).map(showLimit)}</div>
+      {tenant === undefined && <Checkbox label="Adopt topics and groups that have this prefix" value={adopt} onChange={setAdopt} />}
+    </FormDialog>
+  );
+}

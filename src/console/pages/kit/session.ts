@@ -1,0 +1,23 @@
+/** The visitor's session, which the frame loads, and what follows from its tenant. The console shows stored names, so a member's have a prefix. */
+import { signal } from "@preact/signals";
+import type { Session } from "../../api/session/session-schemas.ts";
+
+/** Undefined until it is loaded. A view that reads it is rendered again then. */
+export const session = signal<Session | undefined>(undefined);
+
+/** Of a member. */
+export const getTenant = (): string | undefined => session.value?.tenant ?? undefined;
+
+/** A member may leave out the prefix, as its Kafka clients do. */
+export function toStoredName(typed: string): string {
+  const tenant = getTenant();
+  return tenant === undefined || typed === "" || typed.startsWith(`${tenant}.`) ? typed : `${tenant}.${typed}`;
+}
+
+/** The hint of a field whose text goes to `toStoredName`. Undefined for a visitor without a tenant. */
+export function explainPrefix(typed: string): string | undefined {
+  const { tenant = null, administers = [] } = session.value ?? {};
+  if (tenant !== null && typed !== "") return `Stored as ${toStoredName(typed)}`;
+  if (tenant !== null) return `The prefix "${tenant}." is added.`;
+  return administers.length === 0 ? undefined : `Names in your tenant begin with ${administers.map((name) => `"${name}."`).join(" or ")}`;
+}
