@@ -29,7 +29,7 @@ export class SecuredBroker {
     environment: Readonly<Record<string, string>> = {},
   ): Promise<SecuredBroker> {
     const folder = new TemporaryFolder("secured");
-    const kafkaPort = getFreePortRun(1);
+    const kafkaPort = Number(/:(\d+)/.exec(more.listeners ?? "")?.[1] ?? getFreePortRun(1));
     const settings = {
       listeners: `SASL_PLAINTEXT://127.0.0.1:${kafkaPort}`,
       wal: `file:${join(folder.path, "wal")}?size=64MiB`,

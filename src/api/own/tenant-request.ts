@@ -28,7 +28,7 @@ type TenantChange = Exclude<TenantQuestion, { readonly verb: "list" }>;
 /** Tenants are never removed, so they could fill the image. */
 const MAX_TENANTS = 10_000;
 /** Shorter than the patience of clients, so that they receive UNCONFIRMED. */
-const CHANGE_WITHIN_MS = 15_000;
+const CHANGE_WITHIN_MS = 10_000;
 const UNCONFIRMED: ApiError = {
   code: ErrorCodes.REQUEST_TIMED_OUT,
   message: "The change is stored, but a broker has not confirmed it, and may still follow the former rules. See `weir cluster describe`.",

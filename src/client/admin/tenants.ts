@@ -8,7 +8,7 @@ import { readListings } from "./groups/group-listing.ts";
 /** Rejects with a Trouble, whose code is the reason of a refusal. */
 export async function askTenants(client: KafkaClient, question: TenantQuestion): Promise<readonly TenantReport[]> {
   if (question.verb === "create" && !question.adopts) await refuseUsedGroups(client, question.name);
-  const failure = question.verb === "list" ? "the tenants cannot be listed" : `the change of the tenant ${question.name} is not confirmed`;
+  const failure = question.verb === "list" ? "the tenants cannot be listed" : `the request for the tenant ${question.name} failed`;
   const answer = await askBroker(await client.any(), TENANT_CALL, question, failure);
   if (answer === undefined) throw mistake("tenants-unsupported", "the server has no tenants", "use Weir 0.2.0 or later");
   if (answer.kind === "refused") throw mistake(answer.reason, answer.message, answer.remedy || undefined);

@@ -8,7 +8,7 @@ test.each([2, 4])(
   (seed) => {
     const { findings, tallies } = runFeatureSimulation({ seed, minutes: 2.5 }, [...FEATURES]);
     expect(findings).toEqual([]);
-    expect(tallies.get("resync")).toBeGreaterThan(0);
+    for (const command of ["resync", "close"]) expect(tallies.get(command)).toBeGreaterThan(0);
   },
   120_000,
 );

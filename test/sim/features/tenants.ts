@@ -17,7 +17,7 @@ import type { TopicModel } from "./topic-model.ts";
 export function createTenants(stage: Stage): void {
   for (const region of [stage.regions.east, stage.regions.west])
     for (const name of ["shop", "bank"])
-      stage.insist(region, `${name} exists`, (client) => TENANTS.get(region.image, name) ?? createTenant(client, name));
+      stage.insist(region, `${name} exists`, (client) => (TENANTS.get(region.image, name) ? [] : createTenant(client, name)));
 }
 
 /** False: it was done. Other troubles than `code` are thrown, so that the step is repeated. */

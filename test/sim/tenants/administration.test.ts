@@ -1,6 +1,6 @@
 // Slow: `npm test` leaves this file to CI.
 /** What an operator does with tenants, on whole brokers. */
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Trouble } from "../../../src/base/trouble.ts";
 import { findDeleted, undeleteTopic } from "../../../src/client/admin/deleted-topics.ts";
 import { createFork } from "../../../src/client/admin/fork.ts";
@@ -14,6 +14,8 @@ import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../
 import { type Region, TwoRegions } from "../links/two-regions.ts";
 import { backUp, expectSound, makeSizes, read, startRegion, write } from "../restores/restored-region.ts";
 import { addLogins, createTenant, openMember, setTenant } from "./member-clients.ts";
+
+setDefaultTimeout(120_000);
 
 const SIZES = addLogins(makeSizes(["deleted.topic.retention.ms=3600000"]));
 

@@ -82,6 +82,7 @@ function serve(name: string, settings: Readonly<Record<string, string>> = {}) {
   const [listener] = server.open(config.listeners);
   server.startServing([serialHandler(async (_, { connection }) => ({ records: Buffer.from(connection.principal) }))]);
   return {
+    server,
     metrics,
     location,
     certificates: server.certificates,
@@ -124,6 +125,13 @@ const REQUIRED = { "ssl.client.auth": "required" };
 const REQUESTED = { "ssl.client.auth": "requested" };
 
 describe("clients are known by their certificates", () => {
+  test("a principal that may not log in is closed, and others are served", async () => {
+    using served = serve("objection", { ...REQUIRED, "ssl.principal.mapping.rules": "RULE:^CN=([^,]*).*$/$1/" });
+    served.server.findObjection = (principal) => (principal === "User:alice" ? "the tenant is closed" : undefined);
+    const logIn = (own: Identity) => ask(served.port, { identity: own });
+    expect([await logIn(alice), await logIn(authority.issue("bob"))]).toEqual(["closed", "User:bob"]);
+  });
+
   const cases: readonly (readonly [string, Readonly<Record<string, string>>, Identity | undefined, string])[] = [
     ["none: not asked for", {}, alice, "User:ANONYMOUS"],
     ["requested and missing", REQUESTED, undefined, "User:ANONYMOUS"],

@@ -1,0 +1,26 @@
+/** docs/tenants.md, line by line in one shell, on the broker that docs/security.md begins with. */
+import { expect } from "bun:test";
+import { join } from "node:path";
+import { hasTool, repositoryRoot, testIf } from "../../support/tools.ts";
+import { hasWeir, weirMissing } from "../../support/weir-process.ts";
+import { readBlocks, typePage, whyNoTour } from "./tour.ts";
+
+const missing = whyNoTour ?? (hasWeir ? "needs openssl" : weirMissing);
+
+testIf(hasWeir && hasTool("openssl") && whyNoTour === undefined, missing)(
+  "a tenant is created, administered, limited and closed as the page says",
+  async () => {
+    const read = (name: string) => Bun.file(join(repositoryRoot, "docs", name)).text();
+    const { lines } = readBlocks(await read("security.md"))[0]!;
+    const findings = await typePage(["```sh", ...lines, "```", await read("tenants.md")].join("\n"), async (shell) => {
+      const type = async (words: string, user: string) => (await shell.type(`weir ${words} --command-config ${user}.properties`)).output;
+      expect(JSON.parse(await type("tenant list --output json", "sam"))).toMatchObject([
+        { name: "shop", limits: { partitions: null, produceBytesPerSecond: 20 << 20, fetchBytesPerSecond: 50 << 20 } },
+      ]);
+      expect(await type("tenant set shop --admin bob", "alice")).toContain("bob administers shop, but is no member");
+      expect(await type("tenant set shop", "alice")).toContain("(tenant-unchanged)");
+    });
+    expect(findings).toEqual([]);
+  },
+  120_000,
+);
