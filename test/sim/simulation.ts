@@ -358,7 +358,7 @@ class Simulation {
     if (this.#scenario.pages !== undefined && this.#scenario.transactionWorkers === 0)
       await checkBucketRest(this.#brokers.bucket, this.#objects, driver, getBucketRestBoundMs(this.#scenario));
     for (const workload of this.#workloads) await workload.checkAfterRestart(driver);
-    await sleep(SWEEP_MS);
+    await sleep(SWEEP_MS * (this.#scenario.pages?.slowness ?? 1));
     // No client sees them.
     if (this.#options.crashesAreFindings ?? true) {
       while (this.#brokers.listLeftovers().length > 0 && this.#scheduler.nowMs < endMs + LIVENESS_BOUND_MS) await sleep(250);
