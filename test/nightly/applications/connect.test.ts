@@ -4,13 +4,11 @@
  * Its connector is MirrorMaker's, which copies a topic within the same broker.
  */
 import { expect } from "bun:test";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { hasMirrorMaker, startConnect } from "../../conformance/kafka/applications/mirror-maker.ts";
+import { ConnectWorker } from "../../conformance/kafka/applications/connect-worker.ts";
+import { hasMirrorMaker } from "../../conformance/kafka/applications/mirror-maker.ts";
 import { noKafkaTools } from "../../conformance/support/clients.ts";
 import { readWeirCompactedEnd } from "../../support/compacted-ends.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
-import { getFreePorts } from "../../support/ports.ts";
 import { createTopicRaw, fetchAll, listOffset, produceValues } from "../../support/raw-client.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { testIf } from "../../support/tools.ts";
@@ -19,82 +17,7 @@ import { hasWeir, WeirProcess, weirMissing } from "../../support/weir-process.ts
 const PARTITIONS = 8;
 const SLICES = 20;
 const SLICE_RECORDS = 50;
-const STORES = ["config", "offset", "status"] as const;
-const STEP_WITHIN_MS = 120_000;
 const POLL_MS = 100;
-
-class Worker {
-  readonly #url: string;
-  readonly #settingsFile: string;
-  readonly #bootstrap: string;
-  #program: ReturnType<typeof startConnect> | undefined;
-  #lastLines: string[] = [];
-
-  constructor(folder: string, bootstrap: string) {
-    const [port = 0] = getFreePorts(1);
-    this.#url = `http://127.0.0.1:${port}/connectors`;
-    this.#bootstrap = bootstrap;
-    this.#settingsFile = join(folder, "worker.properties");
-    const settings = [
-      `bootstrap.servers=${bootstrap}`,
-      `listeners=http://127.0.0.1:${port}`,
-      "group.id=connect",
-      "offset.flush.interval.ms=50",
-      ...["key", "value"].map((name) => `${name}.converter=org.apache.kafka.connect.converters.ByteArrayConverter`),
-      ...STORES.flatMap((name) => [
-        `${name}.storage.topic=connect-${name}`,
-        `${name}.storage.segment.ms=500`,
-        `${name}.storage.min.cleanable.dirty.ratio=0.01`,
-        `${name}.storage.delete.retention.ms=0`,
-      ]),
-    ];
-    writeFileSync(this.#settingsFile, settings.join("\n"));
-  }
-
-  async start(): Promise<void> {
-    this.#program = startConnect("cli.ConnectDistributed", this.#settingsFile, (line) => {
-      this.#lastLines = [...this.#lastLines.slice(-50), line];
-    });
-    await this.until("it lists connectors", async () => (await this.listConnectors()) !== undefined);
-  }
-
-  async stop(): Promise<void> {
-    await this.#program?.stop(STEP_WITHIN_MS);
-  }
-
-  async until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-    for (const deadline = performance.now() + STEP_WITHIN_MS; !(await isSo()); await Bun.sleep(POLL_MS)) {
-      if (performance.now() < deadline && this.#program?.hasExited !== true) continue;
-      throw new Error(`waited in vain until ${what}\n${this.#lastLines.join("\n")}`);
-    }
-  }
-
-  /** Undefined while it starts. */
-  async listConnectors(): Promise<string[] | undefined> {
-    const answer = await fetch(this.#url).catch(() => undefined);
-    return answer?.ok === true ? ((await answer.json()) as string[]).sort() : undefined;
-  }
-
-  /** A connector that copies `topic` to NAME.TOPIC. */
-  async addConnector(name: string, topic: string): Promise<void> {
-    const settings = {
-      "connector.class": "org.apache.kafka.connect.mirror.MirrorSourceConnector",
-      "source.cluster.alias": name,
-      "source.cluster.bootstrap.servers": this.#bootstrap,
-      "target.cluster.bootstrap.servers": this.#bootstrap,
-      topics: topic,
-      "tasks.max": "2",
-    };
-    const body = JSON.stringify(settings);
-    const put = () => fetch(`${this.#url}/${name}/config`, { method: "PUT", headers: { "content-type": "application/json" }, body });
-    // Refused while the worker joins its group.
-    await this.until(`it takes connector ${name}`, async () => (await put()).ok);
-  }
-
-  async deleteConnector(name: string): Promise<void> {
-    await this.until(`it deletes connector ${name}`, async () => (await fetch(`${this.#url}/${name}`, { method: "DELETE" })).ok);
-  }
-}
 
 testIf(hasWeir && hasMirrorMaker, hasWeir ? noKafkaTools : weirMissing)(
   "a Kafka Connect worker continues where it was from compacted topics, without the connector that was deleted",
@@ -117,7 +40,7 @@ testIf(hasWeir && hasMirrorMaker, hasWeir ? noKafkaTools : weirMissing)(
       return ends.every(({ offset }) => Number(offset) >= written);
     };
 
-    const worker = new Worker(folder.path, weir.bootstrap);
+    const worker = new ConnectWorker(folder.path, weir.bootstrap);
     try {
       await worker.start();
       await worker.addConnector("deleted", "orders");

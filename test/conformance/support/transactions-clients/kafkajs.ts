@@ -6,7 +6,9 @@ const TRANSACTIONS = 3;
 const RECORDS = 5;
 const INPUTS = 10;
 
-const kafka = new Kafka({ clientId: name, brokers: [bootstrap], logLevel: logLevel.ERROR });
+const user = process.env.TEST_LOGIN;
+const login = user === undefined ? {} : { sasl: { mechanism: "plain", username: user, password: user } as const };
+const kafka = new Kafka({ ...login, clientId: name, brokers: [bootstrap], logLevel: logLevel.ERROR });
 const producer = kafka.producer({ transactionalId: name, idempotent: true, maxInFlightRequests: 1 });
 await producer.connect();
 

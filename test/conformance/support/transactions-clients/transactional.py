@@ -2,8 +2,11 @@
 
 Writes "c0-0" to "c2-4" into OUTPUT in three committed transactions of five, then five records in one that it aborts, then copies the ten records
 of INPUT as "copy-VALUE" with their offsets for group ID in one transaction, and prints "done".
+
+With TEST_LOGIN, confluent-kafka, KafkaJS and franz-go log in by PLAIN. Its value is the user and the password.
 """
 
+import os
 import sys
 
 TRANSACTIONS = 3
@@ -14,7 +17,10 @@ INPUTS = 10
 def run_confluent(bootstrap, source, output, name):
     from confluent_kafka import Consumer, Producer
 
-    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": name})
+    shared = {"bootstrap.servers": bootstrap}
+    if user := os.environ.get("TEST_LOGIN"):
+        shared |= {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": user, "sasl.password": user}
+    producer = Producer({**shared, "transactional.id": name})
     producer.init_transactions(30)
 
     def write(prefix):
@@ -31,7 +37,7 @@ def run_confluent(bootstrap, source, output, name):
     producer.abort_transaction(30)
 
     consumer = Consumer({
-        "bootstrap.servers": bootstrap,
+        **shared,
         "group.id": name,
         "enable.auto.commit": False,
         "auto.offset.reset": "earliest",

@@ -42,6 +42,7 @@ import org.apache.kafka.streams.state.Stores;
  * store with a changelog; every change goes to `out` as "GROUP COUNT SUM". exactly_once_v2, no cache. Prints "state NAME" and "replaced CLASS" (a thread that died).
  * With the protocol `streams` it also prints "promoted PARTITION" (a standby task became active), and "located HOST" once it knows
  * both the active and a standby host of a key. NAME is its host for interactive queries. Nothing connects to it.
+ * System properties that begin with `sasl.` or `security.` are settings of the clients.
  */
 public final class StreamsCount {
     private static final String APPLICATION = "count";
@@ -193,6 +194,9 @@ public final class StreamsCount {
         settings.put("bootstrap.servers", bootstrap);
         settings.put("reconnect.backoff.ms", "20");
         settings.put("reconnect.backoff.max.ms", "200");
+        System.getProperties().forEach((key, value) -> {
+            if (key.toString().matches("(sasl|security)\\..*")) settings.put(key, value);
+        });
         return settings;
     }
 

@@ -4,10 +4,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
 const (
@@ -26,7 +28,7 @@ func transact(library, bootstrap, input, output, name string) error {
 func transactFranz(bootstrap, input, output, name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	session, err := kgo.NewGroupTransactSession(
+	options := []kgo.Opt{
 		kgo.SeedBrokers(bootstrap),
 		kgo.TransactionalID(name),
 		kgo.DefaultProduceTopic(output),
@@ -36,7 +38,11 @@ func transactFranz(bootstrap, input, output, name string) error {
 		kgo.ConsumeTopics(input),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.RequireStableFetchOffsets(),
-	)
+	}
+	if user := os.Getenv("TEST_LOGIN"); user != "" {
+		options = append(options, kgo.SASL(plain.Auth{User: user, Pass: user}.AsMechanism()))
+	}
+	session, err := kgo.NewGroupTransactSession(options...)
 	if err != nil {
 		return err
 	}
