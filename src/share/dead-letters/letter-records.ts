@@ -1,6 +1,5 @@
 /** A dead letter as a record, with the headers and words of Kafka 4.4 (KIP-1191). A copy has the source's key and value, and none of its headers. */
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
-import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
 import { removePrefix } from "../../protocol/tenants/name-prefix.ts";
 import type { DeadLetterCause } from "../dead-letter-port.ts";
 
@@ -32,15 +31,14 @@ export function countCopyBytes(copy: RecordCopy | undefined): number {
   return (copy?.key?.length ?? 0) + (copy?.value?.length ?? 0);
 }
 
-/** `tenant`: of the group. The headers then have short names, and one more header names the tenant. */
+/** `prefix`: of the group's tenant, whose applications read short names. */
 export function toLetterRecord(
   { groupId, topic, partition }: LetterSource,
   { offset, deliveryCount, cause, copy }: Letter,
-  tenant?: string,
+  prefix = "",
 ): PlainRecord {
-  const shorten = (name: string): string => (tenant === undefined ? name : removePrefix(toTenantPrefix(tenant), name));
-  const origin = { topic: shorten(topic), partition, offset, group: shorten(groupId) };
-  const fields = { ...origin, "delivery.count": deliveryCount, message: MESSAGES[cause], ...(tenant !== undefined && { tenant }) };
+  const origin = { topic: removePrefix(prefix, topic), partition, offset, group: removePrefix(prefix, groupId) };
+  const fields = { ...origin, "delivery.count": deliveryCount, message: MESSAGES[cause] };
   const headers = Object.entries(fields).map(([name, value]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(value)) }));
   return { key: copy?.key ?? null, value: copy?.value ?? null, headers };
 }

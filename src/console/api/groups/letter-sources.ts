@@ -4,7 +4,7 @@ import { keyOf } from "../../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
-import { toTenantPrefix } from "../../../metadata/tables/tenants.ts";
+import { findNamePrefix } from "../../../metadata/tables/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
 import type { GroupVisit } from "./group-visit.ts";
 
@@ -40,7 +40,8 @@ export class LetterSources {
   async resolve(letter: DecodedRecord): Promise<Return | Skip> {
     const header = (name: string): string =>
       Buffer.from(letter.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value ?? []).toString();
-    const prefix = header("tenant") && toTenantPrefix(header("tenant"));
+    // The letters of a tenant have short names.
+    const prefix = findNamePrefix(this.#visit.services.metadata.image, this.#groupId);
     const [name, partitionText, offsetText] = [prefix + header("topic"), header("partition"), header("offset")];
     const isWellFormed = /^(?!\.\.?$)[\w.-]{1,249}$/.test(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
     if (!isWellFormed || prefix + header("group") !== this.#groupId) return "foreign";

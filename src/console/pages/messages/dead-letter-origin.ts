@@ -41,9 +41,7 @@ export function tryReadOrigin(headers: TopicRecord["headers"], prefix = ""): Ori
       const { decoder, text } = bytes ? decodePlain(toBytes(bytes)) : {};
       return decoder !== "hex" && /^\d{1,19}$/.test(text ?? "") ? text : undefined;
     };
-    const tenant = headers.find((header) => header.key === `${writer.origin}tenant`)?.value;
-    const topic = tenant && isTopicName(toText(tenant)) ? `${toText(tenant)}.${toText(value)}` : prefix + toText(value);
-    return { writer: writer.name, topic, partition: readNumber("partition"), offset: readNumber("offset") };
+    return { writer: writer.name, topic: prefix + toText(value), partition: readNumber("partition"), offset: readNumber("offset") };
   }
   return undefined;
 }

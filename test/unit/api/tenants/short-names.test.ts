@@ -30,6 +30,7 @@ import {
   describeTopicPartitionsApi,
 } from "../../../../src/protocol/messages/describe-topic-partitions.ts";
 import { describeUserScramCredentialsApi } from "../../../../src/protocol/messages/describe-user-scram-credentials.ts";
+import { fetchApi, newFetchPartition, newFetchRequest, newFetchTopic, newForgottenTopic } from "../../../../src/protocol/messages/fetch.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
 import { incrementalAlterConfigsApi } from "../../../../src/protocol/messages/incremental-alter-configs.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../../../../src/protocol/messages/init-producer-id.ts";
@@ -129,6 +130,21 @@ describe("topics", () => {
       cursor = nextCursor;
     } while (cursor !== null);
     expect(pages).toEqual(["offers 0", "offers 1", "orders 0", "orders 1"]);
+  });
+
+  test("a fetch session names, and forgets, short names", async () => {
+    const { shop } = await start();
+    const topics = ["orders", "offers"].map((topic) =>
+      newFetchTopic({ topic, partitions: [newFetchPartition({ partitionMaxBytes: 1000 })] }),
+    );
+    const first = await shop(fetchApi, 12, newFetchRequest({ sessionEpoch: 0, topics }));
+    expect(first.responses.map(({ topic }) => topic)).toEqual(["orders", "offers"]);
+    // A partition with an error is in every answer of the session.
+    const missing = topics.map((each) => ({ ...each, partitions: [newFetchPartition({ partition: 9 })] }));
+    await shop(fetchApi, 12, newFetchRequest({ sessionId: first.sessionId, sessionEpoch: 1, topics: missing }));
+    const forgottenTopicsData = [newForgottenTopic({ topic: "orders", partitions: [9] })];
+    const last = await shop(fetchApi, 12, newFetchRequest({ sessionId: first.sessionId, sessionEpoch: 2, forgottenTopicsData }));
+    expect(last.responses.map(({ topic }) => topic)).toEqual(["offers"]);
   });
 
   test.each(["weir.fork.source", "weir.undelete.source"])("%s names a topic of the tenant", async (setting) => {

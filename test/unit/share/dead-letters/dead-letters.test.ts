@@ -151,7 +151,7 @@ test("the letters of a tenant's group go to the tenant's topic, and have short n
   world.metadata.addTopic("dlq.jobs", 2, CONSENT);
   expect(await world.send(4)).toBe("sent");
   expect(world.listLetters(world.api, 0).map(({ headers }) => headers)).toMatchObject([
-    { "__dlq.errors.topic": "jobs", "__dlq.errors.group": "g", "__dlq.errors.tenant": "shop" },
+    { "__dlq.errors.topic": "jobs", "__dlq.errors.group": "g" },
   ]);
 });
 
