@@ -24,6 +24,8 @@ BEYOND_SCHEMA = {
     "invalid-subject": "a version or a message needs its subject, and no subject has only one or two dots",
     "invalid-tombstone": "the parameter needs an empty body",
     "invalid-sequence": "the two headers need each other, and a partition",
+    "tenant-admin-invalid": "an administrator is a user or a group of no other tenant, and only a present one can be removed",
+    "tenant-unchanged": "a change must name a limit or an administrator",
     "link-request-invalid": "the pattern .* is taken for a regular expression, and all patterns together have a limit",
 }
 

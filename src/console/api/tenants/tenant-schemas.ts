@@ -8,13 +8,13 @@ import { Principal } from "../rights/rights-schemas.ts";
 const count = z.number().int();
 const TenantName = z.string().regex(TENANT_NAME, "a tenant's name has 1 to 32 lower-case letters and digits").openapi({ example: "shop" });
 const Admins = z.array(Principal).max(100);
-const limit = (min: number, max: number) => z.number().int().min(min).max(max).nullable();
+const Limit = z.number().int().min(1).nullable();
 
 const LIMITS = {
-  partitions: limit(0, 2 ** 31 - 1),
-  produceBytesPerSecond: limit(1, Number.MAX_SAFE_INTEGER),
-  fetchBytesPerSecond: limit(1, Number.MAX_SAFE_INTEGER),
-  requestPercentage: limit(1, 2 ** 31 - 1),
+  partitions: Limit,
+  produceBytesPerSecond: Limit,
+  fetchBytesPerSecond: Limit,
+  requestPercentage: Limit,
 };
 const ABOUT_LIMITS = { description: "Null: no limit. The rates and the request time hold for each broker." };
 

@@ -156,7 +156,7 @@ function CloseDialog({ tenant: { name, isClosed }, onDone, onClose }: DialogProp
 type LimitName = keyof Tenant["limits"];
 const LIMITS: readonly { readonly name: LimitName; readonly label: string; readonly isRate: boolean; readonly hint: string }[] = [
   { name: "partitions", label: "Partitions", isRate: false, hint: "Of all its topics." },
-  { name: "requestPercentage", label: "Request time (% of a core)", isRate: false, hint: "At each broker." },
+  { name: "requestPercentage", label: "Request time", isRate: false, hint: "In % of a core, at each broker." },
   { name: "produceBytesPerSecond", label: "Produce (bytes a second)", isRate: true, hint: 'At each broker, such as "5 MB".' },
   { name: "fetchBytesPerSecond", label: "Fetch (bytes a second)", isRate: true, hint: 'At each broker, such as "5 MB".' },
 ];
@@ -198,7 +198,7 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
         key={limit.name}
         label={limit.label}
         placeholder="no limit"
-        {...(limit.isRate ? {} : { type: "number", min: 0 })}
+        {...(limit.isRate ? {} : { type: "number", min: 1 })}
         hint={limit.isRate && value !== null ? meaning : limit.hint}
         error={errors.at(`limits.${limit.name}`)}
         value={text}
