@@ -61,6 +61,18 @@ check("an operator creates a tenant, and its administrator creates a topic, a us
   await dialog.getByText("Stored as shop.orders").waitFor();
   await click("Create");
   await page.getByRole("heading", { name: "shop.orders" }).waitFor();
+  await broker.register(":.shop:orders-value", "string");
+  await links("Views").getByText("Messages").click();
+  await page.getByRole("button", { name: "Produce a record" }).first().click();
+  await dialog.getByText("by version 1 of shop.orders-value").waitFor();
+  await fill("Value", '"an order"');
+  await click("Produce");
+  await page.getByRole("main").getByText("an order").first().waitFor();
+  await page.getByRole("link", { name: "Its schemas" }).click();
+  await page.getByRole("link", { name: "orders-value" }).click();
+  await page.getByRole("link", { name: "Its topic" }).waitFor();
+  await links("Main").getByText("Groups").click();
+  await page.getByText("No groups to show").waitFor();
   await links("Main").getByText("Overview").click();
   await page.getByText("1 of 500").waitFor();
   await page.getByRole("heading", { name: "Throughput" }).waitFor();

@@ -247,6 +247,11 @@ check("inside its tenant, a member makes the changes that its rule allows", asyn
   expect(wrong).toEqual([]);
 });
 
+check("a name that collides with a topic outside does not reveal that topic", async () => {
+  await broker.must("POST", "/topics", { name: "shop_plans", partitions: 1 });
+  expect(await (await broker.fetch("POST", "/topics", { name: "shop.plans" }, basicLogin(ADMIN))).text()).not.toContain("shop_plans");
+});
+
 check("a member reads no metrics", async () => {
   const read = (user: string) => fetch(`${broker.url}/metrics`, { headers: { authorization: basicLogin(user) } });
   expect([(await read(ADMIN)).status, (await read(MEMBER)).status, (await read(ROOT)).status]).toEqual([403, 403, 200]);
