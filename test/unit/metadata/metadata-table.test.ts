@@ -29,6 +29,7 @@ import { SETTLED_COUNTS } from "../../../src/metadata/tables/settled-counts.ts";
 import { TABLE_BINDINGS } from "../../../src/metadata/tables/table-bindings.ts";
 import { TABLE_HOLDS } from "../../../src/metadata/tables/table-holds.ts";
 import { TABLE_POINTERS } from "../../../src/metadata/tables/table-pointers.ts";
+import { TENANTS } from "../../../src/metadata/tables/tenants.ts";
 import { GROWTHS, SOURCE_NAMES } from "../../../src/metadata/tables/topic-past.ts";
 import { FORMER_WAL_PLACES } from "../../../src/metadata/tables/wal-places.ts";
 import { SWEEP_NOTES } from "../../../src/metadata/takeovers/sweep-notes.ts";
@@ -85,6 +86,7 @@ const LINK_TEXT =
 const PROMOTED_TEXT =
   '{"link":"old","state":"promoted","revision":2,"changedAtMs":9,"sourceTopicId":null,"firstTerm":1048576,"endOffsets":[7]}';
 
+const TENANT_TEXT = '{"name":"shop","admins":["User:shop.sam"],"limits":{"partitions":10},"isClosed":false}';
 const POINTER_TEXT = '{"topicId":"t","location":"s3://b/t","metadataFile":"metadata/m.json"}';
 const BINDING_TEXT = '{"name":"orders","mode":"append","catalog":"built-in","boundAtMs":99,"wholeFrom":0,"uncompactedFrom":2}';
 const FAILURE_TEXT =
@@ -138,6 +140,7 @@ const ROWS = [
   row(SOURCE_NAMES, "t", ["orders"], 237, "t", "sources", '["orders"]'),
   row(GROWTHS, "t", { partitionCount: 2, endOffsets: [7] }, 237, "t", "growth", '{"partitionCount":2,"endOffsets":[7]}'),
   row(TABLE_HOLDS, ["t", 3, "retention"], [[40, 99]], 239, "t:0", "3-retention", "[[40,99]]"),
+  row(TENANTS, "shop", JSON.parse(TENANT_TEXT), 240, "shop", "entry", TENANT_TEXT),
 ];
 
 test.each(ROWS.map((each) => [each.stored.join(" "), each] as const))("a table writes and reads %s", (_, { table, key, value, stored }) => {
