@@ -23,6 +23,7 @@ import { retryConflicts } from "./retry-conflicts.ts";
 import { findConfigRefusal, mayAdoptSchemas, RIGHTS } from "./rights.ts";
 import { readOnIfUnconfigured } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
+import { findLetterTopicError } from "./tenants/letter-topic.ts";
 import { findPlacementRefusal } from "./tenants/placement.ts";
 import { findRegistryTopicError, pinRegistrySettings, readOnIfSchemas } from "./topics/registry-topic.ts";
 import { findTableChangeError, getTopicRights } from "./topics/table-topic.ts";
@@ -131,6 +132,8 @@ function plan(services: ApiServices, context: RequestContext, { resource, edit }
     .filter(({ expected, value }) => expected !== value);
   const sizeError = sets.map(({ name, value }) => findBatchSizeError(services.config.sizeLimits, name, value)).find(Boolean);
   if (sizeError !== undefined) return resourceType === ConfigResourceType.TOPIC ? invalidConfig(sizeError) : invalidRequest(sizeError);
+  const letterError = resourceType === ConfigResourceType.GROUP ? findLetterTopicError(services, context, resourceName, sets) : undefined;
+  if (letterError !== undefined) return letterError;
   if (resourceType !== ConfigResourceType.TOPIC) return { resource: { kind: "other", type: resourceType, name: resourceName }, sets };
   if (topic === undefined) return missingTopic(resourceName);
   const link = findCopy(image, topic.topicId)?.link;

@@ -49,6 +49,40 @@ export function readAssignment(bytes: Uint8Array): EmbeddedAssignment | undefine
   });
 }
 
+/** Returns the same bytes if all their topics are kept. Otherwise the user data goes too, because assignors put names into it. */
+export function filterSubscription(metadata: Uint8Array, isKept: (topic: string) => boolean): Uint8Array {
+  const { topics = [], owned = new Map<string, readonly number[]>() } = readSubscription(metadata) ?? {};
+  if ([...topics, ...owned.keys()].every(isKept)) return metadata;
+  const [writer, kept] = [new Writer(), topics.filter(isKept)];
+  writer.writeInt16(1);
+  writer.writeArrayLength(kept.length);
+  for (const topic of kept) writer.writeString(topic, "topic");
+  writer.writeInt32(-1);
+  writePartitions(writer, owned, isKept);
+  return writer.toBytes();
+}
+
+/** As `filterSubscription`. */
+export function filterAssignment(bytes: Uint8Array, isKept: (topic: string) => boolean): Uint8Array {
+  const partitions = readAssignment(bytes)?.partitions;
+  if (partitions === undefined || partitions.keys().every(isKept)) return bytes;
+  const writer = new Writer();
+  writer.writeInt16(0);
+  writePartitions(writer, partitions, isKept);
+  writer.writeInt32(-1);
+  return writer.toBytes();
+}
+
+function writePartitions(writer: Writer, all: EmbeddedAssignment["partitions"], isKept: (topic: string) => boolean): void {
+  const kept = [...all].filter(([topic]) => isKept(topic));
+  writer.writeArrayLength(kept.length);
+  for (const [topic, partitions] of kept) {
+    writer.writeString(topic, "topic");
+    writer.writeArrayLength(partitions.length);
+    for (const partition of partitions) writer.writeInt32(partition);
+  }
+}
+
 type Rename = (topic: string) => string;
 
 /** Changes only the names of topics. Bytes that are no subscription stay as they are. */

@@ -18,7 +18,7 @@ import {
 import { clientHostOf, groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
-import { namesForeignTopic } from "../tenants/embedded-topics.ts";
+import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
 export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupResponse> {
   readonly api = joinGroupApi;
@@ -48,6 +48,7 @@ export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupRes
       requiresKnownMemberId: apiVersion >= 4,
       supportsSkippingAssignment: apiVersion >= 9,
     });
+    const hide = hideForeignTopics(this.services, context, protocolType);
     return newJoinGroupResponse({
       errorCode: groupErrorCode(answer.error),
       generationId: answer.generation,
@@ -60,7 +61,7 @@ export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupRes
         newJoinGroupResponseMember({
           memberId: member.memberId,
           groupInstanceId: member.groupInstanceId ?? null,
-          metadata: member.metadata,
+          metadata: hide("subscription", member.metadata),
         }),
       ),
     });

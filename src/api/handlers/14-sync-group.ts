@@ -12,7 +12,7 @@ import { newSyncGroupResponse, type SyncGroupRequest, type SyncGroupResponse, sy
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
-import { namesForeignTopic } from "../tenants/embedded-topics.ts";
+import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
 export class SyncGroupHandler extends BaseHandler<SyncGroupRequest, SyncGroupResponse> {
   readonly api = syncGroupApi;
@@ -41,7 +41,7 @@ export class SyncGroupHandler extends BaseHandler<SyncGroupRequest, SyncGroupRes
       errorCode: groupErrorCode(answer.error),
       protocolType: answer.protocolType ?? null,
       protocolName: answer.protocolName ?? null,
-      assignment: answer.assignment,
+      assignment: hideForeignTopics(this.services, context, answer.protocolType)("assignment", answer.assignment),
     });
   }
 }

@@ -20,6 +20,7 @@ import { listAuthorized } from "../authorized-operations.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
+import { hideForeignTopics } from "../tenants/embedded-topics.ts";
 
 const FIRST_WITH_INSTANCE_IDS = 4;
 const FIRST_WITH_NOT_FOUND = 6;
@@ -48,6 +49,7 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, De
     if (found === "other-type") return describeMissing(groupId, apiVersion, `Group ${groupId} is not a classic group.`);
     if (found === "group-not-found") return describeMissing(groupId, apiVersion, `Group ${groupId} not found.`);
     if (typeof found === "string") return newDescribedGroup({ groupId, errorCode: groupErrorCode(found) });
+    const hide = hideForeignTopics(this.services, context, found.protocolType);
     return newDescribedGroup({
       groupId,
       groupState: found.state,
@@ -59,8 +61,8 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, De
           groupInstanceId: apiVersion >= FIRST_WITH_INSTANCE_IDS ? (member.groupInstanceId ?? null) : null,
           clientId: member.clientId,
           clientHost: member.clientHost,
-          memberMetadata: member.metadata,
-          memberAssignment: member.assignment,
+          memberMetadata: hide("subscription", member.metadata),
+          memberAssignment: hide("assignment", member.assignment),
         }),
       ),
     });

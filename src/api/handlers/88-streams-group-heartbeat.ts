@@ -25,6 +25,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
 import { describeError, findStreamsUnserved, keepsTopologyDescriptions, shorten } from "../streams-answers.ts";
+import { hasForeignTopic } from "../tenants/embedded-topics.ts";
 import { StreamsTopics } from "../topics/streams-topics.ts";
 import { findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 
@@ -51,6 +52,8 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartb
       request.topology === null ? undefined : [...listNamedTopics(request.topology)],
     );
     if (isRefusal(answer)) return newStreamsGroupHeartbeatResponse(describeError(groupErrorCode(answer.error), answer.message));
+    if (answer.topology !== undefined && hasForeignTopic(services, context, answer.topology))
+      return newStreamsGroupHeartbeatResponse(describeError(RIGHTS[88].topic.refusal));
     const { memberId, memberEpoch } = request;
     return memberEpoch < 0
       ? newStreamsGroupHeartbeatResponse({ memberId, memberEpoch, status: [] })

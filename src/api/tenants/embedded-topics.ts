@@ -1,11 +1,13 @@
 /**
  * Topics inside the bytes of a classic group's requests. As in Kafka, ACLs do not apply to them. But a group of the consumer protocol looks
  * them up, and its assignments would tell a member which topics exist outside its tenant, with their ids and sizes.
+ * So would the bytes of an ordinary user who has joined the tenant's group, and whose topics are outside.
  */
 
 import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";
+import { listNamedTopics, type Topology } from "../../group/streams/topology.ts";
 import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
-import { readAssignment, readSubscription } from "../../protocol/consumer-protocol.ts";
+import { filterAssignment, filterSubscription, readAssignment, readSubscription } from "../../protocol/consumer-protocol.ts";
 import type { JoinGroupRequest } from "../../protocol/messages/join-group.ts";
 import type { SyncGroupRequest } from "../../protocol/messages/sync-group.ts";
 import type { RequestContext } from "../handler.ts";
@@ -26,4 +28,23 @@ export function namesForeignTopic(
           .flatMap(({ topics, owned }) => [...topics, ...owned.keys()])
       : request.assignments.flatMap(({ assignment }) => [...(readAssignment(assignment)?.partitions.keys() ?? [])]);
   return names.some((name) => !name.startsWith(toTenantPrefix(tenant.name)));
+}
+
+const FILTERS = { subscription: filterSubscription, assignment: filterAssignment };
+
+/** For an answer. A member gets the bytes without the topics outside its tenant. */
+export function hideForeignTopics(
+  { authorizer }: ApiServices,
+  { connection }: RequestContext,
+  protocolType: string | undefined,
+): (kind: keyof typeof FILTERS, bytes: Uint8Array) => Uint8Array {
+  const tenant = protocolType === CONSUMER_PROTOCOL_TYPE ? authorizer.findTenant(connection) : undefined;
+  if (tenant === undefined) return (_kind, bytes) => bytes;
+  return (kind, bytes) => FILTERS[kind](bytes, (topic) => topic.startsWith(toTenantPrefix(tenant.name)));
+}
+
+/** An ordinary user may have given a streams group its topology. Its statuses and endpoints then name topics that the member has not sent. */
+export function hasForeignTopic({ authorizer }: ApiServices, { connection }: RequestContext, topology: Topology): boolean {
+  const tenant = authorizer.findTenant(connection);
+  return tenant !== undefined && listNamedTopics(topology).some((name) => !name.startsWith(toTenantPrefix(tenant.name)));
 }

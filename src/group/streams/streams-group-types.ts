@@ -133,5 +133,7 @@ export interface StreamsAnswer {
   readonly endpoints?: EndpointPartitions[] | undefined;
   /** The api room creates them with the member's rights. */
   readonly missingTopics: readonly TopicInfo[];
+  /** The group's, which the statuses and endpoints are about. A member with an older one has not sent it. */
+  readonly topology?: Topology;
   readonly needsDescription?: boolean;
 }

@@ -237,6 +237,7 @@ function answerMember(beat: Beat, member: StreamsMember, owned: Tasks | undefine
     endpointsEpoch: group.endpointsEpoch + Number(changesEndpoints && group.topology !== undefined),
     endpoints: needsEndpoints ? listEndpoints([...listOthers(beat), member], beat.topology, context.getTopic) : undefined,
     missingTopics: configured.missingTopics,
+    topology: beat.topology,
   };
 }
 

@@ -27,7 +27,7 @@ export interface LetterTarget {
 
 export const NAME_SETTING = "errors.deadletterqueue.topic.name";
 const CONSENT_SETTING = "errors.deadletterqueue.group.enable";
-const PREFIX_SETTING = "errors.deadletterqueue.topic.name.prefix";
+export const PREFIX_SETTING = "errors.deadletterqueue.topic.name.prefix";
 const CREATE_SETTING = "errors.deadletterqueue.auto.create.topics.enable";
 const NEW_TOPIC_CONFIGS = { [CONSENT_SETTING]: "true", "message.timestamp.type": "CreateTime" };
 

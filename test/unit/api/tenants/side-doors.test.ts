@@ -1,6 +1,7 @@
 /** Ways out of a tenant that ACLs do not close in Kafka. */
 import { describe, expect, test } from "bun:test";
 import { writeAssignment } from "../../../../src/group/consumer/embedded-protocol.ts";
+import { readAssignment, readSubscription } from "../../../../src/protocol/consumer-protocol.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { alterConfigsApi } from "../../../../src/protocol/messages/alter-configs.ts";
 import { createDelegationTokenApi, newCreateDelegationTokenRequest } from "../../../../src/protocol/messages/create-delegation-token.ts";
@@ -13,6 +14,7 @@ import {
 } from "../../../../src/protocol/messages/create-topics.ts";
 import { deleteTopicsApi, newDeleteTopicsRequest } from "../../../../src/protocol/messages/delete-topics.ts";
 import { describeDelegationTokenApi } from "../../../../src/protocol/messages/describe-delegation-token.ts";
+import { describeGroupsApi } from "../../../../src/protocol/messages/describe-groups.ts";
 import { getTelemetrySubscriptionsApi } from "../../../../src/protocol/messages/get-telemetry-subscriptions.ts";
 import { incrementalAlterConfigsApi } from "../../../../src/protocol/messages/incremental-alter-configs.ts";
 import { joinGroupApi, newJoinGroupRequest } from "../../../../src/protocol/messages/join-group.ts";
@@ -32,6 +34,7 @@ import {
 import { ZERO_UUID } from "../../../../src/protocol/reader.ts";
 import { Writer } from "../../../../src/protocol/writer.ts";
 import type { Ask } from "../../../conformance/kafka/security/acl-requests.ts";
+import { settle } from "../../support/manual-clock.ts";
 import { OPERATOR, startTenants } from "./tenant-harness.ts";
 import { startTwin } from "./twin-brokers.ts";
 
@@ -127,6 +130,71 @@ test("the bytes of a classic member cannot name a foreign topic", async () => {
   };
   expect([await join("bank.orders"), await join("shop.orders")]).toEqual([TOPIC_AUTHORIZATION_FAILED, 0]);
   expect([await sync("bank.orders"), await sync("shop.orders")]).toEqual([TOPIC_AUTHORIZATION_FAILED, ErrorCodes.UNKNOWN_MEMBER_ID]);
+});
+
+test("a member does not see the foreign topics of an ordinary user in its classic group", async () => {
+  const { api, as } = await startTwin("crowded", { "group.initial.rebalance.delay.ms": "0" });
+  const [groupId, both] = ["shop.mixed", ["bank.orders", "shop.orders"]];
+  const join = (user: string, topics: readonly string[], memberId = "") => {
+    const writer = new Writer();
+    writer.writeInt16(0);
+    writer.writeInt32(topics.length);
+    for (const topic of topics) writer.writeString(topic, "topic");
+    // The user data of a sticky assignor has names too.
+    writer.writeInt32(topics.join().length);
+    writer.writeRaw(Buffer.from(topics.join()));
+    const protocols = [{ name: "range", metadata: writer.toBytes() }];
+    const timeouts = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 };
+    return as(user)(joinGroupApi, 3, newJoinGroupRequest({ groupId, memberId, protocolType: "consumer", protocols, ...timeouts }));
+  };
+  const first = join(ALICE, ["shop.orders"]);
+  await settle();
+  await api.clock.advance(1);
+  const { memberId } = await first;
+  const joining = join(OPERATOR, both);
+  await settle();
+  const describe = async (user: string) =>
+    (await as(user)(describeGroupsApi, 5, { groups: [groupId], includeAuthorizedOperations: false })).groups[0]!.members;
+  expect(await describe(OPERATOR)).toHaveLength(2);
+  const [{ members, generationId }, outsider] = await Promise.all([join(ALICE, ["shop.orders"], memberId), joining]);
+  expect(members.map(({ metadata }) => readSubscription(metadata)?.topics)).toEqual([["shop.orders"], ["shop.orders"]]);
+
+  // Some assignors give each topic of the group to any member.
+  const assignment = writeAssignment(new Map(both.map((topic) => [topic, [0]])), 0, String);
+  const assignments = [memberId, outsider.memberId].map((memberId) => ({ memberId, assignment }));
+  await as(OPERATOR)(syncGroupApi, 3, newSyncGroupRequest({ groupId, generationId, memberId, assignments }));
+  const synced = await as(ALICE)(syncGroupApi, 3, newSyncGroupRequest({ groupId, generationId, memberId }));
+  expect(readAssignment(synced.assignment)?.partitions).toEqual(new Map([["shop.orders", [0]]]));
+
+  const readBytes = async (user: string) =>
+    Buffer.concat((await describe(user)).flatMap((each) => [each.memberMetadata, each.memberAssignment])).toString();
+  expect(await readBytes(OPERATOR)).toContain("bank");
+  expect(await readBytes(ALICE)).toContain("shop.orders");
+  expect(await readBytes(ALICE)).not.toContain("bank");
+});
+
+test("a member with an older topology learns nothing of an ordinary user's topology with foreign topics", async () => {
+  const { as } = await startTwin("lonely", {});
+  const join = (user: string, groupId: string, topic: string, epoch: number) => {
+    const topology = { epoch, subtopologies: [newSubtopology({ subtopologyId: "0", sourceTopics: [topic] })] };
+    const joining = { memberId: user, rebalanceTimeoutMs: 1000, processId: user, activeTasks: [], standbyTasks: [], warmupTasks: [] };
+    return as(user)(streamsGroupHeartbeatApi, 0, newStreamsGroupHeartbeatRequest({ groupId, topology, ...joining }));
+  };
+  expect(JSON.stringify((await join(OPERATOR, "shop.mixed", "bank.plans", 1)).status)).toContain("bank.plans");
+  expect(await join(ALICE, "shop.mixed", "shop.orders", 0)).toMatchObject({ errorCode: TOPIC_AUTHORIZATION_FAILED, status: [] });
+  await join(OPERATOR, "shop.own", "shop.plans", 1);
+  expect(JSON.stringify((await join(ALICE, "shop.own", "shop.orders", 0)).status)).toContain("shop.plans");
+});
+
+test("the stored name of a dead-letter topic is refused, because it would get the prefix twice", async () => {
+  const { as } = await startTenants();
+  const set = async (user: string, resourceName: string, value: string) => {
+    const configs = [{ name: "errors.deadletterqueue.topic.name", configOperation: 0, value }];
+    const request = { resources: [{ resourceType: 32, resourceName, configs }], validateOnly: false };
+    return (await as(user)(incrementalAlterConfigsApi, 1, request)).responses[0]?.errorCode;
+  };
+  expect(await set(ALICE, "shop.workers", "shop.dlq.jobs")).toBe(ErrorCodes.INVALID_CONFIG);
+  expect([await set(ALICE, "shop.workers", "dlq.jobs"), await set(OPERATOR, "plain.workers", "plain.dlq")]).toEqual([0, 0]);
 });
 
 test.each(["true", "false"])(

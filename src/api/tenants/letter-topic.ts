@@ -1,0 +1,25 @@
+/**
+ * A tenant's group names its dead-letter topic by the short name. Users of `weir` and the console write stored names everywhere else. Such a
+ * name would get the prefix twice, and the letters would be dropped.
+ */
+
+import { findNamePrefix } from "../../metadata/tables/tenants.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { NAME_SETTING, PREFIX_SETTING } from "../../share/dead-letters/letter-targets.ts";
+import type { ApiError } from "../answers.ts";
+import type { RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+export function findLetterTopicError(
+  { config, metadata }: ApiServices,
+  { connection }: RequestContext,
+  groupId: string,
+  sets: readonly { readonly name: string; readonly value: string | undefined }[],
+): ApiError | undefined {
+  const prefix = connection.namePrefix ? "" : findNamePrefix(metadata.image, groupId);
+  const topic = sets.find(({ name }) => name === NAME_SETTING)?.value;
+  // In a tenant named `dlq`, every valid short name begins with the prefix.
+  if (prefix === "" || !topic?.startsWith(prefix) || config.get(PREFIX_SETTING).startsWith(prefix)) return undefined;
+  const message = `In a tenant, ${NAME_SETTING} takes the short name. Leave out '${prefix}'.`;
+  return { code: ErrorCodes.INVALID_CONFIG, message };
+}
