@@ -232,7 +232,7 @@ class PassPace {
       throw new Trouble({
         code: "backup-too-slow",
         message: `no point was added, because objects are deleted before they are copied: the cluster writes at least ${rate(dueBytes, this.#lastPassMs)}, and the backup copies ${rate(bytes, passMs)}`,
-        remedy: "run the command on a machine with a faster network, or raise the shortest retention",
+        remedy: "give the command a larger --buffer or a faster network, or raise the shortest retention",
         retryable: true,
       });
     }

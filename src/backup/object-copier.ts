@@ -89,7 +89,7 @@ export class ObjectCopier {
   async copy(image: ClusterImage): Promise<CopyResult> {
     [this.#result, this.#passedBytes, this.#failure] = [newResult(), 0, undefined];
     const isLarge = listReferenced(image).drop(LARGE_IMAGE_OBJECTS).next().done !== true;
-    this.#budget = new MemoryBudget(isLarge ? BUDGET_BYTES / 2 : BUDGET_BYTES);
+    this.#budget = new MemoryBudget(this.#world.bufferBytes ?? (isLarge ? BUDGET_BYTES / 2 : BUDGET_BYTES));
     const total = renderBytes(measureImage(image).bytes);
     const verb = this.#options.to === undefined ? "verified" : "copied";
     const describe = (): string => `${renderBytes(this.#passedBytes)} of ${total} done; ${this.#result.objects} objects ${verb}`;

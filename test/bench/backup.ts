@@ -5,7 +5,7 @@
  *
  * - `copy-8`, `copy-64`: a first point, without and with S3's latency. A broker has written objects of up to 8 or 64 MiB, which are the
  *   least and the greatest default of `upload.size.bytes`.
- * - `producers`: the wait for an acknowledgement at 500 records a second, without and during a backup.
+ * - `producers`: the wait for an acknowledgement at 500 records a second, without and during a backup. Run it with `taskset -c 0`.
  * - `history`: the memory of create, verify, restore and pruning for a long history. `backup/history.ts` says what is real. It takes minutes.
  */
 import { parseArgs } from "node:util";

@@ -20,6 +20,7 @@ export interface BackupPlace {
   /** In the syntax of `object.store`. */
   readonly url: string;
   readonly profile: string | undefined;
+  readonly bufferBytes: number | undefined;
   readonly output: OutputForm;
 }
 
@@ -36,7 +37,7 @@ export interface BackupSession {
 const AT_FORMS = "use a time of `weir backup list`, or a time ago such as -2h";
 
 /** Gives what `body` gives. Rejects with a Trouble. */
-export function withBackup<T>({ url, profile }: BackupPlace, body: (session: BackupSession) => Promise<T>): Promise<T> {
+export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: (session: BackupSession) => Promise<T>): Promise<T> {
   const place = parseObjectStore(/^(?:\.{0,2}\/)/.test(url) ? `file:${url}` : url, "the command line", "URL");
   if (place.keptIn === "memory" || place.unfitForCluster !== undefined)
     throw mistake("backup-store-unfit", `${place.name} cannot hold a backup`, "name a general purpose bucket or a directory");
@@ -61,7 +62,7 @@ export function withBackup<T>({ url, profile }: BackupPlace, body: (session: Bac
       showProgress(text);
       collect();
     };
-    return body({ world: { ...world, onProgress }, place, openBackup, open, blame });
+    return body({ world: { ...world, bufferBytes, onProgress }, place, openBackup, open, blame });
   }).catch((error: unknown) => {
     throw error instanceof Trouble ? blame(error) : error;
   });

@@ -1,6 +1,7 @@
 /** The options and the help of `weir backup` and `weir restore`. */
 import type { Command } from "commander";
 import { invalidValue, usage } from "../../base/trouble.ts";
+import { parseAmount } from "../../base/units.ts";
 import { parseOutput } from "../output.ts";
 import { collect, type Finish, parseDuration } from "../remote/verb-options.ts";
 
@@ -21,9 +22,11 @@ Examples:
 Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.`;
 
 const AT_HELP = "the newest point at or before this time, such as 2027-01-05T14:00Z or -2h (default: the newest)";
+const LEAST_BUFFER_BYTES = 16 * 1024 * 1024;
 
 interface PlaceFlags {
   readonly profile?: string;
+  readonly buffer?: number;
   readonly output: string;
 }
 interface ConfigFlags {
@@ -32,7 +35,12 @@ interface ConfigFlags {
 }
 
 const load = () => import("./backup-command.ts");
-const toPlace = (url: string, { profile, output }: PlaceFlags) => ({ url, profile, output: parseOutput(output) });
+const toPlace = (url: string, { profile, buffer, output }: PlaceFlags) => ({
+  url,
+  profile,
+  bufferBytes: buffer,
+  output: parseOutput(output),
+});
 const toStart = ({ config, override }: ConfigFlags) => ({ configFile: config, overrides: override, inMemory: false });
 
 /** Elsewhere a bare number counts milliseconds. Here `--keep 86400` would then delete all points but the newest. */
@@ -49,12 +57,23 @@ function withPlaceOptions(command: Command): Command {
     .option("--output <form>", "table or json", "table");
 }
 
+function withCopyOptions(command: Command): Command {
+  const help =
+    "memory for the objects that are copied at once; with large objects, more is faster (default: 132MiB, and half for a large cluster)";
+  return withPlaceOptions(command).option("--buffer <bytes>", help, (text) => {
+    const amount = parseAmount(text, "bytes");
+    if ("problem" in amount) throw invalidValue("--buffer", text, amount.problem);
+    if (amount.value < LEAST_BUFFER_BYTES) throw invalidValue("--buffer", text, "use at least 16MiB");
+    return Number(amount.value);
+  });
+}
+
 export function addBackupVerbs(program: Command, finish: Finish): void {
   const backup = program
     .command("backup")
     .description("copy a running cluster to another bucket, and check the copy")
     .addHelpText("after", BACKUP_EXAMPLES);
-  withPlaceOptions(backup.command("create <url>"))
+  withCopyOptions(backup.command("create <url>"))
     .description("add a point; only new objects are copied")
     .option("--keep <duration>", "then delete the points that are older, such as 30d, but never the newest", parseWithUnit("--keep"))
     .option("--every <duration>", "add a point so often, such as 15min, until SIGTERM; a failed one is reported", parseWithUnit("--every"))
@@ -71,14 +90,14 @@ export function addBackupVerbs(program: Command, finish: Finish): void {
     .action(async (url: string, flags: PlaceFlags & { maxAge?: number }) => {
       finish(await (await load()).runList(toPlace(url, flags), flags.maxAge));
     });
-  withPlaceOptions(backup.command("verify <url>"))
+  withCopyOptions(backup.command("verify <url>"))
     .description("read a point back and check its checksums; the exit code is 1 if it is not complete")
     .option("--at <time>", AT_HELP)
     .action(async (url: string, flags: PlaceFlags & { at?: string }) => {
       finish(await (await load()).runVerify(toPlace(url, flags), flags.at));
     });
 
-  withPlaceOptions(program.command("restore"))
+  withCopyOptions(program.command("restore"))
     .description("restore a cluster from its bucket after its machines were lost, or from a backup")
     .option("--from <url>", "a backup; it is copied to the empty object.store of the configuration")
     .option("--at <time>", `with --from: ${AT_HELP}`)
@@ -97,7 +116,7 @@ export function addBackupVerbs(program: Command, finish: Finish): void {
         const { runRestoreFrom } = await import("./restore-from-command.ts");
         return finish(await runRestoreFrom(toPlace(flags.from, flags), flags.at, options));
       }
-      const stray = (["at", "profile"] as const).find((name) => flags[name] !== undefined);
+      const stray = (["at", "profile", "buffer"] as const).find((name) => flags[name] !== undefined);
       if (stray !== undefined) throw usage(`--${stray} needs a backup`, "name it with --from");
       const { runRestore } = await import("./restore-command.ts");
       finish(await runRestore(options));

@@ -55,15 +55,15 @@ export async function measureCopies(executables: readonly string[], objectMiB: n
   const rows: Row[] = [];
   for (const executable of executables) {
     let fullSpeed: number | undefined;
-    for (const hasLatency of [false, true]) {
+    for (const [hasLatency, ...options] of [[false], [true], [true, "--buffer", "512MiB"]] as const) {
       s3.delayMs = hasLatency ? delayByModel(s3.objects, LATENCY_MODELS.standard) : () => 0;
       span = undefined;
-      const command = [executable, "backup", "create", toUrl(s3.endpoint, `backup-${rows.length}`), "--output", "json"];
+      const command = [executable, "backup", "create", toUrl(s3.endpoint, `backup-${rows.length}`), "--output", "json", ...options];
       const { stdout, seconds, peakMB } = await runCommand(command, store);
       const { copiedObjects, copiedBytes } = JSON.parse(stdout) as { copiedObjects: number; copiedBytes: number };
       const speed = copiedBytes / 1000 / (span!.lastMs - span!.firstMs);
       fullSpeed ??= speed;
-      const row = `${copiedObjects} objects of ${(copiedBytes / copiedObjects / 2 ** 20).toFixed(1)} MiB, ${hasLatency ? "S3's" : "no"} latency`;
+      const row = `${copiedObjects} objects of ${(copiedBytes / copiedObjects / 2 ** 20).toFixed(1)} MiB, ${hasLatency ? "S3's" : "no"} latency ${options.join(" ")}`;
       rows.push({ row, "MB/s": Math.round(speed), "%": Math.round((100 * speed) / fullSpeed), s: seconds.toFixed(1), "peak MB": peakMB });
     }
   }
@@ -83,11 +83,11 @@ async function produceSteadily(connection: KafkaConnection): Promise<number[]> {
   return Promise.all(waits);
 }
 
-/** First points follow each other without a pause. The buckets have S3's latency, and share the processors with the broker. */
+/** First points follow each other without a pause. The buckets have S3's latency, and run on core 1. */
 export async function measureProducers(executable: string, megabytes: number): Promise<readonly Row[]> {
   using folder = new TemporaryFolder("backup");
   // A real bucket takes no processor from a broker.
-  const wrapper = ["nice", "-n", "19"];
+  const wrapper = ["taskset", "-c", "1"];
   await using source = await startSlowBucket("standard", { wrapper });
   await using target = await startSlowBucket("standard", { wrapper, forgets: true });
   const options = describeBroker(folder.path, source.urlOf("weir"), 64);
@@ -95,7 +95,7 @@ export async function measureProducers(executable: string, megabytes: number): P
   await using weir = await WeirProcess.start(options);
   using connection = await KafkaConnection.open(weir.kafkaPort);
   await produceSteadily(connection);
-  const phases = { "without a backup": undefined, "during a backup": [], "during a backup with nice 19": wrapper };
+  const phases = { "without a backup": undefined, "during a backup": [], "during a backup on another core": wrapper };
   const waits = new Map<string, number[]>();
   let backups = 0;
   for (let round = 0; round < ROUNDS; round++) {

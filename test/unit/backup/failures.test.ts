@@ -7,7 +7,7 @@ import { BACKUP_KEY, CLUSTER_KEY, RESTORE_KEY } from "../../../src/metadata/log/
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { storeTrouble } from "../../../src/objectstore/troubles.ts";
-import { keyPrefixAt } from "../../../src/storage/upload/object-keys.ts";
+import { isPageKey, keyPrefixAt } from "../../../src/storage/upload/object-keys.ts";
 import { AuditedWorld } from "../audit/audited-world.ts";
 import { PagedWorld } from "../audit/paged-world.ts";
 import { createTopic, DEADLINE_MS, startBroker } from "../controller/cluster-harness.ts";
@@ -318,4 +318,21 @@ test("a clock that is a year ahead gives up no point, because the store's time c
   Object.assign(vault.memory, { clockSkewMs: -yearMs });
   expect((await create({ keepMs: 86_400_000 })).point.timeMs - point.timeMs).toBeLessThan(60_000);
   expect(await vault.listNumbers()).toEqual([1, 2]);
+});
+
+test.each([
+  [undefined, 6],
+  [4 * 1024 * 1024, 1],
+])("with a buffer of %p bytes, %d objects are written at once", async (bufferBytes, wanted) => {
+  const { base, vault, create } = await open();
+  Object.assign(vault.world, { bufferBytes });
+  let [writing, most] = [0, 0];
+  vault.store.before = async (call) => {
+    if (!isWrite(call) || isPageKey(call.key)) return;
+    most = Math.max(most, ++writing);
+    await base.clock.sleep(1_000);
+    writing -= 1;
+  };
+  await create();
+  expect(most).toBe(wanted);
 });
