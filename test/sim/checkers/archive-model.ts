@@ -100,10 +100,10 @@ export class ArchiveLog {
   }
 
   /** ListOffsets has answered `offset` for the time of an acknowledged record. The log may begin behind that record by now. */
-  checkTime(timestampMs: number, offset: number, nowMs: number): void {
+  checkTime(timestampMs: number, offset: number, nowMs: number, endWhenAsked: number): void {
     const first = this.#findFirstAt(timestampMs);
     const keptStart = this.findKeptStart(nowMs);
-    const isRight = offset < 0 ? keptStart >= this.acknowledgedEnd : offset >= first && offset <= Math.max(first, keptStart);
+    const isRight = offset < 0 ? keptStart >= endWhenAsked : offset >= first && offset <= Math.max(first, keptStart);
     if (!isRight) this.find("wrong-time", `time ${timestampMs} is at offset ${first}, and ListOffsets says ${offset}`);
   }
 

@@ -77,7 +77,8 @@ export class ArchiveReader {
   async #lookUp(log: ArchiveLog, offset: number): Promise<void> {
     const { timestampMs } = log.records[offset]!;
     const isPaged = this.#isPaged(log, offset);
-    log.checkTime(timestampMs, await this.#requests.listOffset(log, timestampMs), this.#place.process.clock.wallMs());
+    const { acknowledgedEnd } = log;
+    log.checkTime(timestampMs, await this.#requests.listOffset(log, timestampMs), this.#place.process.clock.wallMs(), acknowledgedEnd);
     if (isPaged) this.#place.history.tally(PageTally.LOOKED_UP);
   }
 
