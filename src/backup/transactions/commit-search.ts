@@ -13,6 +13,7 @@ import type { Decompress } from "../../partition/batch/batch-validation.ts";
 import { readMarker, type StoredMarker } from "../../partition/batch/control-batch.ts";
 import { decompress } from "../../protocol/compression.ts";
 import { CONTROL_BIT } from "../../protocol/record-batch.ts";
+import { isPageKey } from "../../storage/upload/object-keys.ts";
 import { TRANSACTIONS_TOPIC } from "../../transaction/transaction-coordinator.ts";
 import { partitionKey } from "../../transaction/transaction-entry.ts";
 import { replayTransactions } from "../../transaction/transaction-records.ts";
@@ -127,7 +128,8 @@ async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanne
   const { topicId, name: topic, partitions } = [...image.topics()].find(({ name }) => name === TRANSACTIONS_TOPIC)!;
   const newest = Iterator.from(image.objects())
     .map(({ object }) => object)
-    .filter(({ number, page }) => page === undefined && number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
+    // The image has a page that was paged in as an ordinary object.
+    .filter(({ number, key }) => !isPageKey(key) && number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
   for (const object of [...newest].sort((left, right) => right.number - left.number)) {
     const stored = await scanner.cluster.store.head(object.key);
     if (stored === undefined) continue;
