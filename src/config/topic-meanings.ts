@@ -63,6 +63,7 @@ export const TOPIC_MEANINGS: Readonly<Record<string, TopicMeaning>> = {
     "Only in Weir. With `reads`, consumers read from a broker in their own zone. With `all`, producers write to one too.",
   ),
   "weir.schema.registry": acts("Only in Weir, and only on `_schemas`. With `true`, Weir's registry writes the topic, and clients cannot."),
+  "weir.schema.check": acts("Only in Weir. `refuse` rejects values that do not match their schema. `warn` stores, counts and logs them."),
   "weir.table": acts(
     "Only in Weir. `append`, `upsert` or `debezium` keeps the topic as an Iceberg table. `off` leaves an existing table as it is.",
   ),

@@ -21,6 +21,8 @@ export function findSubjectStrategy(text: string): SubjectStrategy | undefined {
   return SUBJECT_STRATEGIES.find((name) => text === name || text === STRATEGY_PACKAGE + name);
 }
 
+export const SCHEMA_CHECK_SETTING = "weir.schema.check";
+
 export const RECORD_PARTS = ["key", "value"] as const;
 
 const SCHEMA_SETTINGS = RECORD_PARTS.flatMap((part): TopicSetting[] => [
@@ -381,6 +383,15 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
     isInternal: true,
     synonyms: [],
     doc: "Only for the topic _schemas. If true, Weir's schema registry writes it, and clients cannot.",
+  },
+  {
+    name: SCHEMA_CHECK_SETTING,
+    type: "string",
+    defaultValue: "off",
+    isInternal: true,
+    check: oneOf(["off", "warn", "refuse"]),
+    synonyms: [],
+    doc: "With refuse, a batch is rejected if a value does not match its schema. With warn, it is stored, counted and logged.",
   },
   ...TOPIC_TABLE_SETTINGS,
   ...SCHEMA_SETTINGS,

@@ -43,6 +43,8 @@ export const FORMAT_LEVELS = {
   clouds: 15,
   /** Tenants and ACLs for groups. An older release would not keep members inside, and would not obey the DENY of a group. */
   tenants: 16,
+  /** Topics that check values against their schemas. An older release would store any value. */
+  schemaCheck: 16,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));
@@ -85,6 +87,7 @@ const TOPIC_SETTING_FEATURES: Readonly<Record<string, FormatFeature>> = {
   "weir.zone.relay": "zones",
   "weir.balance": "balance",
   "weir.schema.registry": "registry",
+  "weir.schema.check": "schemaCheck",
   ...Object.fromEntries(["", ".name", ".interval.ms", ".history.ms", ".retention.ms"].map((end) => [`weir.table${end}`, "tables"])),
   "confluent.key.schema.validation": "registry",
   "confluent.key.subject.name.strategy": "registry",

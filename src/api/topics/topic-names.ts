@@ -31,7 +31,13 @@ export function findRepeated(names: Iterable<string>): Set<string> {
 }
 
 /** The partitions of coordinators are spread by number, are never relayed, and have records without schemas. */
-const NOT_FOR_INTERNAL = ["weir.zone", "weir.zone.relay", "confluent.key.schema.validation", "confluent.value.schema.validation"];
+const NOT_FOR_INTERNAL = [
+  "weir.zone",
+  "weir.zone.relay",
+  "weir.schema.check",
+  "confluent.key.schema.validation",
+  "confluent.value.schema.validation",
+];
 
 export function findInternalSettingError(name: string, configs: ReadonlyMap<string, string>): string | undefined {
   const found = isInternalTopicName(name) ? NOT_FOR_INTERNAL.find((setting) => configs.has(setting)) : undefined;
