@@ -1,6 +1,12 @@
 /** A topic's settings as appends and reads need them: parsed once per topic view and revision of the broker's own settings. */
 import type { Config } from "../config/config.ts";
-import { findSubjectStrategy, getEffectiveTopicSetting, RECORD_PARTS, type SubjectStrategy } from "../config/topic-settings.ts";
+import {
+  findSubjectStrategy,
+  getEffectiveTopicSetting,
+  RECORD_PARTS,
+  SCHEMA_CHECK_SETTING,
+  type SubjectStrategy,
+} from "../config/topic-settings.ts";
 import { RELAY_MODES, type RelayMode } from "../config/weir-settings.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { BatchRules } from "./batch/batch-validation.ts";
@@ -14,8 +20,9 @@ export interface TopicRules extends BatchRules {
   readonly compaction: CompactionRules;
   /** What the settings ask for. Whether the cluster can relay is another question. Internal topics are never relayed. */
   readonly relay: RelayMode;
-  /** Undefined: records need no schema. */
+  /** Undefined: records need no schema. Empty: only `valueCheck` applies. */
   readonly schemas: readonly SchemaDemand[] | undefined;
+  readonly valueCheck: ValueDemand | undefined;
 }
 
 /** That part of each produced record must name a registered schema. */
@@ -25,6 +32,11 @@ export interface SchemaDemand {
   readonly strategy: SubjectStrategy;
   /** The three as one key. */
   readonly scope: string;
+}
+
+/** `weir.schema.check`: each produced value must match its schema. */
+export interface ValueDemand extends SchemaDemand {
+  readonly mode: "refuse" | "warn";
 }
 
 /** When records of a compacted topic may go, and when it is worth the work. */
@@ -51,13 +63,15 @@ function parseTarget(get: (name: string) => string): Pick<BatchRules, "targetCod
   return { targetCodec: TARGET_CODECS.get(type), compressionLevel: hasLevel ? Number(get(`compression.${type}.level`)) : undefined };
 }
 
-function parseSchemaDemands(topicName: string, get: (name: string) => string): TopicRules["schemas"] {
-  const demands = RECORD_PARTS.flatMap((part) => {
+function parseSchemaDemands(topicName: string, get: (name: string) => string): Pick<TopicRules, "schemas" | "valueCheck"> {
+  const toDemand = (part: SchemaDemand["part"]): SchemaDemand => {
     const strategy = findSubjectStrategy(get(`confluent.${part}.subject.name.strategy`)) ?? "TopicNameStrategy";
-    const isOn = get(`confluent.${part}.schema.validation`).toLowerCase() === "true";
-    return isOn ? [{ topicName, part, strategy, scope: `${topicName} ${part} ${strategy}` }] : [];
-  });
-  return demands.length === 0 ? undefined : demands;
+    return { topicName, part, strategy, scope: `${topicName} ${part} ${strategy}` };
+  };
+  const demands = RECORD_PARTS.map(toDemand).filter(({ part }) => get(`confluent.${part}.schema.validation`).toLowerCase() === "true");
+  const mode = get(SCHEMA_CHECK_SETTING);
+  if (mode === "refuse" || mode === "warn") return { schemas: demands, valueCheck: { ...toDemand("value"), mode } };
+  return { schemas: demands.length === 0 ? undefined : demands, valueCheck: undefined };
 }
 
 export class TopicRulesCache {
@@ -90,7 +104,7 @@ export class TopicRulesCache {
     const relay = isInternal ? "none" : get("weir.zone.relay").trim();
     return {
       relay: RELAY_MODES.find((mode) => mode === relay) ?? "none",
-      schemas: parseSchemaDemands(topicName, get),
+      ...parseSchemaDemands(topicName, get),
       // The records of share groups are differences. Retention would remove the snapshots that they apply to.
       isDeleted: policies.includes("delete") && topicName !== "__share_group_state",
       retentionMs: Number(get("retention.ms")),
