@@ -195,10 +195,6 @@ const CONSUMER: KafkaTool = {
     "--consumer.config": asOption("--command-config"),
     "--skip-message-on-error": needless,
     "--isolation-level": asOption("--isolation"),
-    "--group": unserved(
-      "`weir consume` joins no consumer group; use --from to choose where it begins, or --share-group for a queue",
-      "a value",
-    ),
     "--include": unserved("name one topic", "a value"),
     "--formatter": unserved("use --format, and --decode for schemas and internal topics", "a value"),
     "--formatter-config": unserved("use --format value, key-value, json or csv", "a value"),
@@ -229,14 +225,15 @@ const GROUPS: KafkaTool = {
     },
     "--type": {
       takes: "an optional value",
-      become: (types) => {
+      become: (types, verb) => {
+        if (verb === "create" || verb === "copy") return [option("--type", types)];
         if (types === "") return [];
         throw usage("Weir does not support a filter after --type", "`weir group list` shows the type of each group");
       },
     },
     "--all-groups": unserved("`weir group list` lists them; describe or delete them by name"),
     "--reset-offsets": unserved("use `weir group reset`, or `kafka-consumer-groups.sh`, which works with Weir"),
-    "--delete-offsets": unserved(KAFKAS_TOOL),
+    "--delete-offsets": asVerb("delete-offsets"),
     "--validate-regex": unserved(KAFKAS_TOOL, "a value"),
   },
 };

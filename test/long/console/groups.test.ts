@@ -106,6 +106,67 @@ check("any id leads to its group, and the largest offset is not rounded", async 
   await page.getByRole("heading", { name: `${ODD_GROUP_IDS.length + 2} groups` }).waitFor();
 });
 
+check("a group is created and copied, and loses the offsets of a topic, each after a dry run", async () => {
+  await using tab = await Tab.open(browser, origin(), { expectedStatuses: [409] });
+  const { page } = tab;
+  const dialog = page.getByRole("dialog");
+  const inspectBoth = async (name: string) => {
+    await page.setViewportSize({ width: 390, height: 900 });
+    await inspect(tab, `${name}-narrow`);
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await tab.screenshot(name);
+  };
+  await page.goto("/groups");
+  await button(tab, "Create group").click();
+  await dialog.getByLabel("Group id").fill("audit");
+  await dialog.getByLabel("Start at").selectOption("latest");
+  await dialog.getByLabel("Topic", { exact: true }).fill("orders");
+  await inspectBoth("group-create");
+  await button(tab, "Dry run").click();
+  await dialog.getByRole("row", { name: "orders 2 – 100 New" }).waitFor();
+  await button(tab, "Create the group").click();
+  await page.getByRole("row", { name: "orders – 2 100 100 0" }).waitFor();
+  await inspectBoth("group-created");
+
+  await commitRaw(kafka, "audit", "clicks", [50n]);
+  await commitRaw(kafka, "audit-v2", "orders", [7n]);
+  await button(tab, "Copy offsets").click();
+  await dialog.getByLabel("Target group").fill("audit-v2");
+  await inspectBoth("group-copy");
+  await button(tab, "Dry run").click();
+  await dialog.getByText("The copy replaces other offsets of group audit-v2 in orders:0.").waitFor();
+  await dialog.getByText("out of range in 1 partition").waitFor();
+  await commitRaw(kafka, "audit-v2", "orders", [8n]);
+  await button(tab, "Copy the offsets").click();
+  await dialog.getByText("have changed since the dry run").waitFor();
+  await inspectBoth("group-copy-plan");
+  await button(tab, "Back").click();
+  await button(tab, "Dry run").click();
+  await dialog.getByRole("row", { name: "orders 0 8 100 92 ahead" }).waitFor();
+  await button(tab, "Copy the offsets").click();
+  await page.getByRole("heading", { name: "audit-v2" }).waitFor();
+  await page.getByRole("row", { name: "orders – 0 100 100 0" }).waitFor();
+
+  await button(tab, "Delete offsets").click();
+  await dialog.getByLabel("Topic").selectOption("orders");
+  await inspectBoth("group-delete-offsets");
+  await button(tab, "Dry run").click();
+  await dialog.getByRole("row", { name: "orders 0 100 – Deleted" }).waitFor();
+  await button(tab, "Delete the offsets").click();
+  await dialog.waitFor({ state: "detached" });
+  const printed = await mustRunTool([
+    weirExecutable,
+    "group",
+    "describe",
+    "audit-v2",
+    "--output",
+    "json",
+    "--bootstrap-server",
+    weir.bootstrap,
+  ]);
+  expect(JSON.parse(printed).partitions).toMatchObject([{ topic: "clicks", committed: 10 }]);
+});
+
 check("dead letters are sent back once, in several steps", async () => {
   await using tab = await Tab.open(browser, origin(), { width: 390, scheme: "dark" });
   const { page } = tab;

@@ -5,7 +5,7 @@ import { buildProgram } from "../../../src/cli/program.ts";
 import { hasKafkaTools, noKafkaTools, runKafkaTool } from "../../conformance/support/clients.ts";
 import { testIf } from "../../support/tools.ts";
 
-/** They only say more about --reset-offsets and --delete-offsets, which are refused. */
+/** They only say more about --reset-offsets, which is refused. */
 const OF_RESETS = /^--(all-topics|by-duration|dry-run|execute|export|from-file|shift-by|to-[a-z]+|topic)$/;
 /** Of the tool itself: `weir --version`. */
 const OF_ALL_TOOLS = /^--(help|version)$/;

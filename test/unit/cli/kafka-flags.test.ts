@@ -19,6 +19,8 @@ describe("the same as", () => {
     ["consume --topic t --from-beginning --property print.key=true", "consume --from beginning --format key-value t"],
     ["consume --offset 17 --partition 0 --topic t", "consume --from 17 --partition 0 t"],
     ["group --describe --group g --members --timeout 9", "group describe --members --command-property request.timeout.ms=9 g"],
+    ["consume --topic t --group g", "consume --group g t"],
+    ["group --delete-offsets --group g --topic t:0", "group delete-offsets --topic t:0 g"],
     ["group --delete --group g --group h", "group delete g h"],
     ["config --alter --add-config a=1,b=[2,3] --entity-name t --entity-type topics", "config set topic t a=1 b=2,3"],
     ["config --alter --topic t --delete-config a,b", "config unset topic t a b"],
@@ -49,7 +51,6 @@ describe("what Weir does not support names another way", () => {
   test.each([
     ["topic --describe --under-replicated-partitions", "the object store replicates"],
     ["group --group g --reset-offsets --to-earliest --execute", "kafka-consumer-groups.sh"],
-    ["consume --topic t --group g", "--from"],
     ["consume --topic t --property print.timestamp=true", "--format json"],
     ["config --describe --entity-type users", "`weir user`"],
     ["config --alter --topic t --add-config a=1 --delete-config b", "once for each"],

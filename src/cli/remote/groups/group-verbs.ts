@@ -1,8 +1,10 @@
 /** `weir group` and `weir transaction`: their options and help. What the verbs do is loaded when one is run. */
 import type { Command } from "commander";
-import { invalidValue } from "../../../base/trouble.ts";
+import { invalidValue, usage } from "../../../base/trouble.ts";
+import type { NewGroupType } from "../../../client/admin/groups/offset-plan.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { collect, type Finish, makeRunner, parseNumber, withBrokerOptions } from "../verb-options.ts";
+import type { MakeChange, OffsetFlags } from "./offsets-command.ts";
 import type { TransactionPlace } from "./transaction-command.ts";
 
 const GROUP_EXAMPLES = `
@@ -13,6 +15,10 @@ Examples:
   weir group describe billing --output json | jq '[.partitions[].lag] | add'
   weir group reset billing --to 2026-05-01T12:00:00Z --dry-run
   weir group reset workers --to beginning --topic jobs:0,1
+  weir group reset billing --shift-by -100      read the last 100 records of each partition again
+  weir group create audit --topic orders --to -1h
+  weir group copy billing billing-v2 --dry-run
+  weir group delete-offsets billing --topic clicks
   weir group delete billing
 
 The flags of kafka-consumer-groups.sh work too, except for resetting offsets.`;
@@ -21,7 +27,7 @@ export function addGroupVerbs(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const group = program
     .command("group")
-    .description("list, describe, reset, delete consumer groups, share groups and streams groups")
+    .description("list, describe, create, copy, reset, delete consumer groups, share groups and streams groups")
     .addHelpText("after", GROUP_EXAMPLES);
   withBrokerOptions(group.command("list").description("list groups with their states and lag")).action((flags: BrokerFlags) =>
     run(flags, async (session) => (await import("./group-command.ts")).listGroups(session)),
@@ -36,23 +42,67 @@ export function addGroupVerbs(program: Command, finish: Finish): void {
       (await import("./group-command.ts")).describeGroup(session, groupId, { members: flags.members === true }),
     ),
   );
-  withBrokerOptions(group.command("reset <group>").description("set the offsets of a group that has no members"))
-    .requiredOption("--to <place>", "beginning, latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS")
-    .option(
-      "--topic <topic>",
-      "TOPIC or TOPIC:PARTITION,...; can be repeated (default: the group's topics; of a streams group its input topics)",
-      collect,
-      [],
-    )
-    .option("--dry-run", "show the new offsets, without a change", false)
-    .action((group: string, flags: BrokerFlags & { readonly to: string; readonly topic: readonly string[]; readonly dryRun: boolean }) =>
-      run(flags, async (session) =>
-        (await import("./reset-command.ts")).resetGroup(session, { group, to: flags.to, topics: flags.topic, isDryRun: flags.dryRun }),
-      ),
-    );
+  addOffsetVerbs(group, finish);
   withBrokerOptions(group.command("delete <groups...>").description("delete groups that have no members, and their offsets")).action(
     (groupIds: readonly string[], flags: BrokerFlags) =>
       run(flags, async (session) => (await import("./group-command.ts")).deleteGroups(session, groupIds)),
+  );
+}
+
+const PLACES = "beginning, latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS";
+const OWN_TOPICS = "(default: the group's topics; of a streams group its input topics)";
+
+function parseShift(text: string): bigint {
+  if (/^[+-]?\d{1,18}$/.test(text)) return BigInt(text);
+  throw invalidValue("--shift-by", text, "use a number of offsets, such as -100; for a time, use --to");
+}
+
+function parseType(text: string): NewGroupType {
+  if (text === "consumer" || text === "share") return text;
+  throw invalidValue("--type", text, "use consumer or share");
+}
+
+function addOffsetVerbs(group: Command, finish: Finish): void {
+  type Flags<Own> = BrokerFlags & OffsetFlags & Readonly<Own>;
+  const run = makeRunner(finish);
+  const change = (groupId: string, flags: Flags<object>, makeChange: MakeChange) =>
+    run(flags, async (session) => (await import("./offsets-command.ts")).changeOffsets(session, groupId, flags, makeChange));
+  const addVerb = (name: string, description: string, topics: string) =>
+    withBrokerOptions(group.command(name).description(description))
+      .option("--topic <topic>", `TOPIC or TOPIC:PARTITION,...; can be repeated ${topics}`, collect, [])
+      .option("--dry-run", "show the offsets before and after, without a change", false);
+  const expectTopics = ({ topic }: OffsetFlags): void => {
+    if (topic.length === 0) throw usage("no topic is named", "add --topic");
+  };
+  addVerb("reset <group>", "set or shift the offsets of a group that has no members", OWN_TOPICS)
+    .option("--to <place>", PLACES)
+    .option("--shift-by <count>", "instead of --to: add this to each offset; a negative number goes back", parseShift)
+    .action((groupId: string, flags: Flags<{ to?: string; shiftBy?: bigint }>) => {
+      const { to, shiftBy = 0n } = flags;
+      if ((to === undefined) === (flags.shiftBy === undefined)) throw usage("a reset needs either --to or --shift-by", "use one of them");
+      return change(groupId, flags, (readPlace) => ({
+        action: "reset",
+        to: to === undefined ? { kind: "shift", by: shiftBy } : readPlace(to),
+      }));
+    });
+  addVerb("create <group>", "create a group with the offsets at which its consumers will start", "(required)")
+    .requiredOption("--to <place>", PLACES)
+    .option("--type <type>", "consumer (any protocol, and Kafka Streams) or share (default: consumer)", parseType)
+    .action((groupId: string, flags: Flags<{ to: string; type?: NewGroupType }>) => {
+      expectTopics(flags);
+      return change(groupId, flags, (readPlace) => ({ action: "create", to: readPlace(flags.to), type: flags.type }));
+    });
+  addVerb("copy <source> <group>", "copy the offsets of a group to a new group, or to one that has no members", OWN_TOPICS)
+    .option("--type <type>", "the type of a new group: consumer or share (default: that of the source)", parseType)
+    .option("--overwrite", "replace offsets that the group already has", false)
+    .action((source: string, groupId: string, flags: Flags<{ type?: NewGroupType; overwrite: boolean }>) =>
+      change(groupId, flags, () => ({ action: "copy", source, type: flags.type, overwrite: flags.overwrite })),
+    );
+  addVerb("delete-offsets <group>", "delete a group's offsets of topics that its members do not read", "(required)").action(
+    (groupId: string, flags: Flags<object>) => {
+      expectTopics(flags);
+      return change(groupId, flags, () => ({ action: "delete" }));
+    },
   );
 }
 

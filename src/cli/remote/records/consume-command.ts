@@ -10,6 +10,7 @@ import { loadAddon } from "../../../native/load-addon.ts";
 import { noSuchPartition } from "../../output.ts";
 import { makeProgress, type ShowProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
+import { GroupProgress } from "../groups/group-progress.ts";
 import { findLast, putInOrder, type Ranges } from "./last-records.ts";
 import { explainZone, type Place, parsePlace, refuseTimeAsOffset } from "./places.ts";
 import { RecordPrinter, type Rendering } from "./print-records.ts";
@@ -24,6 +25,10 @@ export interface ConsumeArguments extends Rendering, ConsumeLimits {
   /** Empty: all. */
   readonly partitions: readonly number[];
   readonly from: string;
+  /** Otherwise `from` is a default. */
+  readonly hasFrom: boolean;
+  /** Its offsets precede `from`, and what is printed is committed. */
+  readonly group: string | undefined;
   readonly to: string | undefined;
   readonly last: number | undefined;
   /** Otherwise it waits for new records. */
@@ -40,7 +45,9 @@ const ENDLESS = 2n ** 63n - 1n;
 
 export async function consume(session: BrokerSession, args: ConsumeArguments): Promise<number> {
   const printer = new RecordPrinter(session, args);
-  const { topic, ranges } = await findRanges(session, args);
+  const { topic, ranges: found } = await findRanges(session, args);
+  const progress = args.group === undefined ? undefined : new GroupProgress(session, args.group, topic);
+  const ranges = (await progress?.resume(found, args.hasFrom)) ?? found;
   const reader = new RangeReader(session, args, topic, printer);
   let rounds: AsyncIterable<readonly ConsumedRecord[]>;
   if (args.last !== undefined) rounds = reader.readLast(ranges, args.last);
@@ -48,9 +55,13 @@ export async function consume(session: BrokerSession, args: ConsumeArguments): P
   let left = args.maxMessages ?? Number.POSITIVE_INFINITY;
   if (!(await printer.print([]))) return 0;
   for await (const records of rounds) {
-    if (!(await printer.print(records.length > left ? records.slice(0, left) : records))) break;
+    const printed = records.length > left ? records.slice(0, left) : records;
+    if (progress?.isStopping || !(await printer.print(printed))) break;
+    await progress?.commit(
+      printed === records ? reader.reached : new Map(printed.map(({ partition, offset }) => [partition, offset + 1n])),
+    );
     left -= records.length;
-    if (left <= 0) break;
+    if (left <= 0 || progress?.isStopping) break;
   }
   return 0;
 }
@@ -120,6 +131,8 @@ const listSome = (items: readonly string[]): string =>
   items.slice(0, 3).join(", ") + (items.length > 3 ? `, and ${items.length - 3} more` : "");
 
 class RangeReader {
+  /** By partition: the offset after the last round, and after the transaction markers in it. */
+  readonly reached = new Map<number, bigint>();
   readonly #session: BrokerSession;
   readonly #args: ConsumeArguments;
   readonly #topic: TopicInfo;
@@ -154,6 +167,7 @@ class RangeReader {
       const polled = await consumer.poll(Math.min(POLL_MS, Math.ceil(restMs)));
       const records = polled.filter(({ partition, offset }) => offset < ranges.get(partition)!.end);
       this.#readRecords += records.length;
+      for (const [partition, offset] of consumer.positions) this.reached.set(partition, earlierOf(offset, ranges.get(partition)!.end));
       yield await this.#printer.select(records);
       // Aborted records are progress too.
       if (sumOf(consumer.positions.values()) > before) lastRecordMs = clock.monotonicMs();

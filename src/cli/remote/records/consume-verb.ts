@@ -21,6 +21,7 @@ Examples:
   weir consume orders --last 5 --field customer.city=Basel --isolation read_committed
   weir consume orders --partition 0 --from 1000 --max-messages 10 --format key-value --key-decoder int64
   weir consume orders                                     new records, until Ctrl-C
+  weir consume orders --group export --until-end          what is new since the last run
   weir consume jobs --share-group workers                 take records from a queue
   weir consume orders --decode | jq .id                   Avro, Protobuf and JSON Schema as JSON
 
@@ -44,6 +45,7 @@ interface ConsumeFlags extends BrokerFlags {
   readonly format?: Format;
   readonly keySeparator?: string;
   readonly nullMarker?: string;
+  readonly group?: string;
   readonly shareGroup?: string;
   readonly acknowledge?: string;
   readonly decode?: boolean;
@@ -125,7 +127,21 @@ function checkShareFlags(flags: ConsumeFlags, searches: readonly RecordSearch[])
     throw usage("stdout is closed, so records would be acknowledged that nobody has seen", "to discard them, redirect stdout to /dev/null");
 }
 
+function checkGroupFlags({ group, shareGroup, last }: ConsumeFlags, searches: readonly RecordSearch[]): void {
+  if (group === undefined) return;
+  if (group === "") throw invalidValue("--group", group, "name a group, or leave it out");
+  if (shareGroup !== undefined) throw usage("--group and --share-group cannot be combined", "use one of them");
+  if (last !== undefined || searches.length > 0)
+    throw usage(
+      `with ${last === undefined ? "a filter" : "--last"}, the group would skip records that were not printed`,
+      "leave out --group",
+    );
+  if (isStdoutClosed())
+    throw usage("stdout is closed, so records would be committed that nobody has seen", "to discard them, redirect stdout to /dev/null");
+}
+
 function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly RecordSearch[]): void {
+  checkGroupFlags(flags, searches);
   checkShareFlags(flags, searches);
   if (flags.follow && (flags.untilEnd || flags.to !== undefined))
     throw usage(`--follow waits for new records, and ${flags.untilEnd ? "--until-end" : "--to"} does not`, "use one of them");
@@ -195,6 +211,7 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
     .option("--key-decoder <decoder>", `how keys are shown: ${DECODER_CHOICES.join(", ")}`, parseDecoder("--key-decoder"))
     .option("--value-decoder <decoder>", "the same for values", parseDecoder("--value-decoder"))
     .option("--header-decoder <[name=]decoder>", "the same for all headers, or for one; can be repeated", collect, [])
+    .option("--group <group>", "continue at the offsets of this group, and commit what is printed; --from applies where it has none")
     .option("--share-group <group>", "join this share group, and acknowledge each record after it is printed")
     .option("--acknowledge <type>", "with --share-group: accept, release or reject (default: accept)")
     .option(
@@ -218,6 +235,8 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
         to,
         last,
         untilEnd: flags.untilEnd || (isBounded && !flags.follow),
+        group: flags.group,
+        hasFrom: flags.from !== undefined,
         isCommitted: flags.isolation === "read_committed",
       };
       return run(

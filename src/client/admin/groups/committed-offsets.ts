@@ -9,6 +9,7 @@ import {
   newOffsetCommitRequestTopic,
   offsetCommitApi,
 } from "../../../protocol/messages/offset-commit.ts";
+import { offsetDeleteApi } from "../../../protocol/messages/offset-delete.ts";
 import {
   newOffsetFetchRequest,
   newOffsetFetchRequestGroup,
@@ -24,6 +25,7 @@ import { task } from "../../plain-errors.ts";
 import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from "./group-view.ts";
 import { readGroupLags } from "./lag-causes.ts";
 import { type Bounds, laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
+import { expectAllChanged } from "./partition-results.ts";
 
 /** All topics of a group, by name. */
 const OFFSET_FETCH_VERSIONS = { min: 2, max: 9 } as const;
@@ -33,6 +35,7 @@ const LAST_WITH_RETENTION = 4;
 
 export interface Position extends AssignedPartition {
   readonly offset: bigint;
+  readonly metadata?: string | undefined;
 }
 
 export interface Committed extends AssignedPartition {
@@ -150,8 +153,8 @@ export async function commitOffsets(
   const topics = [...Map.groupBy(positions, ({ topic }) => topic)].map(([name, ofTopic]) =>
     newOffsetCommitRequestTopic({
       name,
-      partitions: ofTopic.map(({ partition, offset }) =>
-        newOffsetCommitRequestPartition({ partitionIndex: partition, committedOffset: offset }),
+      partitions: ofTopic.map(({ partition, offset, metadata = "" }) =>
+        newOffsetCommitRequestPartition({ partitionIndex: partition, committedOffset: offset, committedMetadata: metadata }),
       ),
     }),
   );
@@ -162,16 +165,30 @@ export async function commitOffsets(
       max: retentionTimeMs < 0n ? 9 : LAST_WITH_RETENTION,
     },
   );
-  for (const { name, partitions } of answer.topics) {
-    for (const { partitionIndex, errorCode } of partitions)
-      expectNone(
-        errorCode,
-        task(
-          `${failure}: ${name}-${partitionIndex}`,
-          `change the offsets of group ${groupId}`,
-          ["READ", "group", groupId],
-          ["READ", "topic", name],
-        ),
-      );
-  }
+  expectAllChanged(flattenResults(answer.topics), (at) =>
+    task(`${failure}: ${keyOf(at)}`, `change the offsets of group ${groupId}`, ["READ", "group", groupId], ["READ", "topic", at.topic]),
+  );
+}
+
+/** `failure` begins the message of the Trouble. */
+export async function deleteOffsets(
+  client: KafkaClient,
+  groupId: string,
+  deleted: readonly AssignedPartition[],
+  failure: string,
+): Promise<void> {
+  const topics = [...Map.groupBy(deleted, ({ topic }) => topic)].map(([name, ofTopic]) => ({
+    name,
+    partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition })),
+  }));
+  const action = `delete the offsets of group ${groupId}`;
+  const response = await (await client.coordinator(groupId)).request(offsetDeleteApi, { groupId, topics });
+  expectNone(response.errorCode, task(failure, action, ["DELETE", "group", groupId]));
+  expectAllChanged(flattenResults(response.topics), (at) => task(`${failure}: ${keyOf(at)}`, action, ["READ", "topic", at.topic]));
+}
+
+function flattenResults(topics: readonly { name: string; partitions: readonly { partitionIndex: number; errorCode: number }[] }[]) {
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode })),
+  );
 }

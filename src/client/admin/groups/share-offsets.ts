@@ -4,6 +4,7 @@ import { Trouble } from "../../../base/trouble.ts";
 import type { BlockCodecs } from "../../../protocol/compression.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { alterShareGroupOffsetsApi } from "../../../protocol/messages/alter-share-group-offsets.ts";
+import { deleteShareGroupOffsetsApi } from "../../../protocol/messages/delete-share-group-offsets.ts";
 import {
   type DescribeShareGroupOffsetsResponseGroup,
   describeShareGroupOffsetsApi,
@@ -14,6 +15,7 @@ import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
 import { task } from "../../plain-errors.ts";
 import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from "./group-view.ts";
 import { laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
+import { expectAllChanged } from "./partition-results.ts";
 
 /** Enough for the first batch of many partitions in one answer. */
 const AGE_FETCH_BYTES = 64 * 1024;
@@ -74,14 +76,28 @@ export async function alterShareStarts(
   }));
   const answer = await (await client.coordinator(groupId)).request(alterShareGroupOffsetsApi, { groupId, topics });
   expectNone(answer.errorCode, task(failure, `change the offsets of group ${groupId}`, ["READ", "group", groupId]), answer.errorMessage);
-  for (const { topicName, partitions } of answer.responses) {
-    for (const each of partitions)
-      expectNone(
-        each.errorCode,
-        task(`${failure}: ${topicName}-${each.partitionIndex}`, `change the offsets of group ${groupId}`, ["READ", "topic", topicName]),
-        each.errorMessage,
-      );
-  }
+  const results = answer.responses.flatMap(({ topicName: topic, partitions }) =>
+    partitions.map((each) => ({ ...each, topic, partition: each.partitionIndex })),
+  );
+  expectAllChanged(results, (at) =>
+    task(`${failure}: ${keyOf(at)}`, `change the offsets of group ${groupId}`, ["READ", "topic", at.topic]),
+  );
+}
+
+/** Deletes those of the whole topics of `deleted`. `failure` begins the message of the Trouble. */
+export async function deleteShareStarts(
+  client: KafkaClient,
+  groupId: string,
+  deleted: readonly AssignedPartition[],
+  failure: string,
+): Promise<void> {
+  const byTopic = Map.groupBy(deleted, ({ topic }) => topic);
+  const topics = [...byTopic.keys()].map((topicName) => ({ topicName }));
+  const action = `delete the offsets of group ${groupId}`;
+  const response = await (await client.coordinator(groupId)).request(deleteShareGroupOffsetsApi, { groupId, topics });
+  expectNone(response.errorCode, task(failure, action, ["DELETE", "group", groupId]), response.errorMessage);
+  const results = response.responses.flatMap((result) => (byTopic.get(result.topicName) ?? []).map((at) => ({ ...at, ...result })));
+  expectAllChanged(results, ({ topic }) => task(`${failure}: ${topic}`, action, ["READ", "topic", topic]));
 }
 
 /** `wantsAge` names the topics whose oldest records are fetched. */

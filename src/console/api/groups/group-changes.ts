@@ -1,45 +1,86 @@
-/** Resets a group, and commits offsets for it. Both need a group without members. */
-import { Trouble, unlessTrouble } from "../../../base/trouble.ts";
-import type { Position } from "../../../client/admin/groups/committed-offsets.ts";
-import { expectNoMembers, planReset, type ResetTarget, writeOffsets } from "../../../client/admin/groups/group-reset.ts";
-import { keyOf, readGroup } from "../../../client/admin/groups/group-view.ts";
+/** Changes the offsets of a group: by a plan of `client/`, or by a commit of given offsets. */
+import { Trouble } from "../../../base/trouble.ts";
+import { keyOf } from "../../../client/admin/groups/group-view.ts";
+import {
+  applyPlan,
+  type Choice,
+  describeFailure,
+  expectNoMembers,
+  expectUnchanged,
+  findOrNameGroup,
+  type OffsetChange,
+  type OffsetPlan,
+  planOffsets,
+  type StartTarget,
+  writeOffsets,
+} from "../../../client/admin/groups/offset-plan.ts";
 import { EARLIEST, LATEST } from "../../../client/consumer.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
-import { ApiProblem } from "../problems.ts";
+import { ApiProblem, remedyOf } from "../problems.ts";
 import { toText } from "./group-figures.ts";
-import type { GroupOffsets, GroupReset, GroupResetPlan } from "./group-schemas.ts";
+import type { GroupCopy, GroupCreation, GroupOffsets, GroupReset, GroupResetPlan, OffsetDeletion } from "./group-schemas.ts";
 
-export async function resetGroup(kafka: KafkaClient, groupId: string, { to, topics = [], dryRun }: GroupReset): Promise<GroupResetPlan> {
-  const failure = `group ${groupId} was not reset`;
-  const noTopics = () => new ApiProblem(409, "no-topics", `the topics of group ${groupId} are not known`, { remedy: "name the topics" });
-  const { group, partitions } = await whileEmpty(kafka, failure, () =>
-    planReset(kafka, groupId, topics, toTarget(to), { noTopics, noPartition }),
-  );
-  if (partitions.length === 0)
-    throw new ApiProblem(409, "no-offsets", `${failure}, because it has no offsets to shift in these partitions`);
-  const positions = partitions.map(({ topic, partition, to: offset }) => ({ topic, partition, offset }));
-  // The plan is not made again for a retry, because a shift would then count twice.
-  if (!dryRun) await whileEmpty(kafka, failure, () => writeOffsets(kafka, group, positions, failure));
-  return { dryRun, partitions: partitions.map((each) => ({ ...each, from: toText(each.from), to: String(each.to) })) };
+const CONFLICTS = ["no-offsets", "offsets-exist", "offsets-changed", "wrong-group-type"];
+
+export async function resetGroup(kafka: KafkaClient, groupId: string, { to, topics, dryRun }: GroupReset): Promise<GroupResetPlan> {
+  const target = to.kind === "shift" ? { kind: to.kind, by: BigInt(to.by) } : toStart(to);
+  return finish(kafka, await plan(kafka, groupId, topics, { action: "reset", to: target }), dryRun);
 }
 
-/** A group that does not exist is created as a classic group. */
-export async function commitForGroup(kafka: KafkaClient, groupId: string, { offsets }: GroupOffsets): Promise<void> {
+export async function createGroup(kafka: KafkaClient, { group, type, to, topics, dryRun }: GroupCreation): Promise<GroupResetPlan> {
+  return finish(kafka, await plan(kafka, group, topics, { action: "create", to: toStart(to), type }), dryRun);
+}
+
+export async function copyGroup(kafka: KafkaClient, source: string, request: GroupCopy): Promise<GroupResetPlan> {
+  const { target, type, topics, overwrite, dryRun } = request;
+  return finish(kafka, await plan(kafka, target, topics, { action: "copy", source, type, overwrite }), dryRun);
+}
+
+export async function deleteGroupOffsets(kafka: KafkaClient, groupId: string, request: OffsetDeletion): Promise<GroupResetPlan> {
+  const { topic, partitions, expected, dryRun } = request;
+  const planned = await plan(kafka, groupId, [{ name: topic, partitions }], { action: "delete" });
+  if (expected !== undefined) {
+    const shown = new Map(expected.map(({ partition, offset }) => [partition, toOffset(offset)]));
+    const moves = planned.partitions.map((each) => ({ ...each, from: shown.get(each.partition) ?? null }));
+    const failure = describeFailure(planned.change, groupId);
+    await attempt(kafka, failure, () => expectUnchanged(kafka, planned.group, moves, failure));
+  }
+  return finish(kafka, planned, dryRun);
+}
+
+function plan(kafka: KafkaClient, groupId: string, topics: readonly Choice[] | undefined, change: OffsetChange): Promise<OffsetPlan> {
+  const noTopics = (owner: string) =>
+    new ApiProblem(409, "no-topics", `the topics of group ${owner} are not known`, { remedy: "name the topics" });
+  return attempt(kafka, describeFailure(change, groupId), () =>
+    planOffsets(kafka, groupId, topics ?? [], change, { noTopics, noPartition }),
+  );
+}
+
+async function finish(kafka: KafkaClient, planned: OffsetPlan, dryRun: boolean): Promise<GroupResetPlan> {
+  const { change, group, outOfRange, warnings } = planned;
+  if (!dryRun) await attempt(kafka, describeFailure(change, group.group), () => applyPlan(kafka, planned));
+  const partitions = planned.partitions.map((each) => ({ ...each, from: toText(each.from), to: toText(each.to) }));
+  return { dryRun, type: group.type, partitions, outOfRange, warnings: [...warnings] };
+}
+
+export async function commitForGroup(kafka: KafkaClient, groupId: string, { offsets, type }: GroupOffsets): Promise<void> {
   const failure = `the offsets of group ${groupId} were not committed`;
-  const positions: Position[] = offsets.map((each) => ({ ...each, offset: BigInt(each.offset) }));
+  const positions = offsets.map((each) => ({ ...each, offset: BigInt(each.offset) }));
   if (new Set(positions.map(keyOf)).size < positions.length)
     throw new ApiProblem(400, "duplicate-partition", "offsets: a partition is named twice");
-  await whileEmpty(kafka, failure, async () => {
-    const group = await unlessTrouble(readGroup(kafka, groupId), "group-id-not-found");
-    if (group !== undefined) expectNoMembers(group, failure);
-    if (group?.type === "share" && positions.some(({ offset }) => offset > Number.MAX_SAFE_INTEGER)) {
+  await attempt(kafka, failure, async () => {
+    const { group } = await findOrNameGroup(kafka, groupId, { type }, failure);
+    expectNoMembers(group, failure);
+    if (group.type === "share" && positions.some(({ offset }) => offset > Number.MAX_SAFE_INTEGER)) {
       throw new ApiProblem(
         400,
         "invalid-offset",
         `${failure}, because a start offset of a share group is at most ${Number.MAX_SAFE_INTEGER}`,
       );
     }
+    if (group.type === "share" && positions.some(({ metadata }) => metadata))
+      throw new ApiProblem(409, "wrong-group-type", `${failure}, because a share group stores no metadata`);
     // Kafka commits the other partitions if one is unknown.
     const topics = await kafka.topics([...new Set(positions.map(({ topic }) => topic))]);
     const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]));
@@ -47,19 +88,22 @@ export async function commitForGroup(kafka: KafkaClient, groupId: string, { offs
       const count = counts.get(topic) ?? 0;
       if (partition >= count) throw noPartition(topic, partition, count);
     }
-    await writeOffsets(kafka, group ?? { group: groupId, type: "classic" }, positions, failure);
+    const moves = positions.flatMap(({ topic, partition, offset, expected }) =>
+      expected === undefined ? [] : [{ topic, partition, from: toOffset(expected), to: offset }],
+    );
+    await expectUnchanged(kafka, group, moves, failure);
+    await writeOffsets(kafka, group, positions, failure);
   });
 }
 
-/** Retries `work`. A member can join after the check, and only a member can have a malformed assignment. */
-async function whileEmpty<Result>(kafka: KafkaClient, failure: string, work: () => Promise<Result>): Promise<Result> {
+/** Retries `work`. Only a member can have a malformed assignment. */
+async function attempt<Result>(kafka: KafkaClient, failure: string, work: () => Promise<Result>): Promise<Result> {
   try {
     return await kafka.retrying(work);
   } catch (error) {
-    const code = error instanceof Trouble ? error.code : "";
-    if (!(error instanceof DecodeError) && code !== "unknown-member-id" && code !== "non-empty-group") throw error;
-    const message = code === "non-empty-group" ? (error as Trouble).message : `${failure}, because it has members`;
-    throw new ApiProblem(409, "non-empty-group", message, { remedy: "stop the members of the group first" });
+    if (error instanceof Trouble && CONFLICTS.includes(error.code)) throw new ApiProblem(409, error.code, error.message, remedyOf(error));
+    if (!(error instanceof DecodeError)) throw error;
+    throw new ApiProblem(409, "non-empty-group", `${failure}, because ${error.message}`, { remedy: "stop that member first" });
   }
 }
 
@@ -67,8 +111,9 @@ function noPartition(topic: string, partition: number, count: number): ApiProble
   return new ApiProblem(404, "unknown-topic-or-partition", `topic ${topic} has no partition ${partition}, only 0 to ${count - 1}`);
 }
 
-function toTarget(to: GroupReset["to"]): ResetTarget {
+const toOffset = (text: string | null): bigint | null => (text === null ? null : BigInt(text));
+
+function toStart(to: GroupCreation["to"]): StartTarget {
   if (to.kind === "offset") return { kind: "offset", offset: BigInt(to.offset) };
-  if (to.kind === "shift") return { kind: "shift", by: BigInt(to.by) };
   return { kind: "place", timestamp: to.kind === "time" ? BigInt(to.timeMs) : to.kind === "earliest" ? EARLIEST : LATEST };
 }

@@ -7,11 +7,13 @@ import { HistoryRange, LagHistory } from "../figures/figure-schemas.ts";
 import { readLagHistory } from "../figures/read-figures.ts";
 import { busy, Claim, RecordLimits, throttled } from "../records/record-limits.ts";
 import { readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
-import { commitForGroup, resetGroup } from "./group-changes.ts";
+import { commitForGroup, copyGroup, createGroup, deleteGroupOffsets, resetGroup } from "./group-changes.ts";
 import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
 import { listGroups } from "./group-list.ts";
 import {
   DeadLetters,
+  GroupCopy,
+  GroupCreation,
   GroupDetail,
   GroupList,
   GroupMemberList,
@@ -23,6 +25,7 @@ import {
   GroupResetPlan,
   LetterReturn,
   LetterStep,
+  OffsetDeletion,
   PartitionQuery,
 } from "./group-schemas.ts";
 import { toGroupVisit } from "./group-visit.ts";
@@ -38,6 +41,7 @@ const idOf = ({ req }: { readonly req: { valid(target: "param"): { group: string
 export function addGroupRoutes(api: ApiRouter, { clock }: ConsoleServices): void {
   addViews(api);
   addHistory(api);
+  addPlans(api);
   addChanges(api);
   addTransactionRoutes(api);
   addDeadLetters(api, new RecordLimits(clock, STEPS_AT_ONCE * STEP_BYTES_MAX));
@@ -121,7 +125,9 @@ function addHistory(api: ApiRouter): void {
   );
 }
 
-function addChanges(api: ApiRouter): void {
+function addPlans(api: ApiRouter): void {
+  const dryRun = "It is a dry run unless dryRun is false.";
+  const responses = { 200: answers(GroupResetPlan, "The offsets before and after."), ...PROBLEMS };
   api.openapi(
     createRoute({
       method: "post",
@@ -130,11 +136,51 @@ function addChanges(api: ApiRouter): void {
       summary: "Plan or make a reset of a group without members",
       description: "An offset outside the log becomes its start or its end. A shift leaves out partitions without an offset.",
       tags,
-      request: { params: GroupPath, body: body(GroupReset, "It is a dry run unless dryRun is false.") },
-      responses: { 200: answers(GroupResetPlan, "The offsets before and after."), ...PROBLEMS },
+      request: { params: GroupPath, body: body(GroupReset, dryRun) },
+      responses,
     }),
     async (context) => context.json(await resetGroup(context.var.kafka, idOf(context), context.req.valid("json")), 200),
   );
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/groups",
+      operationId: "createGroup",
+      summary: "Create a group with the offsets at which its consumers will start",
+      tags,
+      request: { body: body(GroupCreation, dryRun) },
+      responses,
+    }),
+    async (context) => context.json(await createGroup(context.var.kafka, context.req.valid("json")), 200),
+  );
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/groups/{group}/copy",
+      operationId: "copyGroup",
+      summary: "Copy the offsets of a group to a new group, or to one without members",
+      description: "An offset outside the log becomes its start or its end. Partitions without an offset are left out.",
+      tags,
+      request: { params: GroupPath, body: body(GroupCopy, dryRun) },
+      responses,
+    }),
+    async (context) => context.json(await copyGroup(context.var.kafka, idOf(context), context.req.valid("json")), 200),
+  );
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/groups/{group}/delete-offsets",
+      operationId: "deleteGroupOffsets",
+      summary: "Delete a group's offsets of a topic that its members do not read",
+      tags,
+      request: { params: GroupPath, body: body(OffsetDeletion, dryRun) },
+      responses,
+    }),
+    async (context) => context.json(await deleteGroupOffsets(context.var.kafka, idOf(context), context.req.valid("json")), 200),
+  );
+}
+
+function addChanges(api: ApiRouter): void {
   api.openapi(
     createRoute({
       method: "put",

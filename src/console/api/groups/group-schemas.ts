@@ -183,35 +183,106 @@ export type GroupMember = z.infer<typeof GroupMember>;
 export const GroupMemberList = pageOf(GroupMember).openapi("GroupMemberList");
 export type GroupMemberList = z.infer<typeof GroupMemberList>;
 
+const STARTS = [
+  z.strictObject({ kind: z.literal("earliest") }),
+  z.strictObject({ kind: z.literal("latest") }),
+  z.strictObject({ kind: z.literal("time"), timeMs: z.number().int().min(0).max(8.64e15) }),
+  z.strictObject({ kind: z.literal("offset"), offset: Offset }),
+] as const;
+const Partitions = z.array(Partition).min(1).max(PARTITIONS_MAX).optional();
+const Topics = z
+  .array(z.strictObject({ name: TopicName, partitions: Partitions }))
+  .min(1)
+  .max(1000);
+const OwnTopics = Topics.optional().openapi({ description: "Default: the group's topics, and of a streams group its input topics." });
+const NewGroupId = z
+  .string()
+  .min(1)
+  .max(GROUP_ID_CHARACTERS_MAX)
+  .refine((text) => text.isWellFormed(), "it has a lone surrogate");
+const NewType = z.enum(["consumer", "share"]).optional();
+const dryRun = z.boolean().default(true);
+
 export const GroupReset = z
   .strictObject({
-    to: z.discriminatedUnion("kind", [
-      z.strictObject({ kind: z.literal("earliest") }),
-      z.strictObject({ kind: z.literal("latest") }),
-      z.strictObject({ kind: z.literal("time"), timeMs: z.number().int().min(0).max(8.64e15) }),
-      z.strictObject({ kind: z.literal("offset"), offset: Offset }),
-      z.strictObject({ kind: z.literal("shift"), by: Int64 }),
-    ]),
-    topics: z
-      .array(z.strictObject({ name: TopicName, partitions: z.array(Partition).min(1).max(PARTITIONS_MAX).optional() }))
-      .min(1)
-      .max(1000)
-      .optional()
-      .openapi({ description: "Default: the group's topics, and of a streams group its input topics." }),
-    dryRun: z.boolean().default(true),
+    to: z.discriminatedUnion("kind", [...STARTS, z.strictObject({ kind: z.literal("shift"), by: Int64 })]),
+    topics: OwnTopics,
+    dryRun,
   })
   .openapi("GroupReset");
 export type GroupReset = z.infer<typeof GroupReset>;
 
+export const GroupCreation = z
+  .strictObject({
+    group: NewGroupId,
+    type: NewType.openapi({ description: "Default: consumer. It is a classic group until a member with another protocol joins." }),
+    to: z.discriminatedUnion("kind", STARTS),
+    topics: Topics,
+    dryRun,
+  })
+  .openapi("GroupCreation");
+export type GroupCreation = z.infer<typeof GroupCreation>;
+
+export const GroupCopy = z
+  .strictObject({
+    target: NewGroupId.openapi({ description: "The group that receives the offsets. It is created if it is missing." }),
+    type: NewType.openapi({ description: "The type of a new target. Default: that of the source." }),
+    topics: OwnTopics,
+    overwrite: z.boolean().default(false).openapi({ description: "Whether other offsets of the target are replaced." }),
+    dryRun,
+  })
+  .openapi("GroupCopy");
+export type GroupCopy = z.infer<typeof GroupCopy>;
+
+export const OffsetDeletion = z
+  .strictObject({
+    topic: TopicName,
+    partitions: Partitions.openapi({ description: "Default: all. A share group deletes only the offsets of whole topics." }),
+    expected: z
+      .array(z.strictObject({ partition: Partition, offset: z.union([Offset, z.null()]) }))
+      .max(PARTITIONS_MAX)
+      .optional()
+      .openapi({ description: "The offsets that a dry run has shown. If the group has others, the status is 409." }),
+    dryRun,
+  })
+  .openapi("OffsetDeletion");
+export type OffsetDeletion = z.infer<typeof OffsetDeletion>;
+
 export const GroupResetPlan = z
-  .object({ dryRun: z.boolean(), partitions: z.array(z.object({ topic: z.string(), partition: Count, from: MaybeInt64, to: Int64 })) })
+  .object({
+    dryRun: z.boolean(),
+    type: GroupType,
+    partitions: z.array(
+      z.object({
+        topic: z.string(),
+        partition: Count,
+        from: MaybeInt64,
+        to: MaybeInt64.openapi({ description: "Null only in a deletion." }),
+        metadata: z.string().optional().openapi({ description: "The metadata of a copied offset." }),
+      }),
+    ),
+    outOfRange: Count.openapi({ description: "The number of partitions that lack the requested offset, and get their start or end." }),
+    warnings: z.array(z.string()),
+  })
   .openapi("GroupResetPlan");
 export type GroupResetPlan = z.infer<typeof GroupResetPlan>;
 
 export const GroupOffsets = z
   .strictObject({
+    type: NewType.openapi({ description: "The type that the group must have, or gets if it is missing." }),
     offsets: z
-      .array(z.strictObject({ topic: TopicName, partition: Partition, offset: Offset }))
+      .array(
+        z.strictObject({
+          topic: TopicName,
+          partition: Partition,
+          offset: Offset,
+          metadata: z.string().max(GROUP_ID_CHARACTERS_MAX).optional(),
+          expected: z
+            .union([Offset, z.null()])
+            .optional()
+            .openapi({ description: "The offset that a dry run has shown, or null for none. If it has changed, the status is 409." }),
+        }),
+      )
       .min(1)
       .max(PARTITIONS_MAX),
   })

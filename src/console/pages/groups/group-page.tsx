@@ -25,7 +25,7 @@ import { formatLagTime, IncompleteNotice, REFRESH_MS, StateBadge, TYPE_NAMES } f
 import { MembersCard, PartitionsCard } from "./group-tables.tsx";
 import { LagCauses } from "./lag-causes.tsx";
 import { LagCharts } from "./lag-charts.tsx";
-import { MembersNotice, ResetDialog } from "./reset-dialog.tsx";
+import { CopyDialog, DeleteOffsetsDialog, MembersNotice, ResetDialog } from "./offset-dialogs.tsx";
 
 /** Past samples are rounded, so a change below this share of the lag is none. */
 const ROUNDED_SHARE = 2_000n;
@@ -80,7 +80,7 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
   const path = groupUrl(group);
   const loaded = useApi<GroupDetail>(path, { refreshMs: REFRESH_MS });
   const [{ view }] = useQuery({ view: "" });
-  const [dialog, setDialog] = useState<"reset" | "delete">();
+  const [dialog, setDialog] = useState<"reset" | "copy" | "delete-offsets" | "delete">();
   const [changes, setChanges] = useState(0);
   const detail = loaded.data;
   const close = () => setDialog(undefined);
@@ -99,6 +99,16 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
       <Button icon="refresh" onClick={() => setDialog("reset")}>
         Reset offsets
       </Button>
+      {detail.topics.length > 0 && (
+        <>
+          <Button icon="copy" onClick={() => setDialog("copy")}>
+            Copy offsets
+          </Button>
+          <Button icon="close" onClick={() => setDialog("delete-offsets")}>
+            Delete offsets
+          </Button>
+        </>
+      )}
       <Button icon="trash" onClick={() => setDialog("delete")}>
         Delete
       </Button>
@@ -127,6 +137,8 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
               </>
             )}
             {dialog === "reset" && <ResetDialog detail={shown} onClose={close} onChanged={onChanged} />}
+            {dialog === "copy" && <CopyDialog detail={shown} onClose={close} />}
+            {dialog === "delete-offsets" && <DeleteOffsetsDialog detail={shown} onClose={close} onChanged={onChanged} />}
             {dialog === "delete" && <DeleteDialog detail={shown} onClose={close} />}
           </>
         )}

@@ -1,7 +1,9 @@
 /** The page "Groups": all groups with their members and lag. */
+import { useState } from "preact/hooks";
 import type { GroupList, GroupRow } from "../../api/groups/group-schemas.ts";
 import {
   Await,
+  Button,
   Card,
   type Column,
   Empty,
@@ -22,6 +24,7 @@ import {
   useQuery,
 } from "../kit/kit.ts";
 import { IncompleteNotice, LagTime, REFRESH_MS, STATE_TONES, StateBadge, TopicLink, TYPE_NAMES } from "./group-parts.tsx";
+import { CreateGroupDialog } from "./offset-dialogs.tsx";
 
 const SHOWN_TOPICS = 2;
 
@@ -65,6 +68,12 @@ export function GroupsPage() {
   const list = useList({ sort: "name" });
   const [{ type, state, topic }, change] = useQuery({ type: "", state: "", topic: "", page: "1" });
   const groups = useApi<GroupList>("/groups", { query: { ...list.query, type, state, topic }, refreshMs: REFRESH_MS });
+  const [isCreating, setCreating] = useState(false);
+  const create = (
+    <Button icon="plus" onClick={() => setCreating(true)}>
+      Create group
+    </Button>
+  );
   const isFiltered = list.search + type + state + topic !== "";
   const empty = isFiltered ? (
     <Empty icon="search" title="No group matches" action={<LinkButton href="/groups">Show all groups</LinkButton>} />
@@ -95,7 +104,8 @@ export function GroupsPage() {
   );
   return (
     <>
-      <PageHeader title="Groups" description="Who reads which topics, and how far behind they are." />
+      <PageHeader title="Groups" description="Who reads which topics, and how far behind they are." actions={create} />
+      {isCreating && <CreateGroupDialog onClose={() => setCreating(false)} />}
       <IncompleteNotice isComplete={groups.data?.isComplete} />
       <Card
         flush

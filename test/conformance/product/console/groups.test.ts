@@ -158,6 +158,36 @@ check("a reset is a dry run by default, stays within the log, and is refused whi
   ]);
 });
 
+check("offsets are created, copied and deleted after a dry run, unless they have changed since", async () => {
+  const creation = { group: "fresh", to: { kind: "offset", offset: "4" }, topics: [{ name: "orders" }] };
+  expect([await call("POST", "/groups", creation), await call("GET", "/groups/fresh")]).toEqual(["200", "404 group-id-not-found"]);
+  await broker.must("POST", "/groups", { ...creation, dryRun: false });
+  expect(await offsetsOf("fresh")).toEqual(["4", "4"]);
+  expect(await call("POST", "/groups", creation)).toBe("409 group-already-exists");
+  const copy = { target: "fresh", topics: [{ name: "orders" }], dryRun: false };
+  expect(await call("POST", "/groups/billing/copy", copy)).toBe("409 offsets-exist");
+  await broker.must("POST", "/groups/billing/copy", { ...copy, overwrite: true });
+  const put = (offset: string, expected: string | null) =>
+    call("PUT", "/groups/fresh/offsets", { offsets: [{ topic: "orders", partition: 0, offset, expected }] });
+  expect([await put("1", null), await put("1", "3"), await put("1", "3")]).toEqual(["409 offsets-changed", "204", "204"]);
+  const remove = (offset: string) =>
+    call("POST", "/groups/fresh/delete-offsets", { topic: "orders", partitions: [0], expected: [{ partition: 0, offset }], dryRun: false });
+  expect([await remove("3"), await remove("1"), await remove("1")]).toEqual(["409 offsets-changed", "200", "409 no-offsets"]);
+  expect(await offsetsOf("fresh")).toEqual([(await offsetsOf("billing"))[1]!]);
+  await broker.must("DELETE", "/groups/fresh");
+});
+
+check("a copy that is rejected for one topic names the offsets that it has changed", async () => {
+  await broker.must("POST", "/access/acls", { resource: "GROUP", name: "half", principal: "User:olga", operation: "READ" });
+  await broker.must("POST", "/access/acls", { resource: "TOPIC", name: "secret", principal: "User:olga", operation: "DESCRIBE" });
+  const response = await broker.fetch("POST", "/groups/billing/copy", { target: "half", dryRun: false }, basicLogin("olga"));
+  expect([response.status, await response.json()]).toMatchObject([
+    403,
+    { message: expect.stringContaining("only the offsets in orders:0-1 were changed"), remedy: expect.stringContaining("topic secret") },
+  ]);
+  await broker.must("DELETE", "/groups/half");
+});
+
 check("any group id and the largest offset survive", async () => {
   for (const group of ODD_GROUP_IDS) {
     expect([group, await commit(group, LARGEST)]).toEqual([group, "204"]);

@@ -18,7 +18,8 @@ const RULES = {
   named: `getTopic createTopic forkTopic deleteTopic listPartitions addPartitions deleteRecords getTopicSettings changeTopicSettings
     undeleteTopic purgeDeletedTopic produceRecords readRecords readRecord downloadRecord exportRecords getTopicTable dropTopicTable
     getSubject getSchemaVersion diffSchemaVersions getRecordExample readHistory getGroup listGroupPartitions
-    listGroupMembers readGroupHistory resetGroup commitGroupOffsets deleteGroup getDeadLetters returnDeadLetters`,
+    listGroupMembers readGroupHistory resetGroup commitGroupOffsets deleteGroup getDeadLetters returnDeadLetters
+    createGroup copyGroup deleteGroupOffsets`,
   /** Only for the tenant's administrators, and only inside. */
   administered: "listUsers createUser changePassword deleteUser listRoles grantRole revokeRole listAcls addAcl removeAcl",
   /** It needs a right on the cluster, which no member has. */
@@ -101,6 +102,9 @@ function nameFields(id: string, place: Place, second = place): Readonly<Record<s
     downloadRecord: { offset: "0" },
     followFigures: { watch: "cluster,brokers", topics: topic, rounds: 1 },
     resetGroup: { topics: [{ name: secondTopic }] },
+    createGroup: { group: `${place.prefix}fresh`, topics: [{ name: secondTopic }] },
+    copyGroup: { target: `${second.prefix}copy` },
+    deleteGroupOffsets: { topic: secondTopic },
     commitGroupOffsets: { topic: secondTopic },
     returnDeadLetters: { until: [{ partition: 0, offset: "1" }] },
     createUser: { name: `${place.prefix}dave` },
@@ -241,7 +245,7 @@ check("inside its tenant, a member makes the changes that its rule allows", asyn
       // The second user may find the work done, and the topic has no table and the group no dead letters.
       const hasPassed = answer.status < 300 || answer.status === 409 || /^{"code":"(?:no-table|invalid-partitions)"/.test(answer.text);
       if (isServed(id, user) ? !hasPassed : answer.status !== 403) wrong.push(answer);
-      if (/^(?:deleteTopic|deleteGroup|deleteUser)$/.test(id)) await fill(OWN);
+      if (/^(?:deleteTopic|deleteGroup|deleteGroupOffsets|deleteUser)$/.test(id)) await fill(OWN);
     }
   }
   expect(wrong).toEqual([]);

@@ -1,0 +1,21 @@
+/** A coordinator accepts or rejects each partition of a request by itself, so a failed change can have been made in part. */
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import { KafkaTrouble, kafkaTrouble } from "../../client-troubles.ts";
+import type { Task } from "../../plain-errors.ts";
+import { type AssignedPartition, showPartitions } from "./group-view.ts";
+
+export interface PartitionResult extends AssignedPartition {
+  readonly errorCode: number;
+  readonly errorMessage?: string | null;
+}
+
+/** Throws the Trouble of the first rejected partition. Its message names the partitions that were changed. */
+export function expectAllChanged(results: readonly PartitionResult[], toTask: (rejected: AssignedPartition) => Task): void {
+  const rejected = results.find(({ errorCode }) => errorCode !== ErrorCodes.NONE);
+  if (rejected === undefined) return;
+  const trouble = kafkaTrouble(rejected.errorCode, toTask(rejected), rejected.errorMessage);
+  const changed = results.filter(({ errorCode }) => errorCode === ErrorCodes.NONE);
+  if (changed.length === 0 || !(trouble instanceof KafkaTrouble)) throw trouble;
+  const message = `${trouble.message}; only the offsets in ${showPartitions(changed)} were changed`;
+  throw new KafkaTrouble({ code: trouble.code, message, retryable: trouble.retryable }, trouble.plainRemedy, trouble.remedy);
+}
