@@ -4,6 +4,7 @@
  */
 
 import { join } from "node:path";
+import { ExporterSeries } from "../src/api/exporter/exporter-series.ts";
 import { SystemClock } from "../src/base/system/system-clock.ts";
 import { SystemRandom } from "../src/base/system/system-random.ts";
 import { Trouble } from "../src/base/trouble.ts";
@@ -113,6 +114,8 @@ export async function collectMetrics(): Promise<readonly DeclaredMetric[]> {
     openObjectStore: () =>
       openObjectStore(config.objectStore, { clock, random: new SystemRandom(), logger: silent, metrics: recorder, crc32c }),
   });
+  for (const { name, help, labelNames } of new ExporterSeries().finish())
+    recorder.observedSeries(name, `${help} Needs \`exporter.metrics.enable\`.`, labelNames);
   new CopyMetrics(recorder, clock, () => []);
   new BucketMeters(recorder);
   new LoopPauses({ clock, logger: silent, metrics: recorder, readCpuMs: Number });
@@ -153,6 +156,7 @@ const INTRODUCTION = `# Metrics
 
 - Names end with their unit (\`_seconds\`, \`_bytes\`, \`_blocks\` of 4 KiB). Counters end with \`_total\`. A name without a unit is a number of things. Histograms have \`_bucket\`, \`_sum\` and \`_count\`.
 - The number of series is fixed, except for [the lag of consumer groups](lag.md#metrics), tables and tenants. Each of their metrics has at most 5,000 series.
+- \`exporter.metrics.enable\` adds the [metrics of kafka_exporter](operations.md#dashboards-for-kafka_exporter), with their own limit.
 - Names that begin with \`weir_client_\` are [metrics of clients](operations.md#metrics-of-clients), which are shown only if \`client.metrics.enable\` is set.
 - The last column names the MBean of Apache Kafka for the same or the nearest figure. Units and windows may differ: Kafka's rates are counters here, to be used with \`rate()\`.
 - Alert rules: \`packaging/prometheus/weir-alerts.yaml\`. Grafana dashboard: \`packaging/grafana/weir.json\`. What to do about each alert: [alerts.md](alerts.md).

@@ -1,17 +1,25 @@
-/** Constructs what measures the lag of groups, and what finds the open transactions that cause it. */
+/** Constructs what measures the lag of groups, what finds the open transactions that cause it, and kafka_exporter's metrics. */
+import { declareExporterMetrics } from "../api/exporter/exporter-metrics.ts";
 import type { LagSources } from "../api/services.ts";
 import { declareLagMetrics } from "../group/lag/lag-metrics.ts";
 import { LagSampler } from "../group/lag/lag-sampler.ts";
 import { OpenTransactions } from "../transaction/open-transactions.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
+import type { Cluster } from "./wire-cluster.ts";
 import type { Coordinators } from "./wire-coordinators.ts";
 
 /** Undefined in a world without HTTP. There the sampler's timers and calls would change what each seed of the simulator does. */
-export function wireLag(parts: ServingParts, { groups, transactions, shareState, shareOwners }: Coordinators): LagSources | undefined {
+export function wireLag(
+  parts: ServingParts,
+  { groups, transactions, shareState, shareOwners }: Coordinators,
+  { admin }: Cluster,
+): LagSources | undefined {
   if (parts.world.startHttpServer === undefined) return undefined;
   const common = { ...toCommonOptions(parts), peers: parts.peers };
-  const sampler = new LagSampler({ ...common, shareState, shareOwners, listShards: () => groups.listShards() });
+  const listShards = () => groups.listShards();
+  const sampler = new LagSampler({ ...common, shareState, shareOwners, listShards });
   declareLagMetrics(common.metrics, sampler);
+  if (parts.config.getBoolean("exporter.metrics.enable")) declareExporterMetrics(common.metrics, { ...common, admin, listShards, sampler });
   groups.getSampled = (topicId, partition) => sampler.getPartition(topicId, partition);
   return { sampler, transactions: new OpenTransactions({ ...common, transactions }) };
 }

@@ -278,7 +278,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
   const relay = services.add("answered", wireRelay(parts, cluster));
   services.add("ended", relay?.zoneStores);
-  const lag = wireLag(parts, coordinators);
+  const lag = wireLag(parts, coordinators, cluster);
   services.add("begun", lag?.sampler);
   const figures = wireFigures(parts, cluster, status, coordinators.groups, lag);
   services.add("handed-over", figures?.sampler);

@@ -185,6 +185,12 @@ export const WEIR_SETTINGS = [
     "Asks clients for their metrics (KIP-714) and shows them in /metrics. `kafka-client-metrics.sh` says which: see docs/operations.md.",
   ),
   ours(
+    "exporter.metrics.enable",
+    "boolean",
+    "false",
+    "Adds the metrics of kafka_exporter to /metrics, for existing dashboards and alerts. Set it on all brokers. See docs/operations.md.",
+  ),
+  ours(
     "advertised.host",
     "string",
     null,

@@ -28,7 +28,7 @@ import { CoordinatorShard } from "./coordinator-shard.ts";
 import { describeGroup } from "./describe-group.ts";
 import type { GroupGate, GroupUse, UsedTopics } from "./group-gate.ts";
 import type { GroupKinds } from "./group-kinds.ts";
-import { declareGroupMetrics, type GroupMetrics } from "./group-metrics.ts";
+import { declareGroupMetrics, type GroupCounts, type GroupMetrics } from "./group-metrics.ts";
 import {
   type ClientZone,
   type CommitRequest,
@@ -140,7 +140,7 @@ export class GroupCoordinator {
       onTopicNotCreated: (message) => logger.warn("group.topic-not-created", message, { topic: GROUPS_TOPIC }),
     });
     this.#moves = new GroupMoves({ ...options, topicName: GROUPS_TOPIC, shards: this.#shards });
-    this.#metrics = declareGroupMetrics(metrics, {
+    const counts: GroupCounts = {
       countGroups: (type, state) => this.#sum((shard) => countGroups(shard, type, state)),
       countMembers: () => this.#sum(countMembers),
       countCrossing: () => this.#sum(countCrossing),
@@ -148,7 +148,8 @@ export class GroupCoordinator {
       countPending: () => this.#sum((shard) => shard.pending.count),
       countLoading: () => this.#shards.openingCount + this.#sum((shard) => (shard.state === "loading" ? 1 : 0)),
       readLags: () => readLags(this.#shards.all(), options.metadata, options.partitions, this.getSampled),
-    });
+    };
+    this.#metrics = declareGroupMetrics(metrics, counts, !config.getBoolean("exporter.metrics.enable"));
     metadata.onChange((topicIds) => this.#onMetadataChange(topicIds));
     this.#tasks.every(
       () => config.getNumber("offsets.retention.check.interval.ms"),

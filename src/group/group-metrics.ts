@@ -37,7 +37,8 @@ const GROUP_GAUGES: readonly (readonly [type: GroupType, name: string, what: str
   ["streams", "weir_streams_groups", "Streams groups", ["Empty", "NotReady", "Assigning", "Reconciling", "Stable"]],
 ];
 
-export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts): GroupMetrics {
+/** Without `hasLags`, `api/exporter/` exposes the lags of partitions. */
+export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts, hasLags = true): GroupMetrics {
   for (const [type, name, what, states] of GROUP_GAUGES) {
     for (const state of states)
       metrics.observedGauge(name, `${what} coordinated here, by state.`, () => counts.countGroups(type, state), { state });
@@ -55,15 +56,7 @@ export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts): Grou
   metrics.observedGauge("weir_group_partitions_loading", "Partitions of __consumer_offsets that are being read.", () =>
     counts.countLoading(),
   );
-  metrics.observedSeries(
-    "kafka_consumergroup_lag",
-    "Records that a group can still read, from its committed offset to the partition's end. Deleted records do not count.",
-    ["consumergroup", "topic", "partition"],
-    () => lagSeries(counts.readLags()),
-  );
-  metrics.observedGauge("weir_group_lags_omitted", "Committed offsets whose lag is not exposed because there are too many.", () =>
-    Math.max(0, counts.countOffsets() - LAG_SERIES_MAX),
-  );
+  if (hasLags) declareLags(metrics, counts);
   return {
     unreadableRecords: countUnreadable(metrics, "__consumer_offsets"),
     commits: metrics.counter("weir_group_offset_commits_total", "Offsets committed by clients."),
@@ -79,6 +72,18 @@ export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts): Grou
       "Members removed because they sent no heartbeat, JoinGroup or SyncGroup in time.",
     ),
   };
+}
+
+function declareLags(metrics: Metrics, counts: GroupCounts): void {
+  metrics.observedSeries(
+    "kafka_consumergroup_lag",
+    "Records that a group can still read, from its committed offset to the partition's end. Deleted records do not count.",
+    ["consumergroup", "topic", "partition"],
+    () => lagSeries(counts.readLags()),
+  );
+  metrics.observedGauge("weir_group_lags_omitted", "Committed offsets whose lag is not exposed because there are too many.", () =>
+    Math.max(0, counts.countOffsets() - LAG_SERIES_MAX),
+  );
 }
 
 function* lagSeries(lags: Iterable<GroupLag>): Generator<Series> {

@@ -9,7 +9,7 @@ import { assert } from "../base/assert.ts";
 import type { Turns } from "../base/turns.ts";
 import { HistogramFamily } from "./histogram-family.ts";
 import { OLDER_METRIC_NAMES } from "./older-names.ts";
-import type { Counter, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
+import type { Counter, FamilyReader, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
 
 /** The library's index would also load its push gateway, with the runtime's modules for HTTP, TLS and zlib. */
 const library: Pick<typeof client, "Counter" | "Gauge" | "Registry"> = {
@@ -62,7 +62,7 @@ export class PrometheusMetrics implements Metrics {
   readonly #families = new Map<string, { readonly family: Family; readonly labelNames: string; readonly series: Set<string> }>();
   readonly #readers = new Map<string, { readonly labels: Labels; readonly read: () => number }[]>();
   readonly #counters = new Map<string, GatheringCounter>();
-  readonly #familyReaders: (() => Iterable<ObservedFamily>)[] = [];
+  readonly #familyReaders: FamilyReader[] = [];
 
   readonly contentType = this.#registry.contentType;
 
@@ -78,9 +78,11 @@ export class PrometheusMetrics implements Metrics {
       const lines = texts.get(name);
       if (lines !== undefined) texts.set(olderName, lines.replace(new RegExp(`^(# HELP |# TYPE )?${name}`, "gm"), `$1${olderName}`));
     }
-    for (const family of this.#familyReaders.flatMap((read) => [...read()])) {
-      // Names may be the clients' own.
-      if (!texts.has(family.name)) texts.set(family.name, await this.#format(await listSamples(family, turns), turns));
+    for (const read of this.#familyReaders) {
+      for (const family of [...(await read(turns))]) {
+        // Names may be the clients' own.
+        if (!texts.has(family.name)) texts.set(family.name, await this.#format(await listSamples(family, turns), turns));
+      }
     }
     return `${[...texts.values()].join("\n\n")}\n`;
   }
@@ -98,7 +100,7 @@ export class PrometheusMetrics implements Metrics {
     return text;
   }
 
-  observedFamilies(read: () => Iterable<ObservedFamily>): void {
+  observedFamilies(read: FamilyReader): void {
     this.#familyReaders.push(read);
   }
 

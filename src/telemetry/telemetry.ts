@@ -1,4 +1,5 @@
 /** Structured log and metrics as the rooms see them. A metric is declared beside the code it measures. */
+import type { Turns } from "../base/turns.ts";
 import type { EventName } from "./events.ts";
 
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
@@ -39,6 +40,9 @@ export interface ObservedFamily {
   readonly series: Iterable<Series>;
 }
 
+/** With `turns`, long work yields to the event loop. */
+export type FamilyReader = (turns: Turns | undefined) => Iterable<ObservedFamily> | Promise<Iterable<ObservedFamily>>;
+
 /** Names follow Prometheus conventions ("weir_wal_write_seconds"). Labels come from fixed sets, except those of `observedSeries`. */
 export interface Metrics {
   counter(name: string, help: string, labels?: Readonly<Record<string, string>>): Counter;
@@ -47,7 +51,7 @@ export interface Metrics {
   observedGauge(name: string, help: string, read: () => number, labels?: Readonly<Record<string, string>>): void;
   /** Series that come and go with what they are about, read when scraped. `read` bounds their number. Gauges, or counters by `_total`. */
   observedSeries(name: string, help: string, labelNames: readonly string[], read: () => Iterable<Series>): void;
-  /** Metrics whose names nobody knows before, read when scraped. `read` bounds their number. */
-  observedFamilies(read: () => Iterable<ObservedFamily>): void;
+  /** Metrics whose names nobody knows before, or that are collected together. They are read when scraped. `read` bounds their number. */
+  observedFamilies(read: FamilyReader): void;
   histogram(name: string, help: string, buckets: readonly number[], labels?: Readonly<Record<string, string>>): Histogram;
 }

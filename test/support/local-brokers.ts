@@ -38,11 +38,12 @@ export class LocalBrokers {
     executable = weirExecutable,
     environment: Readonly<Record<string, string>> = {},
     args: readonly string[] = [],
+    wrapper: readonly string[] = [],
   ): Promise<void> {
     const folder = this.#folder.path;
     const wal = `file:${join(folder, `wal-${id}`)}?size=64MiB`;
     const settings = { "node.id": String(id), "broker.rack": `zone-${id}`, "cluster.brokers": "many", wal, ...more };
-    this.#brokers.set(id, await WeirProcess.start({ folder, settings, executable, environment, args }));
+    this.#brokers.set(id, await WeirProcess.start({ folder, settings, executable, environment, args, wrapper }));
   }
 
   get(id: number): WeirProcess {

@@ -15,7 +15,7 @@ import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { AnyGroup } from "../any-group.ts";
 import type { CoordinatorShard } from "../coordinator-shard.ts";
 import { StateCalls, type StateCallsOptions } from "../share/state-calls.ts";
-import { PartitionProbes, type PartitionProbesOptions, type Search } from "./partition-probes.ts";
+import { type Bounds, PartitionProbes, type PartitionProbesOptions, type Place, type Search } from "./partition-probes.ts";
 import { Position } from "./position.ts";
 import { type TopicLag, WatchedGroup } from "./watched-group.ts";
 import { WatchedPartition } from "./watched-partition.ts";
@@ -100,6 +100,11 @@ export class LagSampler {
   /** What the partition's owner has told last. */
   getPartition(topicId: string, partition: number): WatchedPartition | undefined {
     return this.#partitions.get(topicId)?.[partition];
+  }
+
+  /** The current bounds of partitions of one owner. Null: not known now. */
+  readBounds(owner: number, places: readonly Place[]): Promise<(Bounds | null)[]> {
+    return this.#probes.readBounds(places, new Array(places.length).fill({ owner }));
   }
 
   listFindings(): GroupFindingFields[] {

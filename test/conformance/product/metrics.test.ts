@@ -9,6 +9,7 @@ import {
   newOffsetCommitRequestTopic,
   offsetCommitApi,
 } from "../../../src/protocol/messages/offset-commit.ts";
+import { listExported, readThroughProtocol } from "../../support/exporter-series.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { createTopicRaw, deleteRecordsRaw, fetchAll, produceValues } from "../../support/raw-client.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -44,6 +45,7 @@ testIf(hasWeir, weirMissing)("every exposed metric is documented with its type a
 
   const exposition = await weir.metrics();
   expect(exposition).toContain('\nkafka_consumergroup_lag{consumergroup="watchers",topic="watched",partition="0"} 2\n');
+  expect(listExported([exposition]).length).toBe(1);
   const document = readFileSync(join(repositoryRoot, "docs", "metrics.md"), "utf8");
   const rows = [...document.matchAll(/^\| `(\w+)` \| (\w+) \| \w* \| ([^|]*) \|/gm)];
   const documented = new Map(rows.map(([, name = "", type, labels = ""]) => [name, { type, labels: labels.match(/\w+/g) ?? [] }]));
@@ -84,4 +86,20 @@ testIf(hasWeir, weirMissing)("U4: lag is what can still be read: deleted records
     ]);
     expect(JSON.parse(described).partitions).toEqual([expect.objectContaining({ committed: 10, end: 1000, lag })]);
   }
+});
+
+testIf(hasWeir, weirMissing)("exporter.metrics.enable adds kafka_exporter's series, with the values that a client reads", async () => {
+  using folder = new TemporaryFolder("exporter");
+  const settings = { "exporter.metrics.enable": "true", "offsets.topic.num.partitions": "2" };
+  await using weir = await WeirProcess.start({ folder: folder.path, settings });
+  using connection = await KafkaConnection.open(weir.kafkaPort);
+  expect((await createTopicRaw(connection, "cut", { partitions: 2 })).errorCode).toBe(0);
+  expect((await produceValues(connection, "cut", 0, ["one", "two", "three"])).errorCode).toBe(0);
+  await commitOffset(connection, "readers", "cut", 1);
+  expect((await deleteRecordsRaw(connection, "cut", 2))?.errorCode).toBe(0);
+
+  const exported = listExported([await weir.metrics()]);
+  expect(exported).toEqual(await readThroughProtocol(weir.kafkaPort));
+  expect(exported).toContain('kafka_consumergroup_lag{consumergroup="readers",topic="cut",partition="0"} 2');
+  expect(exported).toContain('kafka_consumergroup_lag{consumergroup="readers",topic="cut",partition="1"} -1');
 });

@@ -1,0 +1,125 @@
+/**
+ * kafka_exporter's series for the groups that this broker coordinates. As there, a topic with one committed offset is shown with all its
+ * partitions that have a leader.
+ *
+ * Invariant: offsets are read before the high watermarks. Otherwise a fast consumer would have a negative lag.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { Turns } from "../../base/turns.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { CoordinatorShard } from "../../group/coordinator-shard.ts";
+import type { LagSampler } from "../../group/lag/lag-sampler.ts";
+import type { Place } from "../../group/lag/partition-probes.ts";
+import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import type { Replicas } from "../topics/replicas.ts";
+import type { ExporterSeries } from "./exporter-series.ts";
+
+export interface GroupSources {
+  readonly clock: Pick<Clock, "schedule">;
+  readonly listShards: () => Iterable<Pick<CoordinatorShard, "isServing" | "state" | "groups" | "offsets">>;
+  readonly sampler: Pick<LagSampler, "readBounds" | "getPartition">;
+}
+
+interface Scrape {
+  readonly image: ImageView;
+  readonly replicas: Replicas;
+  readonly turns: Turns | undefined;
+}
+
+/** The offsets of one group in one topic, by partition. */
+interface Commits {
+  readonly consumergroup: string;
+  readonly topic: TopicView;
+  readonly offsets: ReadonlyMap<number, number>;
+}
+
+interface End {
+  readonly place: Place;
+  offset: number;
+  /** False: the leader has not responded, and `offset` is the last known one. */
+  isFresh: boolean;
+}
+
+const NO_OFFSET = -1;
+/** Far below the 10 s that Prometheus gives a scrape by default. */
+const LEADER_DEADLINE_MS = 1_000;
+
+export async function addGroups(series: ExporterSeries, sources: GroupSources, scrape: Scrape): Promise<void> {
+  const { turns } = scrape;
+  const commits = await collectGroups(series, sources, scrape);
+  const ends = await readEnds(new Set(commits.map(({ topic }) => topic)), sources, scrape);
+  for (const { consumergroup, topic, offsets } of commits) {
+    const led = ends.get(topic.topicId) ?? [];
+    if (!led.some(({ place }) => offsets.has(place[1]))) continue;
+    let [offsetSum, lagSum] = [0, 0];
+    for (const end of led) {
+      const labels = { consumergroup, topic: topic.name, partition: String(end.place[1]) };
+      const offset = offsets.get(end.place[1]);
+      const lag = offset === undefined ? undefined : end.isFresh ? end.offset - offset : Math.max(0, end.offset - offset);
+      series.add("kafka_consumergroup_current_offset", labels, offset ?? NO_OFFSET);
+      series.add("kafka_consumergroup_lag", labels, lag ?? NO_OFFSET);
+      offsetSum += offset ?? NO_OFFSET;
+      lagSum += lag ?? 0;
+      if (turns?.isOver === true) await turns.next();
+    }
+    series.add("kafka_consumergroup_current_offset_sum", { consumergroup, topic: topic.name }, offsetSum);
+    series.add("kafka_consumergroup_lag_sum", { consumergroup, topic: topic.name }, lagSum);
+  }
+}
+
+/** Adds the members, and returns the offsets. A shard that is loading would show old ones. */
+async function collectGroups(series: ExporterSeries, { listShards }: GroupSources, { image, turns }: Scrape): Promise<Commits[]> {
+  const commits: Commits[] = [];
+  const topics = new Map<string, TopicView | undefined>();
+  for (const shard of [...listShards()]) {
+    if (!shard.isServing || shard.state !== "active") continue;
+    for (const group of [...shard.groups()]) {
+      const consumergroup = group.groupId;
+      series.add("kafka_consumergroup_members", { consumergroup }, group.kind === "classic" ? group.roster.size : group.size);
+      for (const [name, stored] of shard.offsets.ofGroup(consumergroup)) {
+        const topic = topics.getOrInsertComputed(name, () => image.getTopic(name));
+        if (topic === undefined) continue;
+        const offsets = new Map<number, number>();
+        for (const [partition, { topicId, offset }] of stored) {
+          if (offset !== -1n && (topicId === topic.topicId || topicId === ZERO_UUID)) offsets.set(partition, Number(offset));
+        }
+        commits.push({ consumergroup, topic, offsets });
+      }
+      if (turns?.isOver === true) await turns.next();
+    }
+  }
+  return commits;
+}
+
+/** By topic id, for the partitions that have a leader. A slow leader does not cost the responses of the others. */
+async function readEnds(topics: Iterable<TopicView>, { clock, sampler }: GroupSources, { image, replicas, turns }: Scrape) {
+  const byTopic = new Map<string, End[]>();
+  const byLeader = new Map<number, End[]>();
+  for (const topic of topics) {
+    const { topicId } = topic;
+    for (let partition = 0; partition < topic.partitionCount; partition++) {
+      const { leaderId } = replicas.describe(topic, partition);
+      if (leaderId < 0) continue;
+      const offset = Math.max(
+        image.getPartition(topicId, partition)!.committedEndOffset,
+        sampler.getPartition(topicId, partition)?.end ?? 0,
+      );
+      const end: End = { place: [topicId, partition], offset, isFresh: false };
+      byTopic.getOrInsert(topicId, []).push(end);
+      byLeader.getOrInsert(leaderId, []).push(end);
+      if (turns?.isOver === true) await turns.next();
+    }
+  }
+  const read = async ([leaderId, ends]: [number, End[]]): Promise<void> => {
+    const places = ends.map(({ place }) => place);
+    const responses = await withDeadline(clock, LEADER_DEADLINE_MS, sampler.readBounds(leaderId, places));
+    for (const [at, bounds] of responses?.entries() ?? []) {
+      if (bounds === null) continue;
+      ends[at]!.offset = bounds[2];
+      ends[at]!.isFresh = true;
+    }
+  };
+  await Promise.all(Array.from(byLeader, read));
+  return byTopic;
+}
