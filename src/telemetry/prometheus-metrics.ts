@@ -34,6 +34,9 @@ type Registry = client.Registry & { getMetricsAsString(metric: { get(): Samples 
 
 const SAMPLES_AT_ONCE = 64;
 
+/** For a sample without `sharedLabels`, the library adds an entry to a WeakMap, which slows the garbage collector. */
+const NO_LABELS: Labels = {};
+
 /** Series of one metric at most: labels come from fixed sets, so more is a bug. */
 const SERIES_MAX = 2000;
 
@@ -164,10 +167,10 @@ export class PrometheusMetrics implements Metrics {
 
 /** Of series with the same labels, a gauge has the last one and a counter their sum. */
 async function listSamples({ name, type, help, labelNames, series }: ObservedFamily, turns: Turns | undefined): Promise<Samples> {
-  const values = new Map<string, Series>();
+  const values = new Map<string, Series & { readonly sharedLabels: Labels }>();
   for (const [at, { labels, value }] of [...series].entries()) {
     const key = JSON.stringify(labelNames.map((label) => labels[label]));
-    values.set(key, { labels, value: value + (type === "counter" ? (values.get(key)?.value ?? 0) : 0) });
+    values.set(key, { labels, sharedLabels: NO_LABELS, value: value + (type === "counter" ? (values.get(key)?.value ?? 0) : 0) });
     if (at % SAMPLES_AT_ONCE === 0 && turns?.isOver === true) await turns.next();
   }
   return { name, help, type, values: [...values.values()] };
