@@ -15,7 +15,7 @@ import type { ClusterAdmin } from "../../cluster/cluster-admin.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerView, ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
-import type { Storage } from "../../storage/storage.ts";
+import type { MovableStorage } from "../../storage/storage.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { Metrics, ObservedFamily } from "../../telemetry/telemetry.ts";
 import { type PartitionReplicas, Replicas } from "../topics/replicas.ts";
@@ -27,7 +27,7 @@ export interface ExporterSources extends GroupSources {
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly admin: Pick<ClusterAdmin, "isDown">;
   readonly partitions: Pick<PartitionRegistry, "find" | "isFrozen">;
-  readonly storage: Pick<Storage, "getWaitingBytes">;
+  readonly storage: Pick<MovableStorage, "getWaitingBytes">;
 }
 
 export function declareExporterMetrics(metrics: Metrics, sources: ExporterSources): void {
