@@ -1,8 +1,9 @@
-// Watches: packaging/docker test/chaos/deployment
+// Watches: packaging/docker test/chaos/deployment test/support/testcontainers docs/testing-with-weir.md docs/installation.md
 /** The container image and the compose files. `../chaos/deployment/container.ts` stands in for a container engine. */
 import { describe, expect } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { version } from "../../../package.json";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { type ContainerOptions, createContainer } from "../../chaos/deployment/container.ts";
 import { buildImage, DOCKER_FOLDER, whyNoImage } from "../../chaos/deployment/image.ts";
@@ -12,7 +13,9 @@ import { Hosts } from "../../chaos/hosts/hosts.ts";
 import { readChildren } from "../../chaos/hosts/namespaces.ts";
 import { startService } from "../../chaos/hosts/service.ts";
 import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../../support/loop-device.ts";
-import { mustRunTool, testIf } from "../../support/tools.ts";
+import { DockerEngine } from "../../support/testcontainers/docker-engine.ts";
+import { RECIPES, runRecipe } from "../../support/testcontainers/recipes.ts";
+import { mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
 import { weirExecutable } from "../../support/weir-process.ts";
 
 const TIMEOUT_MS = 280_000;
@@ -146,6 +149,43 @@ describe("the image", () => {
     const { exitCode, stdout, stderr } = await runContainer(await hosts.add(), options);
     expect({ exitCode, stdout }).toEqual({ exitCode: 2, stdout: "" });
     expect(stderr).toContain("num.partitions");
+  });
+});
+
+describe("the manual", () => {
+  for (const recipe of RECIPES) {
+    const run = async (hosts: Hosts): Promise<void> => {
+      const [host, { clients }] = [await hosts.add(), hosts];
+      await using engine = new DockerEngine({ image, imageName: `weir:${version}`, host, clients });
+      const { exitCode, stdout, stderr } = await runRecipe(recipe, clients, engine);
+      expect({ exitCode, failures: engine.failures }, `${stdout}${stderr}${host.log()}`).toEqual({ exitCode: 0, failures: [] });
+      const mapped = `localhost:${engine.ports.get("9093/tcp")}`;
+      expect(stdout).toContain(`consumed one from ${mapped}\n`);
+      // The clients' machine can also reach the container's own address, which a user's machine may not.
+      const advertised = / broker\.started .* advertised=(\S+)/.exec(host.log())?.[1]?.split(",");
+      expect(advertised?.sort()).toEqual([`BROKER://${host.name}:9092`, `PLAINTEXT://${mapped}`]);
+      expect(engine.hasContainer).toBe(false);
+    };
+    testOnHosts(
+      `Testcontainers' Kafka module for ${recipe.name} starts the image, and a client uses the mapped port`,
+      run,
+      whyNot ?? recipe.missing,
+    );
+  }
+
+  testOnHosts("the docker run command serves clients and the console on the published ports", async (hosts) => {
+    const page = readFileSync(join(repositoryRoot, "docs", "installation.md"), "utf8");
+    const command = /^docker run .*/m.exec(page.replaceAll("\\\n", ""))?.[0] ?? "";
+    const host = await hosts.add();
+    const published = [...command.matchAll(/ -p (\S+):(\d+)/g)].map(([, outside, port]) => `${outside}=${host.address}:${port}`);
+    await startService(hosts.clients, RELAY, published);
+    const environment = Object.fromEntries([...command.matchAll(/ -e (\w+)=(\S+)/g)].map((match) => match.slice(1)));
+    await host.start({ executable: createContainer(host, image, { environment }) });
+    await hosts.weir(["produce", "greetings", "--bootstrap-server", "127.0.0.1:9092"], "one\n");
+    expect((await runContainer(host, { args: ["topic", "list"] })).stdout).toContain("greetings");
+    expect((await hosts.clients.run(["curl", "-fsS", "--noproxy", "*", "http://127.0.0.1:8080/api/v1/topics"])).stdout).toContain(
+      "greetings",
+    );
   });
 });
 
