@@ -1,6 +1,7 @@
 /**
  * `weir consume TOPIC`: records of assigned partitions to stdout. It ends at --max-messages, after --timeout-ms without a record, at the
  * ends that it has found at its start, or when nobody reads its output. Records of a partition come in order. Those of several are interleaved.
+ * With --group it continues at the offsets of a group, and commits each round after it has printed it.
  */
 import { usage } from "../../../base/trouble.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";

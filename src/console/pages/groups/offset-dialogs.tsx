@@ -36,8 +36,8 @@ const KINDS: readonly (readonly [Kind, string])[] = [
   ["shift", "The present offset, shifted"],
 ];
 const TYPES = [
-  ["consumer", "Consumer or streams group"],
-  ["share", "Share group"],
+  ["consumer", "Consumer"],
+  ["share", "Share"],
 ] as const;
 
 function toRequest({ kind, value, topics }: Draft): GroupReset {
@@ -101,8 +101,8 @@ function TopicFields({ draft: { topics }, change, detail }: FieldsProps & { deta
     change({ topics: topics.map((each, index) => (index === at ? { ...each, ...fields } : each)) });
   return (
     <>
-      <div class="row">
-        {detail && (
+      {detail && (
+        <div class="row">
           <Segmented
             label="Topics"
             value={topics.length === 0 ? "all" : "some"}
@@ -112,18 +112,8 @@ function TopicFields({ draft: { topics }, change, detail }: FieldsProps & { deta
             ]}
             onChange={(scope) => (scope === "all" ? change({ topics: [] }) : add())}
           />
-        )}
-        {topics.length > 0 && (
-          <Button small kind="quiet" icon="plus" onClick={add}>
-            Add a topic
-          </Button>
-        )}
-        {topics.length > 1 && (
-          <Button small kind="quiet" onClick={() => change({ topics: topics.slice(0, -1) })}>
-            Remove the last
-          </Button>
-        )}
-      </div>
+        </div>
+      )}
       {topics.map(({ name, partitions }, index) => (
         <div class="field-row" key={index}>
           <TextField label="Topic" value={name} required suggestions={known} onChange={(text) => edit(index, { name: text })} />
@@ -136,6 +126,18 @@ function TopicFields({ draft: { topics }, change, detail }: FieldsProps & { deta
           />
         </div>
       ))}
+      {topics.length > 0 && (
+        <div class="row">
+          <Button small kind="quiet" icon="plus" onClick={add}>
+            Add a topic
+          </Button>
+          {topics.length > 1 && (
+            <Button small kind="quiet" onClick={() => change({ topics: topics.slice(0, -1) })}>
+              Remove the last
+            </Button>
+          )}
+        </div>
+      )}
     </>
   );
 }
@@ -156,6 +158,7 @@ export function ResetDialog({ detail, onClose, onChanged }: DialogProps) {
   return (
     <PreviewDialog
       title="Reset offsets"
+      group={detail.group}
       applyLabel="Apply the reset"
       canSubmit={!detail.members}
       notice={<MembersNotice members={detail.members} />}
@@ -191,7 +194,7 @@ export function CreateGroupDialog({ onClose }: Pick<DialogProps, "onClose">) {
   const [type, setType] = useState<"consumer" | "share">("consumer");
   const plan = () => api<GroupResetPlan>("/groups", { body: { group, type, ...toRequest(fields.draft) } });
   return (
-    <PreviewDialog title="Create a group" applyLabel="Create the group" onPlan={plan} onApply={apply} onClose={onClose}>
+    <PreviewDialog title="Create a group" group={group} applyLabel="Create the group" onPlan={plan} onApply={apply} onClose={onClose}>
       <div class="field-row">
         {field}
         <Select label="Type" value={type} options={TYPES} onChange={setType} />
@@ -211,11 +214,11 @@ export function CopyDialog({ detail, onClose }: Omit<DialogProps, "onChanged">) 
       body: { target, type: type || undefined, topics: toRequest(fields.draft).topics },
     });
   return (
-    <PreviewDialog title="Copy offsets" applyLabel="Copy the offsets" onPlan={plan} onApply={apply} onClose={onClose}>
+    <PreviewDialog title="Copy offsets" group={target} applyLabel="Copy the offsets" onPlan={plan} onApply={apply} onClose={onClose}>
       <p>The target is a new group, or one without members. It continues where this group is now.</p>
       <div class="field-row">
         {field}
-        <Select label="Type of a new group" value={type} options={[["", "The same as this group"], ...TYPES]} onChange={setType} />
+        <Select label="Type of a new group" value={type} options={[["", "The same"], ...TYPES]} onChange={setType} />
       </div>
       <TopicFields {...fields} detail={detail} />
     </PreviewDialog>
@@ -232,7 +235,14 @@ export function DeleteOffsetsDialog({ detail, onClose, onChanged }: DialogProps)
     onChanged();
   };
   return (
-    <PreviewDialog title="Delete offsets" applyLabel="Delete the offsets" onPlan={() => request({})} onApply={apply} onClose={onClose}>
+    <PreviewDialog
+      title="Delete offsets"
+      group={detail.group}
+      applyLabel="Delete the offsets"
+      onPlan={() => request({})}
+      onApply={apply}
+      onClose={onClose}
+    >
       <p>
         The group loses its position in one topic, which keeps its records. If the group reads it again,{" "}
         <code>{detail.type === "share" ? "share.auto.offset.reset" : "auto.offset.reset"}</code> decides where it starts.

@@ -25,7 +25,7 @@ const COLUMNS: readonly Column<Move>[] = [
   { title: "Change", numeric: true, wide: true, cell: describeMove },
 ];
 
-function Plan({ plan: { partitions: moves, outOfRange, warnings, type } }: { plan: GroupResetPlan }) {
+function Plan({ group, plan: { partitions: moves, outOfRange, warnings, type } }: { group: string; plan: GroupResetPlan }) {
   const [skip, setSkip] = useState(0);
   const changed = moves.filter(({ from, to }) => from !== to).length;
   const lacking = `the offset is out of range in ${formatCount(outOfRange, "partition")}, so the start or the end is used`;
@@ -33,7 +33,7 @@ function Plan({ plan: { partitions: moves, outOfRange, warnings, type } }: { pla
   return (
     <>
       <Notice title="This was a dry run, and nothing has changed yet">
-        The offsets change in {formatInteger(changed)} of {formatCount(moves.length, "partition")}.
+        The offsets of <UserText text={group} mono /> change in {formatInteger(changed)} of {formatCount(moves.length, "partition")}.
         {type === "share" &&
           moves.some(({ from }) => from !== null) &&
           " The acknowledgements and delivery counts of all partitions below are dropped."}
@@ -86,6 +86,8 @@ export async function commitPlan(group: string, { type, partitions }: GroupReset
 
 interface PreviewDialogProps {
   title: string;
+  /** The one whose offsets change. */
+  group: string;
   applyLabel: string;
   canSubmit?: boolean;
   /** Shown in both steps. */
@@ -96,7 +98,7 @@ interface PreviewDialogProps {
   onClose: () => void;
 }
 
-export function PreviewDialog({ applyLabel, notice, children, onPlan, onApply, ...dialog }: PreviewDialogProps) {
+export function PreviewDialog({ group, applyLabel, notice, children, onPlan, onApply, ...dialog }: PreviewDialogProps) {
   const [plan, setPlan] = useState<GroupResetPlan>();
   const makePlan = async () => {
     setPlan(await onPlan());
@@ -109,7 +111,7 @@ export function PreviewDialog({ applyLabel, notice, children, onPlan, onApply, .
     return (
       <FormDialog key="plan" {...dialog} wide danger={danger} submitLabel={applyLabel} onSubmit={() => onApply(plan)} actions={back}>
         {notice}
-        <Plan plan={plan} />
+        <Plan group={group} plan={plan} />
       </FormDialog>
     );
   }
