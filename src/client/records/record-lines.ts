@@ -5,14 +5,14 @@
  * | Field | Written | Read |
  * |---|---|---|
  * | `topic`, `offset`, `deliveryCount` | where the record was | ignored |
- * | `partition`, `timestamp` | a number, or decimal text beyond 2^53 | optional |
+ * | `partition`, `timestamp` | a number, or decimal text beyond 2^53 | optional; also an ISO time with a zone |
  * | `key`, `value` | null, or the bytes as UTF-8 | also other JSON, which is cut out of the line, so no number passes through a double |
  * | `keyBase64`, `valueBase64` | beside the text, if the bytes are not UTF-8 | the bytes; a text beside them must be unchanged |
  * | `headers` | a list of objects with these four fields | optional |
  * | `keySchema`, `valueSchema`, `keyDecoder`, `valueDecoder` | the part is decoded, so its bytes are not in the line | refused, unless a schema encodes the part |
  * | `exportFailed` | alone in the last line of an export that broke off | refused |
  *
- * The parser also reads the HTTP API's `TopicRecord`, which earlier releases of the console have saved.
+ * The parser also reads the lines of `kcat -J`, and the HTTP API's `TopicRecord`, which earlier releases of the console have saved.
  */
 import { isUtf8 } from "node:buffer";
 import { isObject, type JsonObject } from "../../base/text/json.ts";
@@ -23,6 +23,7 @@ import type { RecordPart } from "../../schema/wire-format.ts";
 import type { ConsumedRecord } from "../consumer.ts";
 import type { Decoded } from "../registry/record-codec.ts";
 import { findMember, trimJson } from "./json-pieces.ts";
+import { fromKcatLine, isKcatLine, tryParseBinaryLine } from "./kcat-lines.ts";
 
 /** A key or a value after a decoder. */
 export interface ShownPart {
@@ -64,6 +65,8 @@ const MARK = Buffer.from("\uFEFF");
 /** JSON allows these in a string. Terminals obey some, and editors drop others or take them for the end of a line. */
 const FRAGILE = /[\u007f-\u009f\u2028\u2029\ufeff]/g;
 const MAX_PARTITION = 2 ** 31 - 1;
+/** Java adds the name of the zone in brackets. */
+const ISO_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:(Z|UTC|[+-]\d\d(?::?\d\d)?)(?:\[[\w/+-]+\])?)?)?$/i;
 
 export const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -111,9 +114,9 @@ export function writeRecordLine(topic: string, record: ShownRecord): string {
 
 export const writeFailureLine = (reason: string): string => `${JSON.stringify({ exportFailed: reason })}\n`;
 
-/** Whether a line begins as those of `writeRecordLine` do. */
+/** Whether a line begins as those of `writeRecordLine` or of `kcat -J` do. */
 export function looksExported(line: Uint8Array): boolean {
-  return /^\{"topic":"[^"]+","partition":\d+,"offset":"?\d+"?,"timestamp":/.test(asBuffer(line).toString("latin1", 0, 400));
+  return /^\{"topic":"[^"]+","partition":\d+,"offset":"?\d+"?,"(?:timestamp|tstype)":/.test(asBuffer(line).toString("latin1", 0, 400));
 }
 
 export function describeMissingPartition(topic: string, count: number, partition: number): string {
@@ -134,10 +137,13 @@ export function trimLine(line: Uint8Array): Buffer {
  * Throws Trouble "invalid-record", whose message follows the number of the line.
  */
 export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = []): GivenRecord {
-  const parsed = parseObject(json);
+  const isBinary = !isUtf8(json);
+  const parsed = isBinary ? tryParseBinaryLine(json) : parseObject(json);
+  if (parsed === undefined) throw invalid("it is not UTF-8");
   if (parsed.exportFailed !== undefined)
     throw invalid(`the file is incomplete, because its export broke off: ${JSON.stringify(parsed.exportFailed).slice(0, 300)}`);
-  const fields = parsed.headerCount === undefined ? parsed : fromTopicRecord(parsed);
+  const fields = isKcatLine(parsed) ? fromKcatLine(parsed, isBinary) : parsed.headerCount === undefined ? parsed : fromTopicRecord(parsed);
+  if (typeof fields === "string") throw invalid(fields);
   checkNames(fields, FIELDS, "");
   const readPart = (name: RecordPart): Uint8Array | null | undefined => {
     const isEncoded = encoded.includes(name);
@@ -162,7 +168,6 @@ const decodedOnly = (what: string): Trouble =>
   invalid(`the ${what} was decoded, so the line lacks its bytes; export the records again without decoding`);
 
 function parseObject(json: Buffer): JsonObject {
-  if (!isUtf8(json)) throw invalid("it is not UTF-8");
   const text = json.toString();
   let parsed: unknown;
   try {
@@ -234,7 +239,23 @@ function readTimestamp(timestamp: unknown): bigint | undefined {
   const isInteger = Number.isSafeInteger(timestamp) || (typeof timestamp === "string" && /^-?\d{1,19}$/.test(timestamp));
   const value = isInteger ? BigInt(timestamp as number | string) : undefined;
   if (value !== undefined && BigInt.asIntN(64, value) === value) return value;
-  throw invalid("timestamp must be whole milliseconds since 1970");
+  const time = typeof timestamp === "string" ? ISO_TIME.exec(timestamp) : null;
+  if (time !== null) return readIsoTime(time);
+  throw invalid("timestamp must be whole milliseconds since 1970, or a time such as 2026-05-01T12:00:00Z");
+}
+
+/** Digits beyond the millisecond are dropped. A missing zone is not guessed, because a command and a broker can have different ones. */
+function readIsoTime([text, date, clock, seconds = "00", fraction = "", zone]: RegExpExecArray): bigint {
+  const shown = `timestamp ${text.slice(0, 100)}`;
+  if (zone === undefined)
+    throw invalid(`${shown} has no time zone; write it as ${date}T${clock ?? "00:00"}:${seconds}Z for UTC, or with an offset`);
+  const local = `${date}T${clock}:${seconds}.${fraction.padEnd(3, "0").slice(0, 3)}`;
+  const [, hours = "+00", minutes = "00"] = /^([+-]\d\d):?(\d\d)?$/.exec(zone) ?? [];
+  const timeMs = Date.parse(`${local}${hours}:${minutes}`);
+  // `Date.parse` turns February 30 into a day of March.
+  if (Number.isNaN(timeMs) || !new Date(`${local}Z`).toISOString().startsWith(local)) throw invalid(`${shown} is not a valid time`);
+  if (timeMs < 0) throw invalid(`${shown} is before 1970, where the times of records begin`);
+  return BigInt(timeMs);
 }
 
 function fromTopicRecord({ partition, timestamp, key, value, headers, headerCount }: JsonObject): JsonObject {

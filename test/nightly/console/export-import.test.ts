@@ -146,3 +146,21 @@ check("an export has the range or the search of the page, and one that breaks of
   expect(await shell(`if curl -s ${url} >cut.ndjson; then echo complete; fi; tail -1 cut.ndjson`)).toStartWith('{"exportFailed":');
   await expect(shell("weir produce some --format json <cut.ndjson")).rejects.toThrow(/broke off.*no record was stored/);
 });
+
+check("the lines of kcat -J are imported byte for byte, by the command and by the console", async () => {
+  for (const name of ["for-kcat", "kcat-command", "kcat-console"]) await createTopic(name, PARTITIONS.length, { "retention.ms": "-1" });
+  await createTopic("appended", 1, { "message.timestamp.type": "LogAppendTime" });
+  await Bun.write(join(folder, "bytes"), Buffer.concat([Uint8Array.from({ length: 256 }, (_, byte) => byte), Buffer.from("\\u00e9 é")]));
+  await shell(String.raw`put() { kcat -b $BROKER -P -t for-kcat -p ${PARTITIONS.at(-1)} "$@"; }
+    put -k $'\xff' -H a=1 -H a=é -H null -H empty= -H $'binary=\x80\x01' bytes
+    printf 'deleted:\n' | put -K: -Z; printf ':\n' | put -K:; printf 'Müller "x"\n' | put -H a=é
+    kcat -b $BROKER -CqeJ -t for-kcat >kcat.json; weir produce kcat-command --format json <kcat.json
+    echo v | kcat -b $BROKER -P -t appended; kcat -b $BROKER -CqeJ -t appended | tee appended.json | weir produce appended --format json`);
+  expect(await Bun.file(join(folder, "appended.json")).text()).toContain('"tstype":"logappend"');
+  await using tab = await Tab.open(browser, cluster.originOf(1));
+  await importFile(tab.page, "kcat-console", "kcat.json");
+  await tab.page.getByText("Imported 4 records").waitFor();
+  const source = await readWithKcat("for-kcat");
+  expect(source.toString()).toContain("deleted -1 ");
+  for (const topic of ["kcat-command", "kcat-console"]) expect(await readWithKcat(topic)).toEqual(source);
+});

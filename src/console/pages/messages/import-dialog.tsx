@@ -120,7 +120,7 @@ function ImportDialog({ topic, partitions, onImported, onClose }: ImportProps & 
         <div class="field">
           <label for={id}>File</label>
           <input id={id} type="file" class="messages-file" disabled={isBusy} onChange={(event) => choose(event.currentTarget.files?.[0])} />
-          <p class="small muted">Lines of JSON, as the console and weir consume export them. All lines are checked first.</p>
+          <p class="small muted">Lines of JSON, as the console, weir consume and kcat -J write them. All lines are checked first.</p>
         </div>
         <Checkbox
           label="Keep the partitions"

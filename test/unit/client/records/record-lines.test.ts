@@ -82,3 +82,31 @@ test.each([
 ])("%s is refused", (line, words) => {
   expect(() => parse(line)).toThrow(words);
 });
+
+test.each([
+  ["2026-05-01T12:00:00Z", 0],
+  ["2026-05-01t12:00z", 0],
+  ["2026-05-01 14:00:00+02", 0],
+  ["2026-05-01T06:30:00.5-0530", 500],
+  ["2026-05-01T12:00:01,123999999 UTC", 1123],
+  ["2026-05-01T14:00:00+02:00[Europe/Zurich]", 0],
+])("the time %s is imported", (timestamp, afterMs) => {
+  expect(parse(JSON.stringify({ value: "v", timestamp })).timestamp).toBe(BigInt(Date.UTC(2026, 4, 1, 12) + afterMs));
+});
+
+test.each([
+  ['{"value":"v","timestamp":"2026-05-01T12:00:00"}', "has no time zone"],
+  ['{"value":"v","timestamp":"2026-05-01"}', "has no time zone"],
+  ['{"value":"v","timestamp":"2026-02-30T12:00:00Z"}', "not a valid time"],
+  ['{"value":"v","timestamp":"2026-05-01T12:00:00+25:00"}', "not a valid time"],
+  ['{"value":"v","timestamp":"1969-12-31T23:59:59.999Z"}', "before 1970"],
+  ['{"payload":{"id":1}}', "without -s"],
+  ['{"payload":"text","value_schema_id":3}', "without -s"],
+  ['{"payload":"v","headers":["lone"]}', "names and values in turn"],
+  ['{"payload":"v","value":"w"}', 'unknown field "payload"'],
+  ['{"schema":null,"payload":"v"}', 'unknown field "schema"'],
+  ['{"payload":"\xff\\u00e9"}', "not UTF-8"],
+  ['{"value":"\xff"}', "not UTF-8"],
+])("%s is rejected", (line, words) => {
+  expect(() => parseRecordLine(Buffer.from(line, "latin1"))).toThrow(words);
+});

@@ -1,0 +1,36 @@
+/**
+ * Turns a line of `kcat -J` into the fields of `record-lines.ts`. kcat escapes only quotes, backslashes and control characters, and
+ * copies all other bytes. So the line of a binary record is not UTF-8.
+ */
+import { type JsonObject, tryParseJson } from "../../base/text/json.ts";
+
+const DECODED_FIELDS = ["key_schema_id", "value_schema_id", "key_error", "payload_error"];
+const OWN_FIELDS = ["value", "valueBase64", "keyBase64", "timestamp"];
+const HIGH_ESCAPE = /\\u(?!00[0-7])/;
+
+export const isKcatLine = (fields: JsonObject): boolean => fields.payload !== undefined && OWN_FIELDS.every((name) => !(name in fields));
+
+/** For a line that is not UTF-8. Each character of the strings is one byte. Undefined: kcat has not written this line. */
+export function tryParseBinaryLine(json: Buffer): JsonObject | undefined {
+  const text = json.toString("latin1");
+  if (!text.startsWith("{") || HIGH_ESCAPE.test(text.replaceAll("\\\\", ""))) return undefined;
+  const parsed = tryParseJson(text) as JsonObject | undefined;
+  return parsed !== undefined && isKcatLine(parsed) ? parsed : undefined;
+}
+
+/** `isBinary`: the line is a result of `tryParseBinaryLine`. A string says what is wrong with the line. */
+export function fromKcatLine(line: JsonObject, isBinary: boolean): JsonObject | string {
+  const { key, payload, headers = [], ts, tstype: _type, broker: _broker, ...others } = line;
+  const isText = (part: unknown): boolean => part === null || typeof part === "string";
+  if (DECODED_FIELDS.some((name) => name in line) || !isText(key ?? null) || !isText(payload))
+    return "its key or payload was decoded, so the line lacks the bytes; run `kcat -J` again without -s";
+  if (!Array.isArray(headers) || headers.length % 2 === 1 || !headers.every(isText))
+    return 'beside payload, headers must be names and values in turn, such as ["k", "v"]';
+  const toField = (name: string, text: unknown): JsonObject =>
+    isBinary && typeof text === "string" ? { [`${name}Base64`]: Buffer.from(text, "latin1").toBase64() } : { [name]: text };
+  const pairs = Array.from({ length: headers.length / 2 }, (_, at) => ({
+    ...toField("key", headers[2 * at]),
+    ...toField("value", headers[2 * at + 1]),
+  }));
+  return { ...others, ...toField("key", key), ...toField("value", payload), headers: pairs, timestamp: ts };
+}
