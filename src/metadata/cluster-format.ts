@@ -43,6 +43,8 @@ export const FORMAT_LEVELS = {
   clouds: 15,
   /** Tenants and ACLs for groups. An older release would not keep members inside, and would not obey the DENY of a group. */
   tenants: 16,
+  /** The subject of a table's records without a schema id. An older release would write rows without their columns. */
+  tableSchemas: 16,
   /** Topics that check values against their schemas. An older release would store any value. */
   schemaCheck: 16,
 } as const;
@@ -89,6 +91,7 @@ const TOPIC_SETTING_FEATURES: Readonly<Record<string, FormatFeature>> = {
   "weir.schema.registry": "registry",
   "weir.schema.check": "schemaCheck",
   ...Object.fromEntries(["", ".name", ".interval.ms", ".history.ms", ".retention.ms"].map((end) => [`weir.table${end}`, "tables"])),
+  ...Object.fromEntries(["key.schema", "key.message", "value.schema", "value.message"].map((end) => [`weir.table.${end}`, "tableSchemas"])),
   "confluent.key.schema.validation": "registry",
   "confluent.key.subject.name.strategy": "registry",
   "confluent.value.schema.validation": "registry",

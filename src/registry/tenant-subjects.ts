@@ -79,6 +79,15 @@ export class TenantSubjects {
     return exists(inContext) || !exists(adopted) ? inContext : adopted;
   }
 
+  /** For a broker: the stored name of a subject in the settings of `topic`. Undefined: the two have different tenants. */
+  readForTopic(topic: string, written: string, state?: RegistryState): string | undefined {
+    const tenant = this.findTenantOfTopic(topic);
+    const isShort = tenant !== undefined && !written.startsWith(":.") && this.findTenant(written) !== tenant;
+    const named = isShort ? qualify(written, toTenantContext(tenant)) : written;
+    const subject = this.read((isShort ? this.#findTwin(named) : undefined) ?? named, state);
+    return this.findTenant(subject) === tenant ? subject : undefined;
+  }
+
   /** The name that `read` turns into `subject`. */
   show(subject: string, state: RegistryState): string {
     if (this.member === undefined) return subject;

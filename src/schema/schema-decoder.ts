@@ -23,7 +23,7 @@ export interface SchemaDecoder {
   /** Answers the text of the changed schema. */
   changeTags(schema: SchemaSource, changes: readonly TagChange[]): Promise<string>;
   /** A record that is wrong or too costly has a problem, and does not affect the others. */
-  decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<readonly Converted<string>[]>;
+  decode(schema: SchemaSource, payloads: readonly Uint8Array[], messageName?: string): Promise<readonly Converted<string>[]>;
   encode(schema: SchemaSource, texts: readonly string[], messageName?: string): Promise<readonly Converted<Uint8Array>[]>;
   makeExample(schema: SchemaSource, messageName?: string): Promise<string>;
   /** Ends the process. Open and later calls reject. */

@@ -120,8 +120,8 @@ export interface SchemaFormat<Parsed> {
   listNames(schema: Parsed): string[];
   locateMaps?(schema: Parsed): MapPositions;
   openTags(schema: Parsed): TaggedSchema;
-  /** JSON text on one line. No number is rounded. */
-  decode(schema: Parsed, payload: Uint8Array): string;
+  /** JSON text on one line. No number is rounded. With `messageName`, a Protobuf payload has no indexes, and no undeclared field. */
+  decode(schema: Parsed, payload: Uint8Array, messageName?: string): string;
   /** Accepts what `decode` returns. `messageName` chooses among Protobuf's messages, by name or by indexes such as "1.0". The default is the first one. */
   encode(schema: Parsed, json: string, messageName?: string): Uint8Array;
   /** JSON text for `encode`, for a person to fill in. */

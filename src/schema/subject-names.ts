@@ -39,3 +39,11 @@ export function findSubjectFault(subject: string, mayBeContext = false): string 
   if (qualify(subject, DEFAULT_CONTEXT) !== subject) return "it names the default context twice";
   return undefined;
 }
+
+/** "SUBJECT", "SUBJECT:3" or "SUBJECT:latest". The colons of a context belong to the subject. Undefined: no version has that number. */
+export function trySplitVersion(text: string): { readonly subject: string; readonly version: number | "latest" | undefined } | undefined {
+  const [, subject, version] = /^(.+):(\d+|latest)$/s.exec(text) ?? [];
+  if (subject === undefined || /^:\.[^:]*$/.test(subject)) return { subject: text, version: undefined };
+  if (version === "latest") return { subject, version };
+  return Number(version) >= 1 && Number(version) < 2 ** 31 ? { subject, version: Number(version) } : undefined;
+}

@@ -3,10 +3,14 @@ import {
   type ConfiguredTopic,
   findTopicTableError,
   isTableSetting,
+  readSchemaChoice,
   readTableMode,
   readTableName,
   TABLE_NAME_SETTING,
+  TABLE_PARTS,
   TABLE_SETTING,
+  toMessageSetting,
+  toSchemaSetting,
 } from "../../config/tables/topic-table.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
@@ -14,6 +18,8 @@ import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
 import { TABLE_POINTERS } from "../../metadata/tables/table-pointers.ts";
 import { findForeignTableName } from "../../metadata/tables/tenant-tables.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { TenantSubjects } from "../../registry/tenant-subjects.ts";
+import { findSubjectFault, trySplitVersion } from "../../schema/subject-names.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, READ_TABLE, RIGHTS } from "../rights.ts";
@@ -56,6 +62,8 @@ export function findTableChangeError(
   }
   const message = findTopicTableError(wanted);
   if (message !== undefined) return invalid(message);
+  const schemaError = findSchemaChoiceError(image, wanted, changed, rights);
+  if (schemaError !== undefined) return schemaError;
   const isNewName = readTableMode(current) === undefined || readTableName({ name, configs: current }) !== readTableName(wanted);
   // An undeletion uses the name also while the table is off. The table of an adopted topic keeps the name that it has.
   const isBound = TABLE_BINDINGS.get(image, image.getTopic(name)?.topicId ?? "")?.name === readTableName(wanted);
@@ -64,6 +72,29 @@ export function findTableChangeError(
   if (foreign !== undefined) return invalid(`${foreign.cause}. ${foreign.remedy}.`);
   const holder = isOn && isNewName ? findNameHolder(image, wanted) : undefined;
   return holder === undefined ? undefined : nameTaken(wanted, rights.isVisible(holder) ? holder : undefined);
+}
+
+/** A broker reads the chosen subject, and the table's columns show it. So the client must have the permission to read it. */
+function findSchemaChoiceError(
+  image: ImageView,
+  topic: ConfiguredTopic,
+  changed: readonly string[],
+  rights: TopicRights,
+): ApiError | undefined {
+  for (const part of TABLE_PARTS) {
+    const [setting, choice] = [toSchemaSetting(part), readSchemaChoice(topic.configs, part)];
+    if (choice === undefined || !(changed.includes(setting) || changed.includes(toMessageSetting(part)))) continue;
+    const written = trySplitVersion(choice.schema)?.subject;
+    const fault = written === undefined ? "a version is a number of at least 1, or latest" : findSubjectFault(written);
+    if (fault !== undefined) return invalid(`${setting} must be SUBJECT or SUBJECT:VERSION, and ${fault}.`);
+    const names = new TenantSubjects(image, "broker");
+    const subject = names.readForTopic(topic.name, written!);
+    if (subject === undefined) return invalid(`The subject of ${setting} must have the same tenant as topic ${topic.name}.`);
+    const resource = names.toResourceName(subject);
+    if (!rights.mayRead(resource))
+      return { code: READ_TABLE.refusal, message: `${setting} needs READ on topic ${resource}, because a table shows its schema.` };
+  }
+  return undefined;
 }
 
 /** The table of a topic that is off keeps its name. What is missed here, because it happens at the same time, stops the later table. */

@@ -2,7 +2,8 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { tryParseJson } from "../../base/text/json.ts";
-import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { escapeControls, keepTrouble, mistake, Trouble } from "../../base/trouble.ts";
+import { describeAmbiguity, isLikelyId, pickMessage } from "../../schema/chosen-schema.ts";
 import type { SchemaSource, SchemaType } from "../../schema/schema.ts";
 import type { Converted, SchemaDecoder } from "../../schema/schema-decoder.ts";
 import {
@@ -27,11 +28,37 @@ export interface CodedRecord {
 
 export type Decoded =
   /** `json` is valid JSON on one line. `id` is the GUID if the registry names no id for it. INTERNAL is a coordinator's record, and has no id. */
-  | { readonly kind: "decoded"; readonly json: string; readonly id: SchemaId | undefined; readonly type: SchemaType | "INTERNAL" }
+  | {
+      readonly kind: "decoded";
+      readonly json: string;
+      readonly id: SchemaId | undefined;
+      readonly type: SchemaType | "INTERNAL";
+      readonly chosen?: ChosenSchema;
+    }
   /** It is null, or names no schema. */
   | { readonly kind: "plain" }
   /** `outage`: the registry or the decoder has failed, and the record may be sound. */
-  | { readonly kind: "problem"; readonly problem: string; readonly id: SchemaId | undefined; readonly outage?: Trouble };
+  | {
+      readonly kind: "problem";
+      readonly problem: string;
+      readonly id: SchemaId | undefined;
+      readonly outage?: Trouble;
+      readonly chosen?: ChosenSchema;
+    };
+
+/** What a user chooses for keys or values that have no schema id. */
+export interface SubjectChoice {
+  readonly subject: string;
+  readonly version: VersionName;
+  readonly message: string | undefined;
+}
+
+/** A result has it if this schema was used, and not an id of the record. */
+export interface ChosenSchema extends SubjectChoice {
+  readonly version: number;
+  readonly id: number;
+  readonly source: SchemaSource;
+}
 
 /** `subject` beside an id chooses its context. */
 export type SchemaChoice = { readonly subject: string; readonly version: VersionName } | { readonly subject: string; readonly id: number };
@@ -53,7 +80,6 @@ const PLAIN: Decoded = { kind: "plain" };
 const ANY_JSON: SchemaSource = { type: "JSON", text: "true", references: [] };
 /** Binary data can look like ids, and then each record has another one. */
 const MAX_MISSES_OF_A_CALL = 32;
-const MAX_LIKELY_ID = 2 ** 24;
 /** So long a schema that could not be read is not asked for again. */
 const FAILURE_KEPT_MS = 10_000;
 /** These keep a call far below the decoder's limits for time and output. */
@@ -81,7 +107,13 @@ export function isUndecoded(result: Decoded, bytes: Uint8Array | null): boolean 
   const named = readSchemaId(bytes);
   if (named !== result.id || named === undefined) return true;
   if (typeof named !== "number") return result.outage !== undefined;
-  return named > 0 && (result.outage !== undefined || (named < MAX_LIKELY_ID && bytes.length !== 8));
+  return named > 0 && (result.outage !== undefined || (isLikelyId(named) && bytes.length !== 8));
+}
+
+const nameVersion = ({ subject, version }: SubjectChoice): string => `version ${version} of ${escapeControls(subject)}`;
+
+function toChosenProblem(chosen: ChosenSchema, problem: string, outage?: Trouble): Decoded {
+  return { kind: "problem", id: undefined, chosen, problem: `${nameVersion(chosen)}: ${problem}`, ...(outage && { outage }) };
 }
 
 function fromInternal(result: Converted<string> | undefined): Decoded {
@@ -121,8 +153,55 @@ export class RecordCodec {
   }
 
   /** A result for each record. It does not reject. The records' memory must stay untouched until it settles. */
-  async decode(topic: string, part: RecordPart, records: readonly CodedRecord[]): Promise<Decoded[]> {
+  async decode(topic: string, part: RecordPart, records: readonly CodedRecord[], chosen?: ChosenSchema): Promise<Decoded[]> {
     if (hasInternalFormat(topic)) return records.map((record) => fromInternal(decodeInternal(topic, part, record)));
+    return chosen === undefined ? this.#decodeByIds(topic, part, records) : this.#decodeByChoice(topic, part, records, chosen);
+  }
+
+  /** Rejects with a Trouble if the schema cannot be read, or lacks the message. */
+  async choose(topic: string, choice: SubjectChoice): Promise<ChosenSchema> {
+    const reject = (message: string) => mistake("invalid-subject", message);
+    if (hasInternalFormat(topic)) throw reject(`the records of ${topic} have Kafka's own format, so no subject applies`);
+    const found = await this.#registry.readVersion(choice.subject, choice.version);
+    const chosen = { ...choice, version: found.version, id: found.id, source: await this.#schemas.resolve(found.subject, found) };
+    const { type } = chosen.source;
+    if (type !== "PROTOBUF" && choice.message !== undefined)
+      throw reject(`only Protobuf has messages, and ${nameVersion(chosen)} is ${type}`);
+    if (type !== "PROTOBUF") return chosen;
+    const picked = pickMessage(await this.#getDecoder().listNames(chosen.source), choice.message);
+    if ("problem" in picked) throw reject(`${nameVersion(chosen)} ${escapeControls(picked.problem)}`);
+    return { ...chosen, message: picked.name };
+  }
+
+  /** `schema/chosen-schema.ts` has the rules. */
+  async #decodeByChoice(topic: string, part: RecordPart, records: readonly CodedRecord[], chosen: ChosenSchema): Promise<Decoded[]> {
+    const hasHeader = ({ headers }: CodedRecord) => headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value != null;
+    const tried = records.flatMap((record, index) => (record[part] === null || hasHeader(record) ? [] : [{ index, data: record[part] }]));
+    const payloads = tried.map(({ data }) => data);
+    const converted = await this.#convert(chosen.source, payloads, chosen.message).catch(keepTrouble);
+    const byChoice = new Map(
+      tried.map(({ index }, at): [number, Decoded] => {
+        if (converted instanceof Trouble)
+          return [index, toChosenProblem(chosen, converted.message, isOutage(converted) ? converted : undefined)];
+        const result = converted[at]!;
+        if ("problem" in result) return [index, toChosenProblem(chosen, result.problem)];
+        return [index, { kind: "decoded", json: result.value, id: chosen.id, type: chosen.source.type, chosen }];
+      }),
+    );
+    const needsLookup = (record: CodedRecord, index: number) =>
+      byChoice.get(index)?.kind !== "decoded" || isLikelyId(readSchemaId(record[part]!));
+    const named = records.map((record, index) => (needsLookup(record, index) ? record : { ...record, [part]: null }));
+    return (await this.#decodeByIds(topic, part, named)).map((byId, index) => {
+      const plain = byChoice.get(index);
+      if (plain === undefined || byId.kind === "plain") return plain ?? byId;
+      if (byId.kind === "decoded") return plain.kind === "decoded" ? toChosenProblem(chosen, describeAmbiguity(byId.id!)) : byId;
+      if (byId.outage !== undefined) return byId;
+      // The user may lack the permission for that schema, or it is deleted.
+      return plain.kind === "problem" && isLikelyId(byId.id) ? { ...plain, problem: `${plain.problem} By its id, ${byId.problem}` } : plain;
+    });
+  }
+
+  async #decodeByIds(topic: string, part: RecordPart, records: readonly CodedRecord[]): Promise<Decoded[]> {
     const groups = new Map<SchemaId, Group>();
     const results = records.map((record, index): Decoded => {
       const data = record[part];
@@ -182,14 +261,20 @@ export class RecordCodec {
 
   async #decodeGroup(named: SchemaId, schema: LoadedSchema, payloads: readonly Uint8Array[]): Promise<Decoded[]> {
     const { source, id = named } = schema;
-    const results = await convertInSlices(payloads, (slice) =>
-      this.#getDecoder().decode(source.type === "JSON" ? ANY_JSON : source, slice),
+    return (await this.#convert(source, payloads)).map((result) =>
+      "value" in result
+        ? { kind: "decoded", json: result.value, id, type: source.type }
+        : { kind: "problem", id, problem: `schema ${id}: ${result.problem}` },
     );
-    return results.map((result) => {
-      // The decoder is not trusted, and callers put its text into their own JSON.
-      if ("value" in result && tryParseJson(result.value) !== undefined)
-        return { kind: "decoded", json: result.value, id, type: source.type };
-      return { kind: "problem", id, problem: `schema ${id}: ${"problem" in result ? result.problem : "the decoder gave no JSON"}` };
-    });
+  }
+
+  async #convert(source: SchemaSource, payloads: readonly Uint8Array[], messageName?: string): Promise<Converted<string>[]> {
+    const results = await convertInSlices(payloads, (slice) =>
+      this.#getDecoder().decode(source.type === "JSON" ? ANY_JSON : source, slice, messageName),
+    );
+    // The decoder is not trusted, and callers put its text into their own JSON.
+    return results.map((result) =>
+      "value" in result && tryParseJson(result.value) === undefined ? { problem: "the decoder gave no JSON" } : result,
+    );
   }
 }

@@ -9,6 +9,11 @@ const INTERVAL_SETTING = "weir.table.interval.ms";
 const HISTORY_SETTING = "weir.table.history.ms";
 export const TABLE_RETENTION_SETTING = "weir.table.retention.ms";
 
+type Part = "key" | "value";
+export const TABLE_PARTS: readonly Part[] = ["key", "value"];
+export const toSchemaSetting = (part: Part): string => `${TABLE_SETTING}.${part}.schema`;
+export const toMessageSetting = (part: Part): string => `${TABLE_SETTING}.${part}.message`;
+
 const DEFAULT_INTERVAL_MS = 60_000;
 const DEFAULT_HISTORY_MS = 6 * 3_600_000;
 /** A table's folder has the name and a UUID, and a file system takes 255 bytes. */
@@ -69,6 +74,22 @@ export const TOPIC_TABLE_SETTINGS: readonly TopicSetting[] = [
     check: (value) => (value === -1n || Number(value) > 0 ? undefined : "Value must be at least 1, or -1 for no limit"),
     doc: "Removes the files of an append table whose newest row is older. -1: no limit.",
   },
+  ...TABLE_PARTS.flatMap((part): TopicSetting[] => [
+    {
+      ...OWN,
+      name: toSchemaSetting(part),
+      type: "string",
+      defaultValue: "",
+      doc: `SUBJECT or SUBJECT:VERSION. The table decodes ${part}s without a schema id by it.`,
+    },
+    {
+      ...OWN,
+      name: toMessageSetting(part),
+      type: "string",
+      defaultValue: "",
+      doc: `The Protobuf message of those ${part}s. It is needed if the schema has several.`,
+    },
+  ]),
 ];
 
 /** Also true for a key with that prefix that is no setting. */
@@ -104,10 +125,21 @@ export function readTopicTable(topic: ConfiguredTopic): TopicTable | undefined {
   };
 }
 
+/** For keys or values without a schema id. `schema` is SUBJECT or SUBJECT:VERSION. Undefined: none is chosen. */
+export function readSchemaChoice(
+  configs: ConfiguredTopic["configs"],
+  part: Part,
+): { schema: string; message: string | undefined } | undefined {
+  const schema = configs.get(toSchemaSetting(part))?.trim();
+  return schema ? { schema, message: configs.get(toMessageSetting(part))?.trim() || undefined } : undefined;
+}
+
 /** What is wrong with values that are right one by one. */
 export function findTopicTableError(topic: ConfiguredTopic): string | undefined {
   const table = readTopicTable(topic);
   if (table === undefined) return undefined;
+  const lone = TABLE_PARTS.find((part) => readWord(topic.configs, toMessageSetting(part)) && !readSchemaChoice(topic.configs, part));
+  if (lone !== undefined) return `${toMessageSetting(lone)} needs a subject. Set ${toSchemaSetting(lone)} too.`;
   if (!NAME.test(table.name)) {
     return `The topic's name is too long for a table. Set ${TABLE_NAME_SETTING} to at most ${MAX_NAME_LENGTH} characters.`;
   }

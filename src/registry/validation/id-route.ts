@@ -6,14 +6,18 @@
  * count, because old records have their ids. Both kinds of subject that begin with the topic's name count with any strategy. The ID
  * "latest" stands for the latest version of TOPIC-PART, if that is a JSON Schema.
  *
+ * `GET /validation/chosen/source` has `topic`, and the `schema` and `message` of its settings. The response also has `chosen`. An alias is
+ * not followed, because the permission was checked for the subject that the setting names.
+ *
  * The topic of a tenant has its subjects in the tenant's context, under its short name. Subjects of the default context count too if they
  * begin with its stored name. No topic gets the schema of a tenant that is not its own, not even by an alias.
  *
  * A refusal names only the subject that was expected. The producer may have no right to learn of others, or of the schema's names.
  */
 import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
+import { pickMessage } from "../../schema/chosen-schema.ts";
 import type { SchemaSource } from "../../schema/schema.ts";
-import { DEFAULT_CONTEXT, qualify } from "../../schema/subject-names.ts";
+import { DEFAULT_CONTEXT, qualify, trySplitVersion } from "../../schema/subject-names.ts";
 import { quote, RegistryError } from "../registry-error.ts";
 import { getText, type RouteRequest, type Routes } from "../routes/route.ts";
 import type { Version } from "../state/registry-state.ts";
@@ -88,8 +92,27 @@ async function judgeId(request: RouteRequest): Promise<{ readonly refusal?: stri
   return refuse(`subject ${quote(`${starts[0]}NAME`)}, where NAME is the full name of its record (${strategy})`);
 }
 
+async function showChosen(request: RouteRequest) {
+  const { state, names } = request;
+  const [topic = "", schema = "", message] = ["topic", "schema", "message"].map((name) => getText(request, name));
+  const { subject: written = schema, version: number = "latest" } = trySplitVersion(schema) ?? {};
+  const subject = names.readForTopic(topic, written, state);
+  const versions = subject === undefined ? [] : state.getVersions(subject);
+  const found = number === "latest" ? versions.findLast(isLive) : versions.find(({ version }) => version === number);
+  const missing = (text: string) => new RegistryError("SCHEMA_NOT_FOUND", text);
+  if (found === undefined) throw missing(`Subject ${quote(written)} has no version${number === "latest" ? "" : ` ${number}`}.`);
+  const name = `Version ${found.version} of ${quote(written)}`;
+  const source = toSource(state, found.subject, found.content);
+  if (source.type !== "PROTOBUF" && message) throw missing(`Only Protobuf has messages. ${name} is ${source.type}.`);
+  if (source.type !== "PROTOBUF") return { source, chosen: { name } };
+  const picked = pickMessage(await listNames(request, found), message || undefined);
+  if ("problem" in picked) throw missing(`${name} ${picked.problem}.`);
+  return { source, chosen: { name, message: picked.name } };
+}
+
 async function showSource(request: RouteRequest): Promise<{ readonly source: SchemaSource }> {
   const question = readQuestion(request);
+  if (request.parameter === "chosen") return showChosen(request);
   const { part, strategy, prefixes, scope, isUsable } = question;
   const { state, parameter } = request;
   const subjects = prefixes.map((prefix) => prefix + part);

@@ -109,7 +109,7 @@ function perform(task: Task, parsed: readonly Parsed[], record: Buffer): Uint8Ar
       return limit(format.makeExample?.(schema, task.messageName) ?? "null", MAX_LIST_BYTES);
     case "decode":
       // A copy, so that a format cannot read into the next record.
-      return limit(format.decode(schema, new Uint8Array(record)), MAX_VALUE_BYTES);
+      return limit(format.decode(schema, new Uint8Array(record), task.messageName), MAX_VALUE_BYTES);
     case "encode":
       return limit(format.encode(schema, record.toString(), task.messageName), MAX_VALUE_BYTES);
   }

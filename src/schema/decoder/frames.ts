@@ -32,7 +32,8 @@ export type Task =
   | { readonly verb: "print"; readonly form: SchemaForm }
   | { readonly verb: "compare"; readonly direction: Direction; readonly policy?: Policy | undefined }
   | { readonly verb: "changeTags"; readonly changes: readonly TagChange[] }
-  | { readonly verb: "listNames" | "listFields" | "listTags" | "locateMaps" | "decode" }
+  | { readonly verb: "listNames" | "listFields" | "listTags" | "locateMaps" }
+  | { readonly verb: "decode"; readonly messageName?: string | undefined }
   | { readonly verb: "encode" | "makeExample"; readonly messageName: string | undefined };
 
 export const countSchemas = ({ verb }: Task): number => (verb === "compare" ? 2 : 1);

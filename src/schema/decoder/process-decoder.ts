@@ -73,8 +73,8 @@ export class ProcessDecoder implements SchemaDecoder {
     return this.#ask({ verb: "changeTags", changes }, [schema], String);
   }
 
-  decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<readonly Converted<string>[]> {
-    return this.#run({ verb: "decode" }, [schema], payloads, (body) => {
+  decode(schema: SchemaSource, payloads: readonly Uint8Array[], messageName?: string): Promise<readonly Converted<string>[]> {
+    return this.#run({ verb: "decode", messageName }, [schema], payloads, (body) => {
       if (body.includes(0x0a)) throw new BrokenProtocol("a record of several lines");
       return body.toString();
     });

@@ -1,6 +1,7 @@
 /** One attempt at a `ConvertJob`: the partitions take turns, one worker converts their batches, and its counts are compared with the log's. */
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
+import { readSchemaChoice, TABLE_PARTS } from "../../config/tables/topic-table.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findEvolutionError } from "../../schema/columns/check-evolution.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
@@ -62,7 +63,17 @@ export class ConvertAttempt {
     );
     const fit = (bytes: number, share: number): number => history.getScale(this.#startMs) * Math.min(bytes, share * limits.memoryBytes);
     const sizes = { rowGroupBytes: fit(ROW_GROUP_BYTES, 1 / 16), fileBytes: fit(TARGET_FILE_BYTES, 1 / 8), keyBytes: fit(Infinity, 1 / 8) };
-    this.task = { mode, schema, ...sizes, path: this.#files.path, files: job.files, keyForms: job.keys?.forms, isProbe: false };
+    const chosenParts = TABLE_PARTS.filter((part) => readSchemaChoice(topic.configs, part) !== undefined);
+    this.task = {
+      mode,
+      schema,
+      chosenParts,
+      ...sizes,
+      path: this.#files.path,
+      files: job.files,
+      keyForms: job.keys?.forms,
+      isProbe: false,
+    };
   }
 
   /** Rejects with a Trouble or BrokenProtocol. */

@@ -1,4 +1,5 @@
 /** Runs a `ConvertJob` at the owner. If its worker is exhausted, it finds the cause and tries again, but only as far as it had come. */
+import { readTableMode } from "../../config/tables/topic-table.ts";
 import { WorkerExhausted } from "../worker/worker-process.ts";
 import { ConvertAttempt } from "./convert-attempt.ts";
 import { findCulprits, keepExhaustion } from "./find-culprits.ts";
@@ -10,7 +11,8 @@ const MAX_ATTEMPTS = 4;
 export async function runConvertJob(job: ConvertJob, context: JobContext): Promise<JobResult> {
   const { clock, history, logger, metadata, meters, schemas } = context;
   const { topicId } = job.table;
-  if (metadata.image.getTopicById(topicId) === undefined) await metadata.readOn();
+  // The settings that have turned the table on may also choose its schemas.
+  if (readTableMode(metadata.image.getTopicById(topicId)?.configs ?? new Map()) === undefined) await metadata.readOn();
   const topic = metadata.image.getTopicById(topicId);
   if (topic === undefined) return { partitions: [], added: [], removed: [], gaps: [], errorRows: 0 };
   const findSchema = schemas.open(topic);

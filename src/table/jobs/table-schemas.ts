@@ -4,6 +4,7 @@ import { LruCache } from "../../base/collections/lru-cache.ts";
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
+import { readSchemaChoice, toMessageSetting, toSchemaSetting } from "../../config/tables/topic-table.ts";
 import { findSubjectStrategy, getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS } from "../../metadata/links/link-tables.ts";
@@ -13,6 +14,7 @@ import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { RegistryErrorCodes } from "../../protocol/registry-request.ts";
 import type { RegistryPort } from "../../registry/registry.ts";
 import { RecentRefusals } from "../../schema/decoder/recent-refusals.ts";
+import type { RecordPart } from "../../schema/wire-format.ts";
 import type { FoundSchema } from "../rows/row-builder.ts";
 import { encodeJson, type SchemaQuestion } from "../worker/messages.ts";
 
@@ -42,6 +44,11 @@ const hash = (found: Uint8Array): string => `${found.length} ${Bun.hash(found)}`
 const unavailable = (why: string): Trouble =>
   new Trouble({ code: "table-registry-unavailable", message: `the schemas of the records cannot be read: ${why}`, retryable: true });
 
+function readError(body: Uint8Array): { readonly code?: unknown; readonly message?: unknown } {
+  const response = tryParseJson(Buffer.from(body).toString());
+  return isObject(response) ? { code: response.error_code, message: response.message } : {};
+}
+
 export class TableSchemas {
   readonly #parts: TableSchemasParts;
   /** Only what ids stand for. The latest version and a refusal may change at any time. */
@@ -61,7 +68,8 @@ export class TableSchemas {
       // The topic `_schemas` may appear during the job.
       const hasRegistry = (await isThere) || this.#hasRegistry;
       if (!hasRegistry && question.id !== undefined) this.#checkCopy(topic);
-      const found = hasRegistry ? await this.#find(topic, question) : NO_SCHEMA;
+      const chosen = question.id === undefined ? await this.#findChosen(topic, question.part, hasRegistry) : undefined;
+      const found = chosen ?? (hasRegistry ? await this.#find(topic, question) : NO_SCHEMA);
       const refusal = this.#condemned.tryGet(() => hash(found));
       return refusal === undefined ? found : refuse(refusal);
     };
@@ -103,6 +111,24 @@ export class TableSchemas {
     throw unavailable(`a schema id is not known, and its link does not copy ${SCHEMAS_TOPIC} at present`);
   }
 
+  /** Undefined: the topic's settings choose no schema. If it cannot be found, the table waits, so that a typing error costs no rows. */
+  async #findChosen(topic: TopicView, part: RecordPart, hasRegistry: boolean): Promise<Uint8Array | undefined> {
+    const choice = readSchemaChoice(topic.configs, part);
+    if (choice === undefined) return undefined;
+    const remedy = `Register the schema, or correct ${toSchemaSetting(part)} and ${toMessageSetting(part)}`;
+    if (!hasRegistry) throw unavailable(`the schema registry is off or empty. ${remedy}`);
+    const query = new URLSearchParams({ topic: topic.name, schema: choice.schema, message: choice.message ?? "" });
+    const { status, body } = await this.#parts.registry.ask(
+      { method: "GET", target: `/validation/chosen/source?${query}`, body: NO_SCHEMA },
+      "broker",
+    );
+    if (status === 200) return body;
+    const { code, message } = readError(body);
+    throw unavailable(
+      code === RegistryErrorCodes.SCHEMA_NOT_FOUND ? `${message} ${remedy}` : `the schema registry has answered ${status}: ${message}`,
+    );
+  }
+
   /** The records of a fork have the subjects of its sources. */
   async #find(topic: TopicView, question: SchemaQuestion): Promise<Uint8Array> {
     let refusal: string | undefined;
@@ -131,8 +157,7 @@ export class TableSchemas {
       if (id !== undefined) this.#cache.set(key, { found: body, askedMs }, ENTRY_BYTES + key.length + body.buffer.byteLength);
       return body;
     }
-    const answer = tryParseJson(Buffer.from(body).toString());
-    const { error_code: code, message } = isObject(answer) ? answer : ({} as Record<string, unknown>);
+    const { code, message } = readError(body);
     if (code === RegistryErrorCodes.SCHEMA_NOT_FOUND) return String(message);
     if (UNUSABLE.includes(code)) return refuse(`The schema of the ${part} cannot be used. ${message}`);
     throw unavailable(`the schema registry has answered ${status}: ${message}`);

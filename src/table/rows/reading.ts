@@ -33,7 +33,18 @@ interface Shapes {
   readonly source: Shape | undefined;
 }
 
+/** For a schema that the topic's settings choose. */
+export interface ChosenCheck {
+  /** It begins a sentence. */
+  readonly name: string;
+  /** Its records can begin as a schema id does. */
+  readonly isAvro: boolean;
+  /** Why the schema does not explain all bytes. It is slow. */
+  findMisfit(bytes: Uint8Array): string | undefined;
+}
+
 export class Reading {
+  chosen: ChosenCheck | undefined;
   /** Those of the record's schema. */
   readonly fields: TopFields;
   /** The `_kafka_*` columns that describe such a record. A table that has no room for them goes without. */
@@ -114,6 +125,18 @@ export class Reading {
 
   /** Fills the columns of the next row. A string says why the bytes do not fit the schema, and nothing is added then. */
   read(cursor: Cursor): string | undefined {
+    const { chosen } = this;
+    if (chosen === undefined) return this.#fill(cursor);
+    const { bytes, at, end } = cursor;
+    let problem = this.#fill(cursor);
+    if (problem === undefined && this.#rows.state.isPartial) {
+      problem = chosen.findMisfit(bytes.subarray(at, end));
+      if (problem !== undefined) this.undo();
+    }
+    return problem && `${chosen.name}: ${problem}`;
+  }
+
+  #fill(cursor: Cursor): string | undefined {
     const { state, count } = this.#rows;
     for (const struct of this.#outerStructs) struct.count = 0;
     this.#operation?.clear();

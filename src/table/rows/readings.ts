@@ -1,5 +1,7 @@
 /** Finds the schema of a key or of a value, and keeps what it has prepared for each. */
+import { decodeRecord } from "../../schema/avro/decode.ts";
 import { parseSchema } from "../../schema/avro/parse.ts";
+import { describeAmbiguity, isLikelyId } from "../../schema/chosen-schema.ts";
 import { createAvroShape } from "../../schema/columns/avro/avro-shape.ts";
 import { MAX_FIELDS } from "../../schema/columns/column-types.ts";
 import { Cursor } from "../../schema/columns/cursor.ts";
@@ -13,11 +15,12 @@ import { jsonFormat } from "../../schema/json/json-format.ts";
 import type { LinkedSchema } from "../../schema/protobuf/link/link.ts";
 import type { MessageType } from "../../schema/protobuf/model.ts";
 import { protobufFormat } from "../../schema/protobuf/protobuf-format.ts";
+import { demandDeclaredFields, findMessage } from "../../schema/protobuf/records/records.ts";
 import { SchemaError, type SchemaSource } from "../../schema/schema.ts";
 import { measureSchemaId, type RecordPart, readSchemaId, SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 import { findIdHeader } from "./id-header.ts";
 import { CHANGE_FIELDS, NO_CHANGE_EVENT, Reading, type Role } from "./reading.ts";
-import type { RecordView, RowOptions } from "./row-builder.ts";
+import type { Choice, RecordView, RowOptions } from "./row-builder.ts";
 import type { TableRows } from "./table-rows.ts";
 
 /** A string says why the part cannot be decoded. Undefined: it has no schema. */
@@ -48,6 +51,7 @@ export class Readings {
   readonly #role: Role;
   readonly #part: RecordPart;
   readonly #options: RowOptions;
+  readonly #isChosen: boolean;
   readonly #rows: TableRows;
   readonly #connect = new ConnectRecords();
   readonly #byId = new Map<SchemaId | undefined, Prepared>();
@@ -58,6 +62,7 @@ export class Readings {
     this.#role = options.mode === "debezium" && part === "value" ? "change" : part;
     this.#part = part;
     this.#options = options;
+    this.#isChosen = options.chosenParts?.includes(part) === true;
     this.#rows = rows;
   }
 
@@ -68,6 +73,11 @@ export class Readings {
     const { bytes, headerBounds } = record;
     const header = findIdHeader(record, this.#part);
     const id = header < 0 ? readSchemaId(bytes, start, end) : readSchemaId(bytes, headerBounds[header + 2], headerBounds[header + 3]);
+    const plain = this.#isChosen && header < 0 && id !== undefined ? this.#findDespiteId(id, bytes.subarray(start, end)) : undefined;
+    if (plain !== undefined) {
+      cursor.reset(bytes, start, end);
+      return plain;
+    }
     if (header < 0) cursor.reset(bytes, id === undefined ? start : start + measureSchemaId(id), end);
     else if (id === undefined) return `The header ${SCHEMA_ID_HEADERS[this.#part]} holds no schema id.`;
     else {
@@ -75,13 +85,28 @@ export class Readings {
       if (indexes.length === 0) cursor.reset(bytes, start, end);
       else cursor.reset(Buffer.concat([indexes, bytes.subarray(start, end)]), 0, indexes.length + end - start);
     }
+    const prepared = this.#getPrepared(id);
+    if (typeof prepared === "function") return prepared(cursor);
+    return prepared ?? (id === undefined ? this.#findConnectSchema() : undefined);
+  }
+
+  #getPrepared(id: SchemaId | undefined): Prepared {
     let prepared = this.#byId.get(id);
     if (prepared === undefined && !this.#byId.has(id)) {
       prepared = this.#prepare(id);
       this.#byId.set(id, prepared);
     }
-    if (typeof prepared === "function") return prepared(cursor);
-    return prepared ?? (id === undefined ? this.#findConnectSchema() : undefined);
+    return prepared;
+  }
+
+  /** For bytes that begin as an id does, by the rules of `schema/chosen-schema.ts`. Undefined: the id counts. */
+  #findDespiteId(id: SchemaId, bytes: Uint8Array): Found {
+    const reading = this.#getPrepared(undefined);
+    if (typeof reading !== "object" || !reading.chosen?.isAvro) return undefined;
+    const isRegistered = () => ["object", "function"].includes(typeof this.#getPrepared(id));
+    // If neither applies, the error names the chosen schema.
+    if (reading.chosen.findMisfit(bytes) !== undefined) return isRegistered() ? undefined : reading;
+    return isLikelyId(id) && isRegistered() ? `${reading.chosen.name}: ${describeAmbiguity(id)}` : reading;
   }
 
   #findConnectSchema(): Found {
@@ -103,7 +128,28 @@ export class Readings {
     const { text, references } = found.source;
     const characters = references.reduce((sum, reference) => sum + reference.text.length, text.length);
     this.#weight += Math.min(characters, MAX_SCHEMA_WEIGHT);
-    return this.#prepareSource(id === undefined ? "The latest schema" : `Schema ${id}`, found.source);
+    if (found.chosen !== undefined && found.source.type !== "JSON") return this.#prepareChosen(found.chosen, found.source);
+    return this.#prepareSource(found.chosen?.name ?? (id === undefined ? "The latest schema" : `Schema ${id}`), found.source);
+  }
+
+  #prepareChosen({ name, message: messageName }: Choice, { type, text, references, isLenient }: SchemaSource): Found {
+    const format = refuseErrors(name, () => {
+      if (type === "AVRO") {
+        const { root } = parseSchema(text, references);
+        return { shape: (scope: ShapeScope) => createAvroShape(root, scope), check: (bytes: Uint8Array) => decodeRecord(root, bytes) };
+      }
+      const schema = protobufFormat.parse(text, references, isLenient);
+      const message = findMessage(schema, messageName);
+      return {
+        shape: (scope: ShapeScope) => createProtobufShape(schema, message, scope),
+        check: (bytes: Uint8Array) => demandDeclaredFields(schema, message, bytes),
+      };
+    });
+    if (typeof format === "string") return format;
+    const reading = this.#createReading(name, format.shape);
+    if (typeof reading === "object")
+      reading.chosen = { name, isAvro: type === "AVRO", findMisfit: (bytes) => findFault(() => format.check(bytes)) };
+    return reading;
   }
 
   #prepareSource(subject: string, { type, text, references, isLenient }: SchemaSource): Prepared {
@@ -154,6 +200,16 @@ export class Readings {
     this.#byId.clear();
     this.#byConnectSchema.clear();
     this.#weight = 0;
+  }
+}
+
+function findFault(check: () => unknown): string | undefined {
+  try {
+    check();
+    return undefined;
+  } catch (error) {
+    if (error instanceof SchemaError) return error.message;
+    throw error;
   }
 }
 

@@ -20,13 +20,21 @@ export interface RecordView {
   headerBounds: Int32Array;
 }
 
+/** A schema that the topic's settings choose. `name` begins a sentence. `message` is a full name. */
+export interface Choice {
+  readonly name: string;
+  readonly message?: string;
+}
+
 /** With a refusal, a value becomes an error row, and a key stays untyped. Undefined: there is no schema, and the part stays raw. */
-export type FoundSchema = { readonly source: SchemaSource } | { readonly refusal: string } | undefined;
+export type FoundSchema = { readonly source: SchemaSource; readonly chosen?: Choice } | { readonly refusal: string } | undefined;
 
 export interface RowOptions {
   readonly mode: TableMode;
   readonly schema: TableSchema;
-  /** It may block, and the builder asks once for each pair, unless its cache overflows. Without an id: the latest version of the part's subject. */
+  /** The topic's settings choose a schema for these parts, where they have no id. */
+  readonly chosenParts?: readonly RecordPart[] | undefined;
+  /** It may block, and the builder asks once for each pair, unless its cache overflows. Without an id: the chosen or the latest schema. */
   findSchema(part: RecordPart, id: SchemaId | undefined): FoundSchema;
 }
 

@@ -36,13 +36,13 @@ export class Conversion {
   #isPreparing = false;
 
   constructor(task: ConvertTask, line: ParentLine, tools: WorkerTools) {
-    const { mode, schema } = task;
+    const { mode, schema, chosenParts } = task;
     this.#task = task;
     this.#line = line;
     this.#tools = tools;
     this.#records = new BatchRecords(tools.codecs);
     this.#keys = mode === "append" ? undefined : tools.parquet.createKeyChanges();
-    this.#builder = tools.createRowBuilder({ mode, schema, findSchema: (part, id) => this.#findSchema(part, id) });
+    this.#builder = tools.createRowBuilder({ mode, schema, chosenParts, findSchema: (part, id) => this.#findSchema(part, id) });
     this.#keyForms = new KeyForms(task.keyForms ?? [], (id) => this.#findSchema("key", id));
   }
 

@@ -46,6 +46,8 @@ export interface WorkerStart {
 
 export interface ConvertTask {
   readonly mode: TableMode;
+  /** As in `RowOptions`. */
+  readonly chosenParts?: readonly RecordPart[];
   readonly schema: TableSchema;
   readonly rowGroupBytes: number;
   readonly fileBytes: number;

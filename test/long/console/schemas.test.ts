@@ -136,3 +136,37 @@ check("the schemas of another registry are shown without a way to change them, a
   expect(await page.getByRole("button", { name: /New version|Delete|Change/ }).count()).toBe(0);
   await inspect(tab, "schemas-foreign-subject");
 });
+
+check("a user decodes and searches plain Protobuf by a subject, and the browser remembers it", async () => {
+  await brokers.post(1, "/topics", { name: "plain", partitions: 1 });
+  const schema = 'syntax = "proto3"; package shop; message Key { int32 id = 1; } message Order { int32 id = 1; string city = 2; }';
+  const body = JSON.stringify({ schemaType: "PROTOBUF", schema });
+  await fetch(`${brokers.originOf(1)}/registry/subjects/shop.proto/versions`, { method: "POST", body });
+  const lines = ["\x08\x01\x12\x05Basel", "\x08\x02\x12\x04Chur", "\x08\x03\x20\x01"].map((value) => ({ value }));
+  await new HttpRecords(brokers.get(1)).postLines("plain", lines);
+  for (const width of [1440, 390]) {
+    await using tab = await Tab.open(browser, brokers.originOf(1), { width, expectedStatuses: [400] });
+    const { page } = tab;
+    const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
+    await page.goto("/topics/plain/messages");
+    await click("Decode by a subject");
+    await page.getByLabel("Value subject").fill("shop.proto");
+    await click("Decode");
+    await page.getByRole("alert").getByText("Choose one of shop.Key, shop.Order").waitFor();
+    await inspect(tab, `decode-dialog-${width}`);
+    await page.getByLabel("Value message").fill("Order");
+    await click("Decode");
+    await page.getByText("not decoded", { exact: true }).click();
+    await page.getByText("The record has field 4").waitFor();
+    await inspect(tab, `decode-list-${width}`);
+    await page.goto("/topics/plain/messages?view=record&partition=0&offset=1");
+    await page.getByRole("link", { name: "Protobuf, version 1" }).waitFor();
+    await page.goto("/topics/plain/messages");
+    await page.getByRole("searchbox").fill('"city":"Chur"');
+    await page.keyboard.press("Enter");
+    await page.getByText("saw only the bytes of 1 record").waitFor();
+    expect(await page.locator(".messages-list > li").allInnerTexts()).toEqual([expect.stringContaining("Chur")]);
+    await click("Stop decoding by a subject");
+    await page.locator(".messages-list").waitFor({ state: "detached" });
+  }
+});

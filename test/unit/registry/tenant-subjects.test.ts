@@ -237,3 +237,16 @@ test("a broker that forwards keeps the answers of each tenant apart", async () =
   expect(answers).toEqual([":.shop:orders-value", "orders-value", 40403, "orders-value", ":.shop:orders-value"]);
   expect(world.forwarded).toHaveLength(4);
 });
+
+test("the subject that a table chooses is one of its topic's tenant", async () => {
+  const { api, get } = await start();
+  await get(OPERATOR, "POST /subjects/:.shop:types/versions", ORDER);
+  await get(OPERATOR, "POST /subjects/shop.old-value/versions", PART);
+  for (const subject of [":.bank:secret", "secret"]) await get(OPERATOR, `POST /subjects/${subject}/versions`, SECRET);
+  const find = async (topic: string, schema: string) =>
+    /Order|Part|Secret/.exec((await api.ask(`GET /validation/chosen/source?topic=${topic}&schema=${schema}`)).text)?.[0];
+  for (const schema of ["types", "types:1", ":.shop:types"]) expect(await find("shop.t", schema)).toBe("Order");
+  for (const schema of ["old-value", "shop.old-value"]) expect(await find("shop.t", schema)).toBe("Part");
+  for (const schema of ["secret", ":.:secret", ":.bank:secret", "types:2"]) expect(await find("shop.t", schema)).toBeUndefined();
+  expect([await find("t", "secret"), await find("t", ":.bank:secret")]).toEqual(["Secret", undefined]);
+});

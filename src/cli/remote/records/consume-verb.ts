@@ -7,7 +7,8 @@ import { DECODER_CHOICES, type DecoderChoice, isDecoderChoice } from "../../../c
 import type { RecordSearch } from "../../../client/records/record-filter.ts";
 import { isStdoutClosed } from "../../stdout.ts";
 import { warn } from "../../terminal.ts";
-import type { BrokerFlags } from "../broker-session.ts";
+import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
+import type { ChoiceFlags } from "../schemas/chosen-schemas.ts";
 import { withRegistryOption } from "../schemas/schema-options.ts";
 import { collect, type Finish, makeRunner, parseCount, parseDuration, parseNumber, withBrokerOptions } from "../verb-options.ts";
 import type { Format, Rendering } from "./print-records.ts";
@@ -24,10 +25,11 @@ Examples:
   weir consume orders --group export --until-end          what is new since the last run
   weir consume jobs --share-group workers                 take records from a queue
   weir consume orders --decode | jq .id                   Avro, Protobuf and JSON Schema as JSON
+  weir consume orders --value-schema shop.proto --value-message Order
 
 The flags of kafka-console-consumer.sh work too.`;
 
-interface ConsumeFlags extends BrokerFlags {
+interface ConsumeFlags extends BrokerFlags, ChoiceFlags {
   readonly partition: readonly number[];
   readonly from?: string;
   readonly to?: string;
@@ -140,9 +142,24 @@ function checkGroupFlags({ group, shareGroup, last }: ConsumeFlags, searches: re
     throw usage("stdout is closed, so records would be committed that nobody has seen", "to discard them, redirect stdout to /dev/null");
 }
 
+function checkSchemaFlags(flags: ConsumeFlags, format: Format, searches: readonly RecordSearch[]): void {
+  for (const part of ["key", "value"] as const) {
+    if (flags[`${part}Schema`] === undefined) {
+      if (flags[`${part}Message`] !== undefined) throw usage(`--${part}-message needs a schema`, `add --${part}-schema`);
+    } else if (flags.decode === false || flags[`${part}Decoder`] !== undefined) {
+      throw usage(`--${part}-schema does not go with ${flags.decode === false ? "--no-decode" : `--${part}-decoder`}`, "use one of them");
+    }
+  }
+  if (flags.keySchema !== undefined && format === "value" && searches.every(({ type }) => type === "header"))
+    throw usage("keys are not printed, so --key-schema has no use", "add --format key-value");
+}
+
+const choosesSchema = ({ keySchema, valueSchema }: ConsumeFlags): boolean => (keySchema ?? valueSchema) !== undefined;
+
 function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly RecordSearch[]): void {
   checkGroupFlags(flags, searches);
   checkShareFlags(flags, searches);
+  checkSchemaFlags(flags, format, searches);
   if (flags.follow && (flags.untilEnd || flags.to !== undefined))
     throw usage(`--follow waits for new records, and ${flags.untilEnd ? "--until-end" : "--to"} does not`, "use one of them");
   if (flags.last !== undefined && !flags.follow && flags.timeoutMs !== undefined)
@@ -168,7 +185,12 @@ function readRendering(topic: string, flags: ConsumeFlags): Rendering {
   const { decode, schemaRegistry, keySeparator = "\t", nullMarker } = flags;
   const isTerminal = process.stdout.isTTY === true;
   const isForPeople = isTerminal || flags.format === "csv";
-  const decoding = (decode ?? schemaRegistry !== undefined) ? "needed" : decode === undefined && isForPeople ? "optional" : undefined;
+  const decoding =
+    (decode ?? (schemaRegistry !== undefined || choosesSchema(flags)))
+      ? "needed"
+      : decode === undefined && isForPeople
+        ? "optional"
+        : undefined;
   // The value of such a record does not say which group or transaction it is about.
   const usual = decoding !== undefined && /^__(consumer_offsets|transaction_state|share_group_state)$/.test(topic) ? "key-value" : "value";
   return {
@@ -218,7 +240,11 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
       "--decode",
       "print records with a schema and of __consumer_offsets as JSON (default: on a terminal, in csv, or with --schema-registry)",
     )
-    .option("--no-decode", "print and search them as they are");
+    .option("--no-decode", "print and search them as they are")
+    .option("--value-schema <subject[:version]>", "decode values without a schema id, such as plain Protobuf or Avro, by this schema")
+    .option("--value-message <name>", "its Protobuf message, if it has several")
+    .option("--key-schema <subject[:version]>", "the same for keys")
+    .option("--key-message <name>", "the Protobuf message of keys");
   withRegistryOption(verb)
     .addHelpText("after", EXAMPLES)
     .action((topic: string, flags: ConsumeFlags) => {
@@ -239,12 +265,16 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
         hasFrom: flags.from !== undefined,
         isCommitted: flags.isolation === "read_committed",
       };
+      const consume = async (session: BrokerSession, decodeBySchema?: Rendering["decodeBySchema"]) =>
+        group === undefined
+          ? (await import("./consume-command.ts")).consume(session, { ...common, ...range, decodeBySchema })
+          : (await import("../groups/share-consume.ts")).consumeShared(session, { ...common, group, acknowledge, decodeBySchema });
       return run(
         flags,
         async (session) =>
-          group === undefined
-            ? (await import("./consume-command.ts")).consume(session, { ...common, ...range })
-            : (await import("../groups/share-consume.ts")).consumeShared(session, { ...common, group, acknowledge }),
+          choosesSchema(flags)
+            ? (await import("../schemas/chosen-schemas.ts")).withChosenSchemas(session, topic, flags, (decode) => consume(session, decode))
+            : consume(session),
         rendering.decoding ?? (rendering.searches.length > 0 ? "optional" : undefined),
       );
     });

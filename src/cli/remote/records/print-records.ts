@@ -35,6 +35,8 @@ export interface Rendering {
   /** Whether records of internal topics and those that name a schema are shown as JSON. With "optional", a registry that fails causes only a warning. */
   readonly decoding: "needed" | "optional" | undefined;
   readonly decoders: Decoders;
+  /** Undefined: only the ids of the records name schemas. */
+  readonly decodeBySchema?: DecodeRecords | undefined;
   /** A record must match all of them. */
   readonly searches: readonly RecordSearch[];
   /** A search sees the JSON of records that name a schema, also if their bytes are printed. */
@@ -72,6 +74,7 @@ export class RecordPrinter {
   constructor(session: BrokerSession, args: Rendering) {
     this.#session = session;
     this.#args = args;
+    this.#decodeBySchema = args.decodeBySchema;
     this.#head = args.format === "csv" ? CSV_HEAD : "";
     this.#filters = args.searches.map((search) => {
       const filter = compileFilter(search);

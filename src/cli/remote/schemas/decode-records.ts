@@ -1,4 +1,4 @@
-/** `weir consume --decode`: keys and values that name a schema are shown as JSON. */
+/** `weir consume --decode`: keys and values that name a schema, or have a chosen one, are shown as JSON. */
 import { escapeControls } from "../../../base/trouble.ts";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import { type Decoded, isUndecoded, type RecordCodec } from "../../../client/registry/record-codec.ts";
@@ -15,7 +15,12 @@ export type DecodeRecords = (
 ) => Promise<readonly (DecodedPart | undefined)[]>;
 
 /** `isDemanded`: a program expects JSON, so the failure of the registry or the decoder ends the command. */
-export function decodeWith(codec: RecordCodec, topic: string, isDemanded: boolean, warn: (text: string) => void): DecodeRecords {
+export function decodeWith(
+  codec: Pick<RecordCodec, "decode">,
+  topic: string,
+  isDemanded: boolean,
+  warn: (text: string) => void,
+): DecodeRecords {
   const warned = new Set<string>();
   return async (part, records, use) =>
     (await codec.decode(topic, part, records)).map((result, index) => {

@@ -7,6 +7,7 @@ import type { Reference, Schema } from "../../../client/registry/answers.ts";
 import { qualifyReference, type RegistryClient, type VersionName } from "../../../client/registry/registry-client.ts";
 import { MAX_SCHEMA_BYTES } from "../../../schema/limits.ts";
 import { SCHEMA_TYPES, type SchemaType } from "../../../schema/schema.ts";
+import { trySplitVersion } from "../../../schema/subject-names.ts";
 
 export interface SchemaFile {
   /** "-" is stdin. */
@@ -25,12 +26,10 @@ const EXTENSIONS: ReadonlyMap<string, SchemaType> = new Map([
   [".proto", "PROTOBUF"],
 ]);
 
-/** "SUBJECT", "SUBJECT:3" or "SUBJECT:latest". The colons of a context belong to the subject. Throws Trouble "usage". */
+/** "SUBJECT", "SUBJECT:3" or "SUBJECT:latest". Throws Trouble "usage". */
 export function parseVersionName(option: string, text: string): { readonly subject: string; readonly version: VersionName | undefined } {
-  const [, subject, version] = /^(.+):(\d+|latest)$/s.exec(text) ?? [];
-  if (subject === undefined || /^:\.[^:]*$/.test(subject)) return { subject: text, version: undefined };
-  if (version === "latest") return { subject, version };
-  if (Number(version) >= 1 && Number(version) < 2 ** 31) return { subject, version: Number(version) };
+  const named = trySplitVersion(text);
+  if (named !== undefined) return named;
   throw invalidValue(option, text, "a version is a number of at least 1, or latest");
 }
 

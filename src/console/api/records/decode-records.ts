@@ -2,13 +2,21 @@
  * Decodes the records of one read by their schemas, with the visitor's rights. A slow registry or decoder delays the read only briefly.
  * Its records then have a problem instead of their JSON.
  */
-import { Trouble } from "../../../base/trouble.ts";
+import { keepTrouble, Trouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
-import { type CodedRecord, type Decoded, RecordCodec } from "../../../client/registry/record-codec.ts";
+import {
+  type ChosenSchema,
+  type CodedRecord,
+  type Decoded,
+  RecordCodec,
+  type SubjectChoice,
+} from "../../../client/registry/record-codec.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import { answerError, RegistryErrorCodes } from "../../../protocol/registry-request.ts";
 import { type RecordPart, splitSchemaId } from "../../../schema/wire-format.ts";
+import { ApiProblem } from "../problems.ts";
 import { askAsVisitor, type Visit } from "../schemas/visit-registry.ts";
+import type { OneRecordQuery } from "./record-schemas.ts";
 
 export const RECORDS_AT_ONCE = 500;
 const REGISTRY_WITHIN_MS = 2000;
@@ -23,12 +31,34 @@ export interface DecodedParts {
   readonly value: Decoded;
 }
 
+type ByPart<Value> = Readonly<Partial<Record<RecordPart, Value | undefined>>>;
+
+interface Opened {
+  readonly codec: RecordCodec;
+  readonly chosen: Promise<ByPart<ChosenSchema | Trouble>>;
+  readonly sinceMs: number;
+}
+
 const SLOW_REGISTRY = answerError(RegistryErrorCodes.TIMEOUT, `The schema registry gave no answer within ${REGISTRY_WITHIN_MS} ms.`);
 const LATE = `decoding took more than ${DECODED_WITHIN_MS} ms`;
 const FULL = "the decoded records are too large for one answer; ask for fewer";
 
-function giveUp(record: CodedRecord, outage: Trouble): DecodedParts {
+function readChoice(query: OneRecordQuery, part: RecordPart): SubjectChoice | undefined {
+  const [subject, version, message] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
+  if ((subject ?? version ?? message) === undefined) return undefined;
+  const reject = (text: string) => new ApiProblem(400, "invalid-subject", text, { field: `${part}Subject` });
+  if (subject === undefined) throw reject(`${part}Version and ${part}Message need ${part}Subject`);
+  if (query.decode !== "true") throw reject(`${part}Subject needs decode=true`);
+  return { subject, version: version ?? "latest", message };
+}
+
+function failPart(record: CodedRecord, part: RecordPart, outage: Trouble): Decoded {
+  return record[part] === null ? { kind: "plain" } : { kind: "problem", problem: outage.message, outage, id: undefined };
+}
+
+function giveUp(record: CodedRecord, outage: Trouble, choices: ByPart<SubjectChoice>): DecodedParts {
   const toDecoded = (part: RecordPart): Decoded => {
+    if (choices[part] !== undefined) return failPart(record, part, outage);
     const split = record[part] === null ? undefined : splitSchemaId(part, record[part], record.headers);
     return split === undefined
       ? { kind: "plain" }
@@ -40,23 +70,46 @@ function giveUp(record: CodedRecord, outage: Trouble): DecodedParts {
 export class RecordDecoding {
   readonly #visit: Visit;
   readonly #topic: string;
-  #kept: { readonly codec: RecordCodec; readonly sinceMs: number } | undefined;
+  readonly #choices: ByPart<SubjectChoice>;
+  #kept: Opened | undefined;
 
-  constructor(visit: Visit, topic: string) {
+  constructor(visit: Visit, topic: string, choices: ByPart<SubjectChoice> = {}) {
     this.#visit = visit;
     this.#topic = topic;
+    this.#choices = choices;
+  }
+
+  /** Rejects if the query names a subject that cannot be used. */
+  static async open(visit: Visit, topic: string, query: OneRecordQuery): Promise<RecordDecoding> {
+    const choices = { key: readChoice(query, "key"), value: readChoice(query, "value") };
+    const decoding = new RecordDecoding(visit, topic, choices);
+    if ((choices.key ?? choices.value) === undefined) return decoding;
+    const failure = Object.values(await decoding.#open().chosen).find((each) => each instanceof Trouble);
+    if (failure !== undefined) throw failure;
+    return decoding;
+  }
+
+  /** Whether this part is decoded also in records without a schema id. */
+  hasSubject(part: RecordPart): boolean {
+    return this.#choices[part] !== undefined;
   }
 
   /** A result for each record. It does not reject. */
   async decode(records: readonly CodedRecord[]): Promise<DecodedParts[]> {
     const { clock } = this.#visit.services;
-    const codec = this.#getCodec();
+    const { codec, chosen } = this.#open();
+    const decodePart = async (part: RecordPart, some: readonly CodedRecord[]): Promise<Decoded[]> => {
+      const schema = (await chosen)[part];
+      return schema instanceof Trouble
+        ? some.map((record) => failPart(record, part, schema))
+        : codec.decode(this.#topic, part, some, schema);
+    };
     const endMs = clock.monotonicMs() + DECODED_WITHIN_MS;
     const results: DecodedParts[] = [];
     let characters = 0;
     while (results.length < records.length && characters <= MAX_CHARACTERS) {
       const some = records.slice(results.length, results.length + RECORDS_AT_ONCE);
-      const both = Promise.all([codec.decode(this.#topic, "key", some), codec.decode(this.#topic, "value", some)]);
+      const both = Promise.all([decodePart("key", some), decodePart("value", some)]);
       const [keys, values] = (await withDeadline(clock, Math.max(1, Math.ceil(endMs - clock.monotonicMs())), both)) ?? [];
       if (keys === undefined || values === undefined) break;
       for (let at = 0; at < some.length && characters <= MAX_CHARACTERS; at++) {
@@ -66,17 +119,20 @@ export class RecordDecoding {
       }
     }
     const outage = new Trouble({ code: "not-decoded", message: characters > MAX_CHARACTERS ? FULL : LATE, retryable: true });
-    return records.map((record, index) => results[index] ?? giveUp(record, outage));
+    return records.map((record, index) => results[index] ?? giveUp(record, outage, this.#choices));
   }
 
-  #getCodec(): RecordCodec {
+  #open(): Opened {
     const { services } = this.#visit;
     const { clock } = services;
     if (this.#kept === undefined || clock.monotonicMs() - this.#kept.sinceMs > SCHEMAS_KEPT_MS) {
       const ask = askAsVisitor(this.#visit);
       const registry = new RegistryClient((request) => withDeadline(clock, REGISTRY_WITHIN_MS, ask(request), () => SLOW_REGISTRY));
-      this.#kept = { codec: new RecordCodec(registry, () => services.getSchemaDecoder(), clock), sinceMs: clock.monotonicMs() };
+      const codec = new RecordCodec(registry, () => services.getSchemaDecoder(), clock);
+      const choose = (choice: SubjectChoice | undefined) => choice && codec.choose(this.#topic, choice).catch(keepTrouble);
+      const chosen = Promise.all([choose(this.#choices.key), choose(this.#choices.value)]).then(([key, value]) => ({ key, value }));
+      this.#kept = { codec, chosen, sinceMs: clock.monotonicMs() };
     }
-    return this.#kept.codec;
+    return this.#kept;
   }
 }

@@ -46,7 +46,7 @@ const EXPORT = createRoute({
 
 type Selection = z.infer<typeof ExportQuery>;
 /** It checks the query. */
-type BeginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery) => Reading;
+type BeginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery) => Promise<Reading>;
 
 export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): void {
   const exports = new Places("running exports", { each: 4, all: 16 });
@@ -61,7 +61,7 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
     const ended = new AbortController();
     ended.signal.addEventListener("abort", exports.take(visitor.principal), { once: true });
     try {
-      const reading = beginReading(context, topic, ended, query);
+      const reading = await beginReading(context, topic, ended, query);
       const pages = readSelection(reading, query, await findEnds(reading, selection), visitor);
       // The first page is read before the answer begins, so that its problems have a status.
       const first = (await pages.next()).value ?? [];

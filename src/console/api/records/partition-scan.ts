@@ -38,8 +38,8 @@ export interface ScanRules {
   readonly filter: RecordFilter | undefined;
   /** Undefined: the filter sees the bytes. */
   readonly decode: ((records: readonly RecordBody[]) => Promise<readonly DecodedParts[]>) | undefined;
-  /** The records of the coordinators' topics name no schema, and are decoded all the same. */
-  readonly isInternal: boolean;
+  /** Records that name no schema are decoded too: those of the coordinators' topics, and those with a chosen subject. */
+  readonly decodesAll: boolean;
   /** Undefined: every record is looked at here. */
   readonly job: RunningJob<SearchJob> | undefined;
   readonly turns: Turns;
@@ -200,11 +200,11 @@ export class PartitionScan {
 
   /** The hot loop of a search. It awaits only at the end of a turn, and for a record that is long or has a schema. */
   async #scanRecords(batch: IndexedBatch): Promise<boolean> {
-    const { isBackwards, isInternal, turns, filter, decode, scanned } = this.#rules;
+    const { isBackwards, decodesAll, turns, filter, decode, scanned } = this.#rules;
     const next = batch.findIndex(this.#scanned);
     const [first, end, step] = isBackwards ? [next - 1, Math.min(next, batch.findIndex(this.start)) - 1, -1] : [next, batch.count, 1];
     const decodes = decode !== undefined;
-    const mayBeKey = filter === undefined || (decodes && isInternal) ? undefined : tryMakeKeyTest(filter, batch, decodes);
+    const mayBeKey = filter === undefined || (decodes && decodesAll) ? undefined : tryMakeKeyTest(filter, batch, decodes);
     for (let index = first; index !== end; index += step) {
       if (mayBeKey !== undefined && this.#waiting.length === 0) {
         // The last record of a run takes the usual way, which ends turns and moves the position.
@@ -230,8 +230,8 @@ export class PartitionScan {
   }
 
   #needsDecoder(body: RecordBody): boolean {
-    const { filter, isInternal } = this.#rules;
-    return isInternal ? filter!.parts.length > 0 : needsDecoder(filter!, body);
+    const { filter, decodesAll } = this.#rules;
+    return decodesAll ? filter!.parts.length > 0 : needsDecoder(filter!, body);
   }
 
   async #scanWaiting(): Promise<boolean> {

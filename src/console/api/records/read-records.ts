@@ -103,7 +103,8 @@ class RecordRead {
 
   constructor(reading: Reading, query: ReadQuery, start: ReadStart, claim: Claim, maxAnswerBytes: number) {
     const { clock, blockCodecs, jobs } = reading.services;
-    const [search, decodes, isInternal] = [reading.filter?.search, query.decode === "true", hasInternalFormat(reading.topic)];
+    const [search, decodes] = [reading.filter?.search, query.decode === "true"];
+    const decodesAll = hasInternalFormat(reading.topic) || reading.filter?.parts.some((part) => reading.decoding.hasSubject(part)) === true;
     this.#reading = reading;
     this.#query = query;
     this.#start = start;
@@ -114,8 +115,8 @@ class RecordRead {
       limit: query.limit,
       filter: reading.filter,
       decode: decodes && reading.filter !== undefined ? this.#decode : undefined,
-      isInternal,
-      job: search === undefined || (decodes && isInternal) ? undefined : jobs.start(SEARCH_JOB, { search, decodes }),
+      decodesAll,
+      job: search === undefined || (decodes && decodesAll) ? undefined : jobs.start(SEARCH_JOB, { search, decodes }),
       turns: new Turns(clock, search === undefined ? "a read of records over HTTP" : "a search"),
       scanned: { records: 0, bytes: 0, partly: 0 },
       skipped: [],

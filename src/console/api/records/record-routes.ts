@@ -10,7 +10,7 @@ import { RecordDecoding } from "./decode-records.ts";
 import { addExportRoutes } from "./export-routes.ts";
 import { GoneProblem } from "./find-start.ts";
 import { addProduceRoutes } from "./produce-routes.ts";
-import { type Reading, readRecords, type SearchFilter } from "./read-records.ts";
+import { type Reading, readRecords } from "./read-records.ts";
 import { busy, RecordLimits } from "./record-limits.ts";
 import { Cursor, CursorGone, OneRecordQuery, ReadQuery, RecordPage, RecordPath, TopicPath, TopicRecord } from "./record-schemas.ts";
 import { streamRecords } from "./record-stream.ts";
@@ -67,22 +67,24 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
   const limits = new RecordLimits(services.clock, services.config.requestMemoryBytes);
   addProduceRoutes(api, services, limits);
 
-  const beginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, filter?: SearchFilter): Reading => {
+  const beginReading = async (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery): Promise<Reading> => {
+    const filter = makeFilter(query);
+    const decoding = await RecordDecoding.open(context.var, topic, query);
     const { signal } = ended;
     const { openKafka } = context.var;
     if (context.req.raw.signal.aborted) ended.abort();
     context.req.raw.signal.addEventListener("abort", () => ended.abort(), { once: true });
-    const decoding = new RecordDecoding(context.var, topic);
     return { services, limits, kafka: openKafka(signal), openKafka, signal, topic, filter, decoding };
   };
 
-  addExportRoutes(api, (context, topic, ended, query) => beginReading(context, topic, ended, makeFilter(query)));
+  addExportRoutes(api, beginReading);
 
   const readOne = async (context: Context<ApiEnv>, path: z.infer<typeof RecordPath>, isolation: string): Promise<ConsumedRecord> => {
     const { topic, partition, offset } = path;
     const query = ReadQuery.parse({ partitions: `${Math.min(partition, 1e9 - 1)}`, offset, limit: 1, isolation });
     const ended = new AbortController();
-    const { records, scanned, remaining } = await readRecords(beginReading(context, topic, ended), query).finally(() => ended.abort());
+    const reading = await beginReading(context, topic, ended, query);
+    const { records, scanned, remaining } = await readRecords(reading, query).finally(() => ended.abort());
     if (records[0]?.offset === BigInt(offset)) return records[0];
     if (scanned.bytes === 0 && remaining !== "0") throw busy(`partition ${topic}-${partition} did not deliver the record in time`);
     throw new ApiProblem(404, "record-not-found", `partition ${topic}-${partition} has no record at offset ${offset}`);
@@ -94,7 +96,7 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
     const isStream = context.req.header("accept")?.includes(EVENTS_TYPE) === true;
     expectOneStart(query, isStream);
     const ended = new AbortController();
-    const reading = beginReading(context, context.req.valid("param").topic, ended, makeFilter(query));
+    const reading = await beginReading(context, context.req.valid("param").topic, ended, query);
     try {
       if (isStream) return await streamRecords(reading, query, context.var.visitor, () => ended.abort());
       const page = await searchPage(reading, query);
@@ -108,10 +110,12 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
   });
 
   api.openapi(READ_ONE, async (context) => {
-    const { isolation, cut, decode } = context.req.valid("query");
+    const query = context.req.valid("query");
+    const { isolation, cut, decode } = query;
     const path = context.req.valid("param");
+    const decoding = await RecordDecoding.open(context.var, path.topic, query);
     const record = await readOne(context, path, isolation);
-    const decoded = decode === "true" ? await new RecordDecoding(context.var, path.topic).decode([record]) : [];
+    const decoded = decode === "true" ? await decoding.decode([record]) : [];
     return context.json(showRecord(record, cut === "true", decoded[0]), 200);
   });
 

@@ -38,12 +38,17 @@ export const DecodedPart = z
   .object({
     id: z.union([z.number().int(), z.string()]).optional().openapi({ description: "Of the schema, or its GUID." }),
     type: z.string().optional().openapi({ description: "AVRO, PROTOBUF or JSON. INTERNAL in the topics of the coordinators." }),
-    message: z.string().optional().openapi({ description: "The indexes of a Protobuf message, for `keyMessage` and `valueMessage`." }),
+    subject: z.string().optional().openapi({ description: "The subject of the request, if it was used instead of a schema id." }),
+    version: z.number().int().optional().openapi({ description: "The version of that subject." }),
+    message: z
+      .string()
+      .optional()
+      .openapi({ description: "The indexes of a Protobuf message, for `keyMessage` and `valueMessage`. With `subject`, its full name." }),
     json: z.string().optional().openapi({ description: "JSON as text, so that no number is rounded. Absent if there is a problem." }),
     isCut: z.boolean().optional(),
     problem: z.string().optional().openapi({ description: "Why it was not decoded." }),
   })
-  .openapi("DecodedPart", { description: "With `decode`, for a key or a value that names a schema." });
+  .openapi("DecodedPart", { description: "With `decode`, for a key or a value that names a schema, or whose subject the request names." });
 export type DecodedPart = z.infer<typeof DecodedPart>;
 
 export const TopicRecord = z
@@ -110,11 +115,23 @@ export type RecordPage = z.infer<typeof RecordPage>;
 
 export const CursorGone = Problem.extend({ ranges: z.array(PartitionRange) }).openapi("CursorGone");
 
+const Name = z.string().min(1).max(1000).optional();
+const Version = wholeNumber(1, INT32_MAX).optional().openapi({ description: "The version of the subject. The default is the latest." });
+const ChosenSubject = Name.openapi({ description: "With `decode`, this subject decodes the part in records without a schema id." });
+const ChosenMessage = Name.openapi({ description: "The name of a Protobuf message. It is needed if the schema has several." });
+
 export const OneRecordQuery = z.object({
   isolation: z.enum(["read_committed", "read_uncommitted"]).default("read_committed"),
   cut: Flag.default("false").openapi({ description: "Cuts the key, the value and the headers at 64 KiB each." }),
   decode: Flag.default("false").openapi({ description: "Decodes keys and values by their schemas. A filter then sees the JSON." }),
+  keySubject: ChosenSubject,
+  keyVersion: Version,
+  keyMessage: ChosenMessage,
+  valueSubject: ChosenSubject,
+  valueVersion: Version,
+  valueMessage: ChosenMessage,
 });
+export type OneRecordQuery = z.infer<typeof OneRecordQuery>;
 
 export const Cursor = z.string().max(16_000);
 
@@ -179,7 +196,7 @@ export const NewRecord = z
       .max(MAX_RECORD_HEADERS)
       .optional(),
     partition: Partition.optional(),
-    timestamp: z.union([z.number().int(), Int64]).optional(),
+    timestamp: z.union([z.number().int(), Int64, z.iso.datetime({ offset: true })]).optional(),
     topic: Ignored,
     offset: Ignored,
     deliveryCount: Ignored,
@@ -189,19 +206,8 @@ export type NewRecord = z.infer<typeof NewRecord>;
 
 const QueryHeader = z.string().max(8000).regex(/:/, "has the form NAME:VALUE");
 
-const Subject = z
-  .string()
-  .min(1)
-  .max(1000)
-  .optional()
-  .openapi({ description: "This part of each record is JSON, and the subject's schema encodes it." });
-const Version = wholeNumber(1, INT32_MAX).optional().openapi({ description: "Of the subject. The default is the latest." });
-const MessageName = z
-  .string()
-  .min(1)
-  .max(1000)
-  .optional()
-  .openapi({ description: "The name of a Protobuf message, or its indexes. The default is the first." });
+const Subject = Name.openapi({ description: "This part of each record is JSON, and the subject's schema encodes it." });
+const MessageName = Name.openapi({ description: "The name of a Protobuf message, or its indexes. The default is the first." });
 const SchemaId = wholeNumber(1, INT32_MAX)
   .optional()
   .openapi({ description: "Instead of a version. The subject then only names the context." });

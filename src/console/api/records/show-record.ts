@@ -39,13 +39,16 @@ function showDecoded(record: ConsumedRecord, part: RecordPart, decoded: Decoded,
   if (decoded.kind === "plain") return undefined;
   // A small 64-bit number begins with five zeros too.
   if (decoded.kind === "problem" && decoded.id === 0) return undefined;
+  const { chosen } = decoded;
+  const named = chosen && { subject: chosen.subject, version: chosen.version, message: chosen.message };
   // The registry's own sentence names the schema already.
-  if (decoded.kind === "problem") return { id: decoded.id, problem: decoded.problem.replace(/^schema \S+: (?=Schema )/, "") };
+  if (decoded.kind === "problem") return { id: decoded.id, ...named, problem: decoded.problem.replace(/^schema \S+: (?=Schema )/, "") };
   const { data, isCut } = showBytes(Buffer.from(decoded.json.slice(0, maxBytes + 1)), maxBytes)!;
-  const split = decoded.type === "PROTOBUF" ? splitSchemaId(part, record[part]!, record.headers) : undefined;
+  const split = decoded.type === "PROTOBUF" && chosen === undefined ? splitSchemaId(part, record[part]!, record.headers) : undefined;
   return {
     id: decoded.id,
     type: decoded.type,
+    ...named,
     ...(typeof split === "object" && { message: readMessagePath(split.payload) }),
     json: data,
     isCut,

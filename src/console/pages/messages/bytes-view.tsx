@@ -103,8 +103,8 @@ export function BytesView({ name: part, topic, bytes, decoded, decoder, isGuess,
       <div class="row">
         <span class="strong">{part === "key" ? "Key" : "Value"}</span>
         {decoded?.type !== undefined && typeof decoded.id === "number" && (
-          <a class="badge tone-info" href={schemaIdUrl(decoded.id, `${topic}-${part}`)}>
-            {formatSchemaType(decoded.type)}, id {decoded.id}
+          <a class="badge tone-info" href={schemaIdUrl(decoded.id, decoded.subject ?? `${topic}-${part}`)}>
+            {formatSchemaType(decoded.type)}, {decoded.version === undefined ? `id ${decoded.id}` : `version ${decoded.version}`}
           </a>
         )}
         <span class="muted small grow nowrap messages-length">{formatBytes(bytes.bytes)}</span>

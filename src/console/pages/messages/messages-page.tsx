@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
 import { Button, Card, Empty, formatLocalTime, formatZone, type Query, Segmented, Select, TextField, useQuery } from "../kit/kit.ts";
+import { ChosenSubjects, SubjectsBar, useChosenSubjects } from "../schemas/chosen-subjects.tsx";
 import { TopicFrame } from "../topics/topic-frame.tsx";
 import { ImportButton } from "./import-dialog.tsx";
 import { LiveRecords } from "./live-records.tsx";
@@ -48,7 +49,8 @@ function Messages({ detail: { name, partitions, allowed, copy } }: { detail: Top
     change({});
     setRound((old) => old + 1);
   };
-  const query = toQuery(view);
+  const [subjects, chooseSubjects] = useChosenSubjects(name);
+  const query = { ...toQuery(view), ...subjects };
   const key = JSON.stringify(query);
   const produceButton = allowed.write && (copy === null || (copy.forwards && !copy.isStopped)) && (
     <div class="row">
@@ -61,24 +63,30 @@ function Messages({ detail: { name, partitions, allowed, copy } }: { detail: Top
   return (
     <Card flush>
       {allowed.read ? (
-        <Controls view={view} partitions={partitions} change={change} action={produceButton} />
+        <Controls view={view} partitions={partitions} change={change} action={produceButton}>
+          <SubjectsBar topic={name} subjects={subjects} onChoose={chooseSubjects} />
+        </Controls>
       ) : (
         <Empty icon="access" title="You may not read this topic" action={produceButton}>
           An administrator can grant the role consumer.
         </Empty>
       )}
-      {allowed.read && view.view === "record" && <OneRecord key={`${view.partition}-${view.offset}`} topic={name} place={view} />}
-      {allowed.read && view.view === "live" && <LiveRecords key={key} topic={name} query={query} />}
-      {allowed.read && view.view !== "live" && view.view !== "record" && (
-        <StoredRecords
-          key={key + round}
-          topic={name}
-          query={query}
-          partitions={partitions}
-          onRefresh={refresh}
-          onChange={(changes) => change(changes, true)}
-        />
-      )}
+      <ChosenSubjects.Provider value={subjects}>
+        {allowed.read && view.view === "record" && (
+          <OneRecord key={`${view.partition}-${view.offset}-${JSON.stringify(subjects)}`} topic={name} place={view} />
+        )}
+        {allowed.read && view.view === "live" && <LiveRecords key={key} topic={name} query={query} />}
+        {allowed.read && view.view !== "live" && view.view !== "record" && (
+          <StoredRecords
+            key={key + round}
+            topic={name}
+            query={query}
+            partitions={partitions}
+            onRefresh={refresh}
+            onChange={(changes) => change(changes, true)}
+          />
+        )}
+      </ChosenSubjects.Provider>
       {isProducing && (
         <ProduceDialog
           topic={name}
@@ -97,9 +105,10 @@ interface ControlsProps {
   partitions: number;
   change: (changes: Partial<View>, push?: boolean) => void;
   action: ComponentChildren;
+  children: ComponentChildren;
 }
 
-function Controls({ view, partitions, change, action }: ControlsProps) {
+function Controls({ view, partitions, change, action, children }: ControlsProps) {
   const numbers = Array.from({ length: partitions }, (_, index) => [`${index}`, `Partition ${index}`] as const);
   const choose = (next: string) => {
     const time = next === "time" ? `${Math.floor((Date.now() - HOUR_MS) / 1000) * 1000}` : "";
@@ -144,6 +153,7 @@ function Controls({ view, partitions, change, action }: ControlsProps) {
         {action}
       </div>
       {view.view !== "record" && <SearchBar search={view} change={change} />}
+      {children}
     </div>
   );
 }

@@ -1,14 +1,16 @@
 /** The record that a link names, whether it is committed or not. */
+import { useContext } from "preact/hooks";
 import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
 import { Await, api, LinkButton, Notice, useLoad } from "../kit/kit.ts";
+import { ChosenSubjects, type Subjects } from "../schemas/chosen-subjects.tsx";
 import { RecordList } from "./record-list.tsx";
 import { EVEN_UNCOMMITTED, recordPath, recordsPath, recordUrl } from "./record-urls.ts";
 import { UncommittedNotice } from "./uncommitted-notice.tsx";
 
 type Place = { readonly partition: string; readonly offset: string };
 
-async function load(topic: string, place: Place, signal: AbortSignal) {
-  const query = { cut: true, decode: true, ...EVEN_UNCOMMITTED };
+async function load(topic: string, place: Place, subjects: Subjects, signal: AbortSignal) {
+  const query = { cut: true, decode: true, ...subjects, ...EVEN_UNCOMMITTED };
   const record = await api<TopicRecord>(recordPath(topic, place), { query, signal });
   const { partition, offset } = record;
   const page = await api<RecordPage>(recordsPath(topic), { query: { partitions: partition, offset, limit: 1, cut: true }, signal });
@@ -18,7 +20,8 @@ async function load(topic: string, place: Place, signal: AbortSignal) {
 }
 
 export function OneRecord({ topic, place }: { topic: string; place: Place }) {
-  const loaded = useLoad((signal) => load(topic, place, signal), []);
+  const subjects = useContext(ChosenSubjects);
+  const loaded = useLoad((signal) => load(topic, place, subjects, signal), []);
   const isHidden = loaded.data !== undefined && (loaded.data.isAborted || loaded.data.held.length > 0);
   return (
     <>

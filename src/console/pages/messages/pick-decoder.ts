@@ -51,6 +51,7 @@ export function guessUsualDecoder(parts: readonly Part[]): Decoder | undefined {
 export function pickDecoder({ bytes, decoded }: Part, { choice, usual }: Column): Decoder {
   if (choice !== "auto" && (!hasFixedSize(choice) || (isShort(bytes) && tryDecodePlain(toBytes(bytes), choice) !== undefined)))
     return choice;
+  if (decoded?.subject !== undefined) return "schema";
   if (usual !== undefined && hasFixedSize(usual)) return usual;
   const mayBeNumber = usual !== "schema" && decoded?.json === undefined && bytes.bytes === 8;
   if (decoded !== undefined && !mayBeNumber) return "schema";

@@ -1,8 +1,9 @@
 /** Records as rows that open. */
-import { useMemo, useState } from "preact/hooks";
+import { useContext, useMemo, useState } from "preact/hooks";
 import { decodePlain } from "../../../client/records/plain-decoders.ts";
 import type { Bytes, TopicRecord } from "../../api/records/record-schemas.ts";
 import { Badge, Button, formatBytes, formatCount, formatInteger, formatTime, Icon, LinkButton, UserText } from "../kit/kit.ts";
+import { ChosenSubjects } from "../schemas/chosen-subjects.tsx";
 import { BytesView } from "./bytes-view.tsx";
 import { type Columns, DecoderBar, nameDecoder, useColumns } from "./decoder-bar.tsx";
 import { type Column, type Decoder, hasFixedSize, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
@@ -128,6 +129,7 @@ function RecordRow({ isOpenAtFirst, ...props }: RecordProps & { isOpenAtFirst: b
 
 function RecordDetail({ topic, record, columns, onResend }: RecordProps) {
   const { value, headers, headerCount } = record;
+  const subjects = useContext(ChosenSubjects);
   const view = (name: PartName) => {
     const part = tryGetPart(record, name);
     if (part === undefined) return null;
@@ -171,7 +173,7 @@ function RecordDetail({ topic, record, columns, onResend }: RecordProps) {
         <LinkButton
           small
           icon="download"
-          href={recordFileUrl(topic, record)}
+          href={recordFileUrl(topic, record, undefined, subjects)}
           download={`${topic}-${record.partition}-${record.offset}.json`}
         >
           Record as JSON

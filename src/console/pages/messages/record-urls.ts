@@ -1,5 +1,5 @@
 /** Where records are, in the API and in the console. */
-import { apiUrl, topicUrl, withQuery } from "../kit/kit.ts";
+import { apiUrl, type Query, topicUrl, withQuery } from "../kit/kit.ts";
 
 interface Place {
   readonly partition: number | string;
@@ -16,9 +16,11 @@ export function recordPath(topic: string, { partition, offset }: Place): string 
 export const EVEN_UNCOMMITTED = { isolation: "read_uncommitted" } as const;
 
 /** The bytes of one part, or the whole record as JSON. */
-export function recordFileUrl(topic: string, place: Place, part?: "key" | "value"): string {
+export function recordFileUrl(topic: string, place: Place, part?: "key" | "value", subjects: Query = {}): string {
   const path = recordPath(topic, place);
-  return part === undefined ? apiUrl(path, { ...EVEN_UNCOMMITTED, decode: true }) : apiUrl(`${path}/${part}`, EVEN_UNCOMMITTED);
+  return part === undefined
+    ? apiUrl(path, { ...EVEN_UNCOMMITTED, decode: true, ...subjects })
+    : apiUrl(`${path}/${part}`, EVEN_UNCOMMITTED);
 }
 
 export function recordUrl(topic: string, { partition, offset }: Place, view: "record" | "offset" = "record"): string {

@@ -29,7 +29,11 @@ interface Slot {
 
 const slotsOfMessages = new WeakMap<DescMessage, ReadonlyMap<number, Slot>>();
 
-export function checkWire(message: DescMessage, bytes: Uint8Array, registry: Registry): { readonly unknownFields: number } {
+export function checkWire(
+  message: DescMessage,
+  bytes: Uint8Array,
+  registry: Registry,
+): Readonly<Pick<Walk, "unknownFields" | "undeclared">> {
   const walk = new Walk(registry);
   translateErrors(
     () => walk.checkMessage(message, new BinaryReader(bytes), 1),
@@ -50,6 +54,8 @@ export function findAnyType(url: string, registry: Registry): DescMessage {
 
 class Walk {
   unknownFields = 0;
+  /** The first unknown field whose number is not reserved. */
+  undeclared: { readonly owner: string; readonly number: number } | undefined;
   readonly #registry: Registry;
   #jsonLength = 0;
   #properties = 0;
@@ -67,7 +73,10 @@ class Walk {
     const slots = getSlots(message);
     const findSlot = (number: number) => {
       const extension = slots.has(number) ? undefined : this.#registry.getExtensionFor(message, number);
-      return extension === undefined ? slots.get(number) : toSlot(extension);
+      const slot = extension === undefined ? slots.get(number) : toSlot(extension);
+      if (slot === undefined && this.undeclared === undefined && !isReserved(message, number))
+        this.undeclared = { owner: message.typeName, number };
+      return slot;
     };
     const start = reader.pos;
     this.#checkFields(findSlot, reader, depth, group);
@@ -122,6 +131,10 @@ class Walk {
     this.#jsonLength += length;
     if (this.#jsonLength > MAX_DECODED_BYTES) throw refuseSize();
   }
+}
+
+function isReserved({ proto }: DescMessage, number: number): boolean {
+  return [...proto.reservedRange, ...proto.extensionRange].some(({ start, end }) => number >= start && number < end);
 }
 
 function getSlots(message: DescMessage): ReadonlyMap<number, Slot> {

@@ -38,7 +38,12 @@ const WELL_KNOWN = createRegistry(
 
 const registries = new WeakMap<LinkedSchema, Registry>();
 
-export function decodeRecord(schema: LinkedSchema, payload: Uint8Array): string {
+export function decodeRecord(schema: LinkedSchema, payload: Uint8Array, messageName?: string): string {
+  if (messageName !== undefined) {
+    const chosen = findMessage(schema, messageName);
+    demandDeclaredFields(schema, chosen, payload);
+    return decodeMessage(schema, chosen, payload).text;
+  }
   const { message, rest } = chooseMessage(schema, payload);
   return decodeMessage(schema, message, rest).text;
 }
@@ -81,6 +86,13 @@ export function countUnknownFields(schema: LinkedSchema, message: MessageType, b
   return useLibrary(schema, message, (type, registry) => checkWire(type, bytes, registry).unknownFields);
 }
 
+/** Nearly all Protobuf parses as any message, with unknown fields. A reserved number is a field of an earlier version. Throws a SchemaError. */
+export function demandDeclaredFields(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): void {
+  const { undeclared } = useLibrary(schema, message, (type, registry) => checkWire(type, bytes, registry));
+  if (undeclared !== undefined)
+    throw new SchemaError(`The record has field ${undeclared.number}, which ${show(undeclared.owner)} does not declare.`);
+}
+
 function fitsExactly(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): boolean {
   try {
     return countUnknownFields(schema, message, bytes) === 0;
@@ -90,7 +102,7 @@ function fitsExactly(schema: LinkedSchema, message: MessageType, bytes: Uint8Arr
   }
 }
 
-function findMessage(schema: LinkedSchema, name: string | undefined): MessageType {
+export function findMessage(schema: LinkedSchema, name: string | undefined): MessageType {
   const { file } = schema;
   if (file.messages.length === 0) throw new SchemaError("The schema has no message.");
   if (name === undefined) return file.messages[0]!;

@@ -134,3 +134,19 @@ check("__consumer_offsets is decoded for those who may read it", async () => {
   expect(printed).toContain('{"offset":2,');
   expect((await new HttpRecords(broker.weir, basicLogin("reader")).read("__consumer_offsets", "decode=true")).status).toBe(403);
 });
+
+check("a subject decodes records without an id only for a user who may read it, also in a table", async () => {
+  await broker.must("POST", "/topics", { name: "plain", partitions: 1 });
+  await broker.register("types", order());
+  await http.postLines("plain", [{ valueBase64: "Dg==" }]);
+  const allow = (name: string, operation: string) =>
+    broker.run(["acl", "add", "--allow-principal", "User:reader", "--operation", operation, "--topic", name]);
+  await allow("plain", "All");
+  const read = () => new HttpRecords(broker.weir, basicLogin("reader")).read("plain", "decode=true&valueSubject=types");
+  const configure = () => broker.run(["config", "set", "topic", "plain", "weir.table.value.schema=types:1"], { user: "reader" });
+  expect((await read()).status).toBe(403);
+  await expect(configure()).rejects.toThrow("READ on topic subject:types");
+  await allow("subject:types", "Read");
+  expect((await read()).records[0]?.decodedValue).toMatchObject({ subject: "types", version: 1, json: '{"id":7}' });
+  await configure();
+});

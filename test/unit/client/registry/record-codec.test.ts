@@ -94,3 +94,20 @@ test("a registry that is unavailable is asked once in a call", async () => {
   ]);
   expect([asked, ...results]).toMatchObject([1, { outage }, { outage }]);
 });
+
+test("plain Avro that begins like a schema id is decoded by the choice, unless that schema fits too", async () => {
+  const { client, codec } = open();
+  const { id } = await client.register("t-value", avro("A", { a: "long" }));
+  await client.register("six", avro("Six", Object.fromEntries([..."abcdef"].map((name) => [name, "long"]))));
+  const chosen = await codec.choose("t", { subject: "six", version: "latest", message: undefined });
+  const values = ["000000000002", `${prefix(100)} 02`, `${prefix(id)} 02`, "02", null];
+  const records = [...values.map((value) => record(value)), record("02", prefix(id))];
+  expect(await codec.decode("t", "value", records, chosen)).toMatchObject([
+    { json: '{"a":0,"b":0,"c":0,"d":0,"e":0,"f":1}' },
+    { json: '{"a":0,"b":0,"c":0,"d":0,"e":50,"f":1}' },
+    { problem: expect.stringContaining(`also begin with the id of schema ${id}`) },
+    { problem: expect.stringContaining("version 1 of six: ") },
+    { kind: "plain" },
+    { json: '{"a":1}', id },
+  ]);
+});

@@ -127,7 +127,8 @@ describe("a topic's settings", () => {
   test("each needs the cluster format of tables", () => {
     for (const { name } of TOPIC_TABLE_SETTINGS) {
       const find = (formatLevel: number) => findTopicFormatError({ formatLevel }, configsOf({ [name]: "" }));
-      expect([find(FORMAT_LEVELS.tables - 1), find(FORMAT_LEVELS.tables)]).toEqual([expect.stringContaining("weir.format=14"), undefined]);
+      const level = /schema|message/.test(name) ? FORMAT_LEVELS.tableSchemas : FORMAT_LEVELS.tables;
+      expect([find(level - 1), find(level)]).toEqual([expect.stringContaining(`weir.format=${level}`), undefined]);
     }
   });
 });

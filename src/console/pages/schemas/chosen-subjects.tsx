@@ -1,0 +1,97 @@
+/** The subjects by which the Messages page decodes records without a schema id. The browser remembers them for each topic. */
+import { createContext } from "preact";
+import { useState } from "preact/hooks";
+import type { SubjectList } from "../../api/schemas/subject-schemas.ts";
+import { api, apiUrl, Button, FormDialog, TextField, topicUrl, tryStorage, UserText, useApi } from "../kit/kit.ts";
+
+const PARTS = ["value", "key"] as const;
+const TITLES = { key: "Key", value: "Value" } as const;
+type Part = (typeof PARTS)[number];
+/** As the API's query has them. */
+export type Subjects = Readonly<Partial<Record<`${Part}${"Subject" | "Version" | "Message"}`, string>>>;
+
+export const ChosenSubjects = createContext<Subjects>({});
+
+export function useChosenSubjects(topic: string): [Subjects, (subjects: Subjects) => void] {
+  const key = `subjects ${apiUrl(topicUrl(topic))}`;
+  const [changed, setChanged] = useState<Readonly<Record<string, Subjects>>>({});
+  const choose = (subjects: Subjects) => {
+    const text = new URLSearchParams(subjects).toString();
+    tryStorage((storage) => (text === "" ? storage.removeItem(key) : storage.setItem(key, text)));
+    setChanged({ ...changed, [key]: subjects });
+  };
+  return [changed[key] ?? Object.fromEntries(new URLSearchParams(tryStorage((storage) => storage.getItem(key)) ?? "")), choose];
+}
+
+interface SubjectsProps {
+  topic: string;
+  subjects: Subjects;
+  onChoose: (subjects: Subjects) => void;
+}
+
+function PartFields({ part, draft, onChange }: { part: Part; draft: Subjects; onChange: (draft: Subjects) => void }) {
+  const rows = useApi<SubjectList>("/subjects", { query: { search: draft[`${part}Subject`] ?? "" } }).data?.items ?? [];
+  const field = (name: keyof Subjects) => ({ value: draft[name] ?? "", onChange: (text: string) => onChange({ ...draft, [name]: text }) });
+  return (
+    <>
+      <TextField
+        label={`${TITLES[part]} subject`}
+        suggestions={rows.map(({ subject }) => subject)}
+        placeholder="None"
+        mono
+        {...field(`${part}Subject`)}
+      />
+      {draft[`${part}Subject`] && (
+        <div class="field-row">
+          <TextField label={`${TITLES[part]} version`} type="number" min={1} placeholder="Latest" {...field(`${part}Version`)} />
+          <TextField label={`${TITLES[part]} message`} placeholder="For Protobuf" mono {...field(`${part}Message`)} />
+        </div>
+      )}
+    </>
+  );
+}
+
+function SubjectsDialog({ topic, subjects, onChoose, onClose }: SubjectsProps & { onClose: () => void }) {
+  const [draft, setDraft] = useState(subjects);
+  const apply = async () => {
+    const isUsed = (name: string) => PARTS.some((part) => name.startsWith(part) && draft[`${part}Subject`]);
+    const chosen = Object.fromEntries(Object.entries(draft).filter(([name, text]) => text !== "" && isUsed(name)));
+    // The broker rejects a subject or a message that cannot be used.
+    await api(`${topicUrl(topic)}/records`, { query: { ...chosen, decode: true, from: "end", limit: 1 } });
+    onChoose(chosen);
+  };
+  return (
+    <FormDialog title="Decode by a subject" submitLabel="Decode" onSubmit={apply} onClose={onClose}>
+      <p>For records without a schema id, such as plain Protobuf or Avro. Avro needs the version that wrote them.</p>
+      {PARTS.map((part) => (
+        <PartFields key={part} part={part} draft={draft} onChange={setDraft} />
+      ))}
+    </FormDialog>
+  );
+}
+
+export function SubjectsBar(props: SubjectsProps) {
+  const { subjects, onChoose } = props;
+  const [isOpen, setOpen] = useState(false);
+  const sentences = PARTS.filter((part) => subjects[`${part}Subject`]).map((part) => {
+    const [version, message] = [subjects[`${part}Version`], subjects[`${part}Message`]];
+    const schema = `${subjects[`${part}Subject`]}${version ? `, version ${version}` : ""}${message ? `, message ${message}` : ""}`;
+    return `${TITLES[part]}s without an id: ${schema}.`;
+  });
+  return (
+    <div class="row">
+      <Button small onClick={() => setOpen(true)}>
+        Decode by a subject
+      </Button>
+      {sentences.length > 0 && (
+        <>
+          <Button kind="quiet" small icon="close" label="Stop decoding by a subject" onClick={() => onChoose({})} />
+          <span class="muted small">
+            <UserText text={sentences.join(" ")} multiline />
+          </span>
+        </>
+      )}
+      {isOpen && <SubjectsDialog {...props} onClose={() => setOpen(false)} />}
+    </div>
+  );
+}

@@ -1,0 +1,27 @@
+/**
+ * The rules for records without a schema id, whose schema a user chooses. The client and the tables both follow them.
+ *
+ * - Bytes fit the chosen schema only if it explains all of them. Left-over bytes and undeclared Protobuf fields show a wrong choice.
+ * - An id in a header counts before the choice.
+ * - Plain Avro can begin as an id does. So the id before the data counts only if the bytes do not fit the choice.
+ * - If the bytes fit the choice and also name a registered schema, they are not decoded.
+ */
+import type { SchemaId } from "./wire-format.ts";
+
+const clip = (text: string, length: number): string => (text.length > length ? `${text.slice(0, length)}…` : text);
+
+/** Other ids are more likely to be the first bytes of other binary data. */
+export const isLikelyId = (id: SchemaId | undefined): boolean => typeof id === "number" && id > 0 && id < 2 ** 24;
+
+/** `names`: the full names of all messages of a Protobuf schema. `given` may lack the package. It is needed unless the file has one message. */
+export function pickMessage(names: readonly string[], given: string | undefined): { readonly name: string } | { readonly problem: string } {
+  const all = new Set(names);
+  const outermost = names.filter((name) => !all.has(name.replace(/\.?[^.]+$/, "")));
+  const found = given === undefined ? outermost : all.has(given) ? [given] : names.filter((name) => name.endsWith(`.${given}`));
+  if (found.length === 1) return { name: found[0]! };
+  if (names.length === 0) return { problem: "has no message" };
+  const fault = found.length === 0 ? `no message ${JSON.stringify(clip(given!, 100))}` : "several messages";
+  return { problem: `has ${fault}. Choose one of ${clip((found.length === 0 ? outermost : found).join(", "), 300)}` };
+}
+
+export const describeAmbiguity = (id: SchemaId): string => `The bytes fit it, but they also begin with the id of schema ${id}.`;
