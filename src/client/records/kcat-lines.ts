@@ -8,7 +8,8 @@ const DECODED_FIELDS = ["key_schema_id", "value_schema_id", "key_error", "payloa
 const OWN_FIELDS = ["value", "valueBase64", "keyBase64", "timestamp"];
 const HIGH_ESCAPE = /\\u(?!00[0-7])/;
 
-export const isKcatLine = (fields: JsonObject): boolean => fields.payload !== undefined && OWN_FIELDS.every((name) => !(name in fields));
+export const isKcatLine = (fields: JsonObject): boolean =>
+  ("payload" in fields || "tstype" in fields) && OWN_FIELDS.every((name) => !(name in fields));
 
 /** For a line that is not UTF-8. Each character of the strings is one byte. Undefined: kcat has not written this line. */
 export function tryParseBinaryLine(json: Buffer): JsonObject | undefined {
@@ -21,6 +22,7 @@ export function tryParseBinaryLine(json: Buffer): JsonObject | undefined {
 /** `isBinary`: the line is a result of `tryParseBinaryLine`. A string says what is wrong with the line. */
 export function fromKcatLine(line: JsonObject, isBinary: boolean): JsonObject | string {
   const { key, payload, headers = [], ts, tstype: _type, broker: _broker, ...others } = line;
+  if (payload === undefined) return 'it has no payload; a tombstone has "payload": null';
   const isText = (part: unknown): boolean => part === null || typeof part === "string";
   if (DECODED_FIELDS.some((name) => name in line) || !isText(key ?? null) || !isText(payload))
     return "its key or payload was decoded, so the line lacks the bytes; run `kcat -J` again without -s";

@@ -100,6 +100,7 @@ test.each([
   ['{"value":"v","timestamp":"2026-02-30T12:00:00Z"}', "not a valid time"],
   ['{"value":"v","timestamp":"2026-05-01T12:00:00+25:00"}', "not a valid time"],
   ['{"value":"v","timestamp":"1969-12-31T23:59:59.999Z"}', "before 1970"],
+  ['{"tstype":"create","ts":1,"key":"k"}', "has no payload"],
   ['{"payload":{"id":1}}', "without -s"],
   ['{"payload":"text","value_schema_id":3}', "without -s"],
   ['{"payload":"v","headers":["lone"]}', "names and values in turn"],
