@@ -17,6 +17,7 @@ BEYOND_SCHEMA = {
     "policy-violation": "the cluster limits the partitions that one request creates",
     "offset-out-of-range": "the valid offsets depend on the partition",
     "duplicate-partition": "JSON Schema cannot ask for unique pairs of fields",
+    "invalid-group-id": "the target of a copy must differ from its source",
     "invalid-start": "OpenAPI cannot say that parameters exclude each other",
     "invalid-cursor": "only the cursor of an earlier answer is valid",
     "invalid-filter": "with filterType=regex, the filter must be a pattern",

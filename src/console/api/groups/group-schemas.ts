@@ -199,7 +199,8 @@ const NewGroupId = z
   .string()
   .min(1)
   .max(GROUP_ID_CHARACTERS_MAX)
-  .refine((text) => text.isWellFormed(), "it has a lone surrogate");
+  .refine((text) => text.isWellFormed(), "it has a lone surrogate")
+  .openapi({ example: "audit" });
 const NewType = z.enum(["consumer", "share"]).optional();
 const dryRun = z.boolean().default(true);
 
