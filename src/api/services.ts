@@ -19,6 +19,7 @@ import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { RegistryPort } from "../registry/registry.ts";
+import type { StartChecker } from "../schema/decoder/batch-checker.ts";
 import type { Authorizer } from "../security/authorizer.ts";
 import type { CredentialStore } from "../security/credential-store.ts";
 import type { Quotas } from "../security/quotas.ts";
@@ -95,6 +96,7 @@ export interface ApiServices {
   /** The windows and share sessions of this broker. */
   readonly shares: Shares;
   readonly registry: RegistryPort;
+  readonly startChecker: StartChecker;
   /** Absent: this broker serves no links. */
   readonly links?: LinkServices;
   /** Absent: this broker serves no tables. */

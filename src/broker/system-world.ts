@@ -18,6 +18,7 @@ import { SYSTEM_FILES } from "../config/sources/config-files.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 import { getZoneBucketPrices } from "../config/zones/zone-bucket-prices.ts";
 import { startHttpServer } from "../console/http-server.ts";
+import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
 import { SystemNeighbours } from "../machine/neighbours.ts";
 import { findNetworkFileSystem } from "../machine/network-file-system.ts";
@@ -34,6 +35,7 @@ import { StoreUsage } from "../objectstore/store-usage.ts";
 import { meterTransport } from "../peer/metered-transport.ts";
 import { openPeers } from "../peer/open-peers.ts";
 import { TlsTransport } from "../peer/tls-transport.ts";
+import { CHECKER_VERB } from "../schema/decoder/decoder-verb.ts";
 import type { SchemaDecoder } from "../schema/schema-decoder.ts";
 import { BunTransport } from "../server/bun-transport.ts";
 import { HeaderOnlyDevice } from "../storage/wal/header-only-device.ts";
@@ -129,10 +131,8 @@ export function makeSystemWorld(
       schemaDecoder ??= loadSchemaDecoder(config, { clock, logger, metrics });
       return schemaDecoder;
     },
-    startTableWorker: (listener) => {
-      const { startConfinedProcess }: typeof import("../machine/confined-process.ts") = require("../machine/confined-process.ts");
-      return startConfinedProcess([...listRunningProgram(), WORKER_VERB], listener);
-    },
+    startChecker: (listener) => startChild(CHECKER_VERB, listener),
+    startTableWorker: (listener) => startChild(WORKER_VERB, listener),
     findNetworkFileSystem,
     makePeerTransport,
     restoreCommand,
@@ -150,6 +150,11 @@ export function makeSystemWorld(
     metricsContentType: metrics.contentType,
     onBug,
   };
+}
+
+function startChild(verb: string, listener: ProcessListener): ConfinedProcess & StreamingProcess {
+  const { startConfinedProcess }: typeof import("../machine/confined-process.ts") = require("../machine/confined-process.ts");
+  return startConfinedProcess([...listRunningProgram(), verb], listener);
 }
 
 function loadSchemaDecoder(config: Config, parts: Pick<World, "clock" | "logger" | "metrics">): SchemaDecoder {

@@ -58,6 +58,7 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     figures: inputs.figures,
     lag: inputs.lag,
     registry: inputs.registry,
+    startChecker: (listener) => world.startChecker(listener),
     links: inputs.links,
     tables: inputs.tables.commands,
     groups,

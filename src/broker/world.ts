@@ -13,7 +13,7 @@ import type { Config, WalConfig } from "../config/config.ts";
 import type { ProviderWorld } from "../config/sources/providers.ts";
 import type { HttpServer } from "../console/http-listener.ts";
 import type { HttpPlace, HttpSources } from "../console/http-server.ts";
-import type { ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
+import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
 import type { Evacuators } from "../machine/evacuator-process.ts";
 import type { Neighbours } from "../machine/neighbours.ts";
 import type { ProcessPlace } from "../machine/process-place.ts";
@@ -89,6 +89,8 @@ export interface World {
   readonly evacuators: Evacuators;
   /** Always the same one, so its users must not close it. Its code is loaded at the first call. */
   getSchemaDecoder(): SchemaDecoder;
+  /** Starts a process for `schema/decoder/batch-checker.ts`. May throw. */
+  startChecker(listener: ProcessListener): ConfinedProcess;
   /** Starts a process that follows the orders of `table/worker/messages.ts`. May throw. */
   startTableWorker(listener: ProcessListener): StreamingProcess;
   /** The kind of the network file system that holds the file, for example "NFS". undefined: it is a local one, or there is no such path. */

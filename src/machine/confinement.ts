@@ -27,8 +27,8 @@ const libc = dlopen("libc.so.6", {
 const errorAddress = libc.__errno_location()!;
 const readErrorName = (): string => getSystemErrorName(-read.i32(errorAddress));
 
-/** This process ends with its parent, and yields processor and memory to all others. `name` is what `top` shows. */
-export function becomeSubordinate(name: string): void {
+/** This process ends with its parent, and yields memory to all others. Without `keepsPriority` it yields the processor too. `name` is what `top` shows. */
+export function becomeSubordinate(name: string, keepsPriority = false): void {
   libc.prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
   // Ctrl-C reaches the whole process group, and the parent may need its child while it stops.
   libc.signal(SIGINT, SIG_IGN);
@@ -37,6 +37,7 @@ export function becomeSubordinate(name: string): void {
   // With 1, unlike 0, the kernel does not pipe a core dump to a program either.
   setLimit(RLIMIT_CORE, 1);
   tryTo(() => writeFileSync("/proc/self/oom_score_adj", "1000"));
+  if (keepsPriority) return;
   const nice = Math.max(getPriority(), LOW_NICE);
   tryTo(() => {
     for (const thread of readdirSync("/proc/self/task")) tryTo(() => setPriority(Number(thread), nice));

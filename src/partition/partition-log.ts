@@ -162,6 +162,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return ((getLastSequence(entry) - lastSequence) & 0x7fffffff) < 2 ** 30;
   }
 
+  isDuplicate(batch: CheckedBatch): boolean {
+    return batch.producerId >= 0 && this.#producers.check(batch).kind === "duplicate";
+  }
+
   /** Batches may have been lost, with a WAL or in a failover (`offset-gap.ts`). */
   get hasGap(): boolean {
     return this.#producers.gapEndOffset > 0;
@@ -416,10 +420,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#producers.hasOpenTransaction(producerId, producerEpoch);
   }
 
-  /**
-   * Before a transaction's batch: NO_GUARD when the transaction is open here already, else a guard for `append`, to be used when the coordinator has
-   * agreed. (UnifiedLog.maybeStartTransactionVerification.)
-   */
+  /** NO_GUARD if the transaction is open here, else a guard for `append` once the coordinator has agreed (UnifiedLog.maybeStartTransactionVerification). */
   startVerification(start: VerificationStart, nowMs: number): number | "stale-epoch" | "not-owner" {
     if (!this.#isServing) return "not-owner";
     const { producerId, producerEpoch } = start;

@@ -241,7 +241,9 @@ export const EVENTS = {
     "This broker has read `_schemas`, and serves the schema registry. `writable=false`: another registry writes that topic.",
   "registry.unloaded": "The schema registry is no longer served here. The line names the reason.",
   "schema.batch-refused":
-    "A topic with schema validation has refused a batch. The message names the id and the subject. With `reason=unavailable` the registry did not answer, and the producer retries.",
+    "A topic with schema validation has refused a batch. The message names the id and the subject, or the field. With `reason=unavailable` the registry or the checker process did not respond, and the producer retries.",
+  "schema.value-invalid":
+    "A topic with `weir.schema.check=warn` has stored a value that does not match its schema. The line has the field, and the offset of the batch's first such record.",
   "registry.load-waits": "`_schemas` cannot be opened or read to its end. Requests to the schema registry wait. Loading is retried.",
   "registry.topic-not-created": "`_schemas` could not be created. It is retried while the request waits.",
   "registry.record-unreadable": "A record of `_schemas` is not in the format of a schema registry, and is left out.",

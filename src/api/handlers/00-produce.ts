@@ -15,7 +15,8 @@
  *   invalid content after it.
  * - Bytes that are not a batch: the whole request is refused, as in Kafka.
  * - Internal topics accept records only from the admin client (INVALID_TOPIC_EXCEPTION).
- * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids (`produce/schema-demands.ts`).
+ * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids, or values that match their schema
+ *   (`produce/schema-demands.ts`).
  * - Links: a batch for a copy is forwarded to its source, or gets POLICY_VIOLATION (`produce/linked-produce.ts`).
  * - Rights come before existence. What is refused takes no part in the transaction.
  * - Takeovers: a duplicate, and an error about a producer's sequence, epoch or transaction, come from memory and wait for a confirmation. A broker
@@ -250,7 +251,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     const batchRules = linked === undefined ? rules : linked.chooseRules(topic, records as Uint8Array, rules, answer);
     if (batchRules === undefined) return;
     const valid = validateFramedBatch(records as Uint8Array, batchRules, context);
-    const checked = rules.schemas === undefined || valid.kind === "refused" ? valid : this.#schemas.check(valid, rules.schemas);
+    const checked =
+      rules.schemas === undefined || valid.kind === "refused" ? valid : this.#schemas.check(valid, rules.schemas, rules.valueCheck);
     if (checked.kind === "refused") {
       const batch = readBatchProducer(records as Uint8Array);
       if (isOfTransaction(batch)) produce.refused.push({ topic, answer, batch, refusal: checked, log: found, guard: NO_GUARD });

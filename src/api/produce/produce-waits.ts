@@ -71,10 +71,16 @@ export class ProduceWaits {
       if (!hasLease(this.#services)) for (const { answer } of ready) answer.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
       // A hand-over that has begun meanwhile may be given up. A refusal would then let the next request overtake this one.
       const frozen = ready.filter(isFrozen);
-      if (frozen.length === 0) return this.#appendAll(produce, reservation, this.#services.clock.latestWallMs());
+      if (frozen.length === 0) return this.#append(produce, reservation);
       reservation.release();
       await Promise.all(frozen.map((append) => this.#openAgain(produce, append)));
     }
+  }
+
+  #append(produce: Produce, reservation: Reservation): void {
+    const watched = produce.appends.filter(isWatched);
+    this.#appendAll(produce, reservation, this.#services.clock.latestWallMs());
+    for (const { batch, answer } of watched) if (answer.baseOffset >= 0n) void this.#schemas.watch(batch, answer, produce.context);
   }
 
   async #openAgain(produce: Produce, append: PendingAppend): Promise<void> {
@@ -86,9 +92,10 @@ export class ProduceWaits {
   }
 
   /** After the verification, which keeps the order of a transaction's batches if this one has to come again. */
-  async #confirmSchemas({ appends }: Produce, timeoutMs: number): Promise<void> {
+  async #confirmSchemas(produce: Produce, timeoutMs: number): Promise<void> {
+    const { appends } = produce;
     const confirm = async (append: PendingAppend): Promise<void> => {
-      const refusal = await this.#schemas.confirm(append.batch, append.answer, clampDeadline(timeoutMs));
+      const refusal = await this.#schemas.confirm(produce, append, clampDeadline(timeoutMs));
       if (refusal === undefined) return;
       describeRefusal(append.answer, refusal, append.log?.logStartOffset ?? -1);
       this.#order.noteRejected(append);
@@ -129,6 +136,7 @@ export const hasLease = ({ fencing }: ApiServices): boolean => fencing?.hasLease
 export const hasDoubtedIds = ({ batch }: PendingAppend): boolean => batch.doubted !== undefined;
 const isAppendable = ({ log, answer }: PendingAppend): boolean => log !== undefined && answer.errorCode === ErrorCodes.NONE;
 const isFrozen = (append: PendingAppend): boolean => isAppendable(append) && append.log?.isFrozen === true;
+const isWatched = ({ batch, log }: PendingAppend): boolean => batch.valueCheck?.mode === "warn" && log?.isDuplicate(batch) === false;
 const addBytes = (sum: number, { batch }: PendingAppend): number => sum + batch.bytes.length;
 
 /** All whose transactions are asked about. */

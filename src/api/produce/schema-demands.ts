@@ -1,28 +1,57 @@
 /**
- * For Produce: the topics that demand a registered schema id in each record. `registry/validation/` does the work, and is loaded for the
- * first batch of such a topic.
+ * For Produce: the topics that demand a registered schema id in each record, or values that match their schema (`weir.schema.check`).
+ * `registry/validation/` does the work, and is loaded for the first batch of such a topic.
  *
- * A refusal is INVALID_RECORD. While the registry cannot be asked it is NOT_ENOUGH_REPLICAS, which all clients retry at the same broker.
+ * A refusal is INVALID_RECORD. While the registry or the checker is unavailable it is NOT_ENOUGH_REPLICAS, which all clients retry at the same broker.
  */
+
 import type { BatchRefusal, CheckedBatch } from "../../partition/batch/batch-validation.ts";
-import type { SchemaDemand } from "../../partition/topic-rules.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import type { SchemaDemand, ValueDemand } from "../../partition/topic-rules.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
-import type { BatchCheck, DoubtedId } from "../../registry/validation/batch-check.ts";
+import type { PartitionProduceResponse, ProduceResponse } from "../../protocol/messages/produce.ts";
+import type { BatchCheck, DoubtedId, TryAgain } from "../../registry/validation/batch-check.ts";
+import type { ValueChecks } from "../../registry/validation/value-checks.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
+import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
-/** With `doubted`, the batch must not be appended before `confirm` has passed it. `linked`: see `linked-produce.ts`. */
-export type ProducedBatch = CheckedBatch & { readonly doubted?: readonly DoubtedId[]; readonly linked?: "append" | "forward" };
+/**
+ * With `doubted`, the batch must not be appended before `confirm` has passed it. It is set, and may be empty, if `valueCheck` is.
+ * `linked`: see `linked-produce.ts`.
+ */
+export type ProducedBatch = CheckedBatch & {
+  readonly doubted?: readonly DoubtedId[];
+  readonly valueCheck?: ValueDemand;
+  readonly linked?: "append" | "forward";
+};
 
-const REASONS = ["no-id", "not-registered", "unavailable"] as const;
+interface Request {
+  readonly context: RequestContext;
+  readonly response: ProduceResponse;
+}
+
+interface Append {
+  readonly batch: ProducedBatch;
+  readonly answer: PartitionProduceResponse;
+  readonly log: PartitionLog | undefined;
+}
+
+/** The copies of stored batches that wait for the checker. Each counts as at least MIN_WATCHED_BYTES. */
+const MAX_WATCHED_BYTES = 16 * 1024 ** 2;
+const MIN_WATCHED_BYTES = 4096;
+
+const REASONS = ["no-id", "not-registered", "content", "unavailable"] as const;
 type Reason = (typeof REASONS)[number];
 
 export class SchemaDemands {
   readonly #services: ApiServices;
   readonly #refusals: ReadonlyMap<Reason, Counter>;
   readonly #lookUps: Counter;
+  readonly #watched: Readonly<Record<"valid" | "invalid" | "skipped", Counter>>;
+  #watchedBytes = 0;
   #loaded: BatchCheck | undefined;
+  #values: ValueChecks | undefined;
 
   constructor(services: ApiServices) {
     const { metrics } = services;
@@ -36,23 +65,72 @@ export class SchemaDemands {
       "Schema ids that this broker accepts in produced records without a look-up.",
       () => this.#loaded?.cachedCount ?? 0,
     );
+    const watchedHelp = "Record batches that topics with weir.schema.check=warn have stored, by result: valid, invalid or skipped.";
+    const watched = (result: string): Counter => metrics.counter("weir_schema_check_batches_total", watchedHelp, { result });
+    this.#watched = { valid: watched("valid"), invalid: watched("invalid"), skipped: watched("skipped") };
+    metrics.observedGauge(
+      "weir_schema_check_waiting_bytes",
+      "Record batches that wait for the checker process.",
+      () => this.#values?.waitingBytes ?? 0,
+    );
   }
 
-  check(batch: CheckedBatch, demands: readonly SchemaDemand[]): ProducedBatch | BatchRefusal {
-    const found = this.#load().check(batch.bytes, demands);
-    if (found === undefined) return batch;
-    if (!("kind" in found)) return { ...batch, doubted: found };
-    this.#report("no-id", demands[0]!, found.message);
-    return found;
+  check(batch: CheckedBatch, demands: readonly SchemaDemand[], valueCheck: ValueDemand | undefined): ProducedBatch | BatchRefusal {
+    const found = demands.length === 0 ? undefined : this.#load().check(batch.bytes, demands);
+    if (found !== undefined && "kind" in found) {
+      this.#report("no-id", demands[0]!, found.message);
+      return found;
+    }
+    if (valueCheck !== undefined) return { ...batch, doubted: found ?? [], valueCheck };
+    return found === undefined ? batch : { ...batch, doubted: found };
   }
 
-  /** Asks the registry. A refusal is returned, and "try again" is written into the answer. Never rejects. */
-  async confirm(batch: ProducedBatch, answer: PartitionProduceResponse, timeoutMs: number): Promise<BatchRefusal | undefined> {
-    const { bytes, doubted } = batch;
-    if (doubted === undefined) return undefined;
-    const found = await this.#load().confirm(bytes, doubted, timeoutMs);
-    if (found === undefined) return undefined;
-    this.#report(found.kind === "refused" ? "not-registered" : "unavailable", doubted[0]!.demand, found.message);
+  /** Asks the registry and the checker. A refusal is returned, and "try again" is written into the answer. Never rejects. */
+  async confirm({ context, response }: Request, { batch, answer, log }: Append, timeoutMs: number): Promise<BatchRefusal | undefined> {
+    const { bytes, doubted, valueCheck } = batch;
+    // A stored batch stays accepted, even if its schema has changed since.
+    if (doubted === undefined || log?.isDuplicate(batch) === true) return undefined;
+    const ofIds = doubted.length === 0 ? undefined : await this.#load().confirm(bytes, doubted, timeoutMs);
+    if (ofIds !== undefined) return this.#reject(ofIds, "not-registered", doubted[0]!.demand, answer);
+    if (valueCheck?.mode !== "refuse") return undefined;
+    const { found, usedMs } = await this.#loadValues().check(bytes, valueCheck, timeoutMs);
+    response.throttleTimeMs = Math.max(response.throttleTimeMs, this.#countTime(context, usedMs));
+    // The first attempt may have been appended meanwhile, through another connection.
+    return found === undefined || log?.isDuplicate(batch) === true ? undefined : this.#reject(found, "content", valueCheck, answer);
+  }
+
+  /** For `warn`: checks a copy of a batch that was just appended. No producer waits for it. Never rejects. */
+  async watch(
+    { bytes, valueCheck }: ProducedBatch,
+    { index, baseOffset }: PartitionProduceResponse,
+    context: RequestContext,
+  ): Promise<void> {
+    const sizeBytes = Math.max(bytes.length, MIN_WATCHED_BYTES);
+    if (this.#watchedBytes >= MAX_WATCHED_BYTES) return this.#watched.skipped.add(1);
+    this.#watchedBytes += sizeBytes;
+    const { found, usedMs } = await this.#loadValues().check(new Uint8Array(bytes), valueCheck!);
+    this.#watchedBytes -= sizeBytes;
+    this.#countTime(context, usedMs);
+    if (found?.kind !== "refused") return this.#watched[found === undefined ? "valid" : "skipped"].add(1);
+    this.#watched.invalid.add(1);
+    const [first] = found.recordErrors;
+    const place = { topic: valueCheck!.topicName, partition: index, offset: Number(baseOffset) + (first?.batchIndex ?? 0) };
+    this.#services.logger.warn("schema.value-invalid", first?.message ?? found.message, place);
+  }
+
+  /** Returns the throttle time. */
+  #countTime(context: RequestContext, usedMs: number): number {
+    const { quotas } = this.#services;
+    return quotas.limitsRequestTime ? quotas.countRequestTime(context, usedMs) : 0;
+  }
+
+  #reject(
+    found: BatchRefusal | TryAgain,
+    reason: Reason,
+    demand: SchemaDemand,
+    answer: PartitionProduceResponse,
+  ): BatchRefusal | undefined {
+    this.#report(found.kind === "refused" ? reason : "unavailable", demand, found.message);
     if (found.kind === "refused") return found;
     answer.errorCode = ErrorCodes.NOT_ENOUGH_REPLICAS;
     answer.errorMessage = found.message;
@@ -71,5 +149,17 @@ export class SchemaDemands {
     const { registry, metadata, clock, decompress } = this.#services;
     this.#loaded = new BatchCheck({ registry, metadata, clock, decompress, lookUps: this.#lookUps });
     return this.#loaded;
+  }
+
+  #loadValues(): ValueChecks {
+    if (this.#values !== undefined) return this.#values;
+    const {
+      ValueChecks,
+    }: typeof import("../../registry/validation/value-checks.ts") = require("../../registry/validation/value-checks.ts");
+    const { config, registry, metadata, clock, logger, metrics, startChecker: start } = this.#services;
+    const [timeoutMs, memoryBytes] = [config.getNumber("schema.decoder.timeout.ms"), config.getNumber("schema.decoder.memory.bytes")];
+    const limits = { timeoutMs, memoryBytes, areSettings: true };
+    this.#values = new ValueChecks({ registry, metadata, clock, logger, metrics, limits, start, lookUps: this.#lookUps });
+    return this.#values;
   }
 }

@@ -38,10 +38,10 @@ export interface TryAgain {
 }
 
 /** An id in use is confirmed again in the background from this age on. */
-const REFRESH_MS = 30_000;
+export const REFRESH_MS = 30_000;
 /** An older id was not in use, and its batch waits for the confirmation. */
 const TRUSTED_MS = 60_000;
-const RECONFIRM_WITHIN_MS = 500;
+export const RECONFIRM_WITHIN_MS = 500;
 /** Of one batch. Its retry finds these accepted, and goes on with the next ones. */
 const MAX_DOUBTED = 1_000;
 const MAX_RECORD_ERRORS = 1_000;
@@ -155,6 +155,11 @@ function refuseRecords(
     if (id !== refused || recordErrors.length >= MAX_RECORD_ERRORS || recordErrors.at(-1)?.batchIndex === batchIndex) return;
     recordErrors.push({ batchIndex, message: describe(isInHeader) });
   });
+  return refuseBatch(recordErrors);
+}
+
+/** `recordErrors` is not empty. */
+export function refuseBatch(recordErrors: readonly RecordError[]): BatchRefusal {
   const { batchIndex, message } = recordErrors[0]!;
   return {
     kind: "refused",

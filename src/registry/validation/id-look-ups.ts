@@ -11,7 +11,9 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import type { SchemaDemand } from "../../partition/topic-rules.ts";
 import type { SchemaId } from "../../schema/wire-format.ts";
 
-export type Verdict = { readonly kind: "accepted" } | { readonly kind: "refused" | "unavailable"; readonly message: string };
+export type Verdict =
+  | { readonly kind: "accepted"; readonly schema?: Buffer }
+  | { readonly kind: "refused" | "unavailable"; readonly message: string };
 
 const TURN_MS = 5;
 const MAX_WAITING_IDS = 256;

@@ -4,7 +4,8 @@
  *
  * Tables ask `GET /validation/ID/source` with the same parameters. The answer has `source`, or is the error 40403. Soft-deleted versions
  * count, because old records have their ids. Both kinds of subject that begin with the topic's name count with any strategy. The ID
- * "latest" stands for the latest version of TOPIC-PART, if that is a JSON Schema.
+ * "latest" stands for the latest version of TOPIC-PART, if that is a JSON Schema. `weir.schema.check` adds `check=true`. The response then
+ * lacks `source` if rules of the schema encrypt the values that name it.
  *
  * `GET /validation/chosen/source` has `topic`, and the `schema` and `message` of its settings. The response also has `chosen`. An alias is
  * not followed, because the permission was checked for the subject that the setting names.
@@ -19,11 +20,12 @@ import { pickMessage } from "../../schema/chosen-schema.ts";
 import type { SchemaSource } from "../../schema/schema.ts";
 import { DEFAULT_CONTEXT, qualify, trySplitVersion } from "../../schema/subject-names.ts";
 import { quote, RegistryError } from "../registry-error.ts";
-import { getText, type RouteRequest, type Routes } from "../routes/route.ts";
+import { getFlag, getText, type RouteRequest, type Routes } from "../routes/route.ts";
 import type { Version } from "../state/registry-state.ts";
 import { followAlias } from "../state/settings.ts";
 import { toTenantContext } from "../tenant-subjects.ts";
 import { isLive } from "../work/asked.ts";
+import { listRules } from "../work/contracts.ts";
 import { askDecoder, toSource } from "../work/sources.ts";
 
 interface Question {
@@ -110,7 +112,13 @@ async function showChosen(request: RouteRequest) {
   return { source, chosen: { name, message: picked.name } };
 }
 
-async function showSource(request: RouteRequest): Promise<{ readonly source: SchemaSource }> {
+/** Every encoding rule replaces the payload. */
+function isEncrypted({ content: { ruleSet } }: Version): boolean {
+  const onFields = listRules(ruleSet, "domainRules").filter(({ type }) => String(type).toUpperCase().startsWith("ENCRYPT"));
+  return [...onFields, ...listRules(ruleSet, "encodingRules")].some(({ disabled }) => disabled !== true);
+}
+
+async function showSource(request: RouteRequest): Promise<{ readonly source?: SchemaSource }> {
   const question = readQuestion(request);
   if (request.parameter === "chosen") return showChosen(request);
   const { part, strategy, prefixes, scope, isUsable } = question;
@@ -127,11 +135,13 @@ async function showSource(request: RouteRequest): Promise<{ readonly source: Sch
   const isByRecord = strategy === "RecordNameStrategy";
   const found =
     findUnder(request, versions, subjects) ?? (await findByName(request, versions, [...prefixes, ...(isByRecord ? [scope] : [])]));
-  if (found !== undefined) return show(found);
+  const isForCheck = getFlag(request, "check");
+  if (found !== undefined) return isForCheck && isEncrypted(found) ? {} : show(found);
   const where = `${quote(subject)}${isByRecord ? `, '${scope}NAME'` : ""} or ${quote(`${prefixes[0]}NAME`)}, where NAME is the full name of its record`;
+  const rebuild = isForCheck ? "" : ", and rebuild the table with `weir table drop`";
   const remedy = isByRecord
     ? ""
-    : ` If its subject is NAME, set confluent.${part}.subject.name.strategy=RecordNameStrategy for the topic, and rebuild the table with \`weir table drop\`.`;
+    : ` If its subject is NAME, set confluent.${part}.subject.name.strategy=RecordNameStrategy for the topic${rebuild}.`;
   throw new RegistryError("SCHEMA_NOT_FOUND", `Schema id ${parameter} of the ${part} is not registered under ${where}.${remedy}`);
 }
 

@@ -5,7 +5,7 @@
 import { assert } from "../../base/assert.ts";
 import { CODEC_NONE } from "../../partition/batch/batch-layout.ts";
 import { type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "../../partition/batch/record-content.ts";
-import { nextRecord, startWalk, walkHeaders } from "../../partition/batch/record-walk.ts";
+import { nextRecord, startWalk, type WalkedRecord, walkHeaders } from "../../partition/batch/record-walk.ts";
 import { BATCH_HEADER_BYTES, batchAttributes, batchRecordCount, COMPRESSION_MASK } from "../../protocol/record-batch.ts";
 import { type RecordPart, readSchemaId, SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 
@@ -27,16 +27,20 @@ export function openRecords(batch: Uint8Array, decompress: Decompress): Records 
   return { bytes: decompress(codec, batch, BATCH_HEADER_BYTES, batch.length, MAX_DECOMPRESSED_BATCH_BYTES), start: 0, count };
 }
 
-/** Passes over records whose part is null. `visit` gets "undefined" for bytes that are no id, and must not walk records itself. */
+/**
+ * Passes over records whose part is null. `visit` gets "undefined" for bytes that are no id, and must not walk records itself.
+ * `at` and `length` are those of the header's value, or else of the part.
+ */
 export function visitIds(
   { bytes, start, count }: Records,
   part: RecordPart,
-  visit: (id: SchemaId | undefined, index: number, isInHeader: boolean) => void,
+  visit: (id: SchemaId | undefined, index: number, isInHeader: boolean, record: WalkedRecord, at: number, length: number) => void,
 ): void {
   const name = HEADER_NAMES[part];
   const isKey = part === "key";
   let index = 0;
   let hasHeader = false;
+  let record: WalkedRecord | undefined;
   // Most records repeat the GUID before them, and then need no new string.
   let guid = "";
   let guidAt = -1;
@@ -51,17 +55,18 @@ export function visitIds(
   const visitHeader = (keyAt: number, keyLength: number, valueAt: number, valueLength: number): void => {
     if (valueLength < 0 || keyLength !== name.length || !isSame(bytes, keyAt, name, 0, keyLength)) return;
     hasHeader = true;
-    visit(read(valueAt, valueLength), index, true);
+    visit(read(valueAt, valueLength), index, true, record!, valueAt, valueLength);
   };
   startWalk(start);
   for (; index < count; index++) {
-    const record = nextRecord(bytes, bytes.length);
+    record = nextRecord(bytes, bytes.length);
     assert(record !== undefined, "the records of a valid batch can be walked");
     const length = isKey ? record.keyLength : record.valueLength;
     if (length < 0) continue;
     hasHeader = false;
     if (record.headerCount > 0) walkHeaders(bytes, record, visitHeader);
-    if (!hasHeader) visit(read(isKey ? record.keyAt : record.valueAt, length), index, false);
+    const at = isKey ? record.keyAt : record.valueAt;
+    if (!hasHeader) visit(read(at, length), index, false, record, at, length);
   }
 }
 

@@ -8,12 +8,20 @@ import { type ChildLimits, encodeAnswer } from "./frames.ts";
 
 const loadOwnFormats = async (): Promise<Formats> => (await import("./formats.ts")).FORMATS;
 
-/** No file can be opened after `loadFormats`. */
-export async function runDecoder(loadFormats = loadOwnFormats): Promise<never> {
+export function runDecoder(loadFormats = loadOwnFormats): Promise<never> {
+  const loadRunner = async () => new FormatRunner(await loadFormats(), new SystemClock(), writeToParent);
+  return serveRequests({ name: "weir-decoder", keepsPriority: false }, loadRunner);
+}
+
+/** No file can be opened after `loadRunner`. */
+export async function serveRequests(
+  { name, keepsPriority }: { readonly name: string; readonly keepsPriority: boolean },
+  loadRunner: (write: (response: Buffer) => void) => Promise<Pick<FormatRunner, "run">>,
+): Promise<never> {
   try {
     // If the parent has died before this, it has sent no request, and stdin ends.
-    becomeSubordinate("weir-decoder");
-    const runner = new FormatRunner(await loadFormats(), new SystemClock(), writeToParent);
+    becomeSubordinate(name, keepsPriority);
+    const runner = await loadRunner(writeToParent);
     const { memoryBytes, requestMs }: ChildLimits = JSON.parse(String(readFrame()));
     writeToParent(encodeAnswer("ready", confine(memoryBytes).join(" ")));
     for (;;) {

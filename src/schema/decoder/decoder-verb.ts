@@ -1,2 +1,4 @@
 /** The argument that makes the executable the decoder process. No help lists it. */
 export const DECODER_VERB = "schema-decoder-process";
+/** The same for the process that checks produced values. */
+export const CHECKER_VERB = "schema-checker-process";

@@ -13,7 +13,7 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import { type DecoderMetrics, declareDecoderMetrics } from "./decoder-metrics.ts";
 import { type Answer, AnswerReader, type ChildLimits, MAX_MESSAGE_BYTES } from "./frames.ts";
 import type { Job } from "./job.ts";
-import { JobQueue } from "./job-queue.ts";
+import { JobQueue, type WaitingJobs } from "./job-queue.ts";
 
 export interface DecoderLimits {
   readonly timeoutMs: number;
@@ -51,14 +51,15 @@ interface Child {
 interface Running {
   readonly job: Job;
   readonly child: Child;
-  readonly startProcessorMs: number;
+  /** Undefined for a check. It has one record, and a read of /proc would cost more than a small batch. */
+  readonly startProcessorMs: number | undefined;
   /** When the current step was first seen. Undefined: it has begun since the last check. */
   stepProcessorMs: number | undefined;
 }
 
 export class Dispatcher {
   readonly #parts: DecoderParts;
-  readonly #queue = new JobQueue();
+  readonly #queue: WaitingJobs;
   readonly metrics: DecoderMetrics;
   #child: Child | undefined;
   #running: Running | undefined;
@@ -69,9 +70,11 @@ export class Dispatcher {
   #outage: { readonly message: string; readonly untilMs: number } | undefined;
   #hasToldGaps = false;
 
-  constructor(parts: DecoderParts) {
+  /** The owner of `queue` reports its size. */
+  constructor(parts: DecoderParts, queue?: WaitingJobs) {
     this.#parts = parts;
-    this.metrics = declareDecoderMetrics(parts.metrics, this.#queue);
+    this.#queue = queue ?? new JobQueue();
+    this.metrics = declareDecoderMetrics(parts.metrics, queue === undefined ? this.#queue : undefined);
   }
 
   submit(job: Job): void {
@@ -118,7 +121,7 @@ export class Dispatcher {
       if (job.isSettled) continue;
       job.sinceMs = this.#nowMs();
       child.requestCount += 1;
-      const startProcessorMs = this.#readProcessorMs(child);
+      const startProcessorMs = job.task.verb === "check" ? undefined : this.#readProcessorMs(child);
       this.#running = { job, child, startProcessorMs, stepProcessorMs: startProcessorMs };
       child.process.write(job.beginRequest());
     }
@@ -199,7 +202,8 @@ export class Dispatcher {
   }
 
   #endRequest({ job, child, startProcessorMs }: Running): Job {
-    if (!job.isSettled) job.usedMs += (child.process.readProcessorMs() ?? startProcessorMs) - startProcessorMs;
+    if (!job.isSettled && startProcessorMs !== undefined)
+      job.usedMs += (child.process.readProcessorMs() ?? startProcessorMs) - startProcessorMs;
     this.#running = undefined;
     this.#lastBusyMs = this.#nowMs();
     return job;

@@ -110,6 +110,8 @@ function perform(task: Task, parsed: readonly Parsed[], record: Buffer): Uint8Ar
     case "decode":
       // A copy, so that a format cannot read into the next record.
       return limit(format.decode(schema, new Uint8Array(record), task.messageName), MAX_VALUE_BYTES);
+    case "check":
+      throw new Error("Only the checker process checks batches.");
     case "encode":
       return limit(format.encode(schema, record.toString(), task.messageName), MAX_VALUE_BYTES);
   }
@@ -121,7 +123,7 @@ function limit(result: string | Uint8Array, maxBytes: number): Uint8Array {
   return bytes;
 }
 
-function encodeFailure(error: unknown): Buffer {
+export function encodeFailure(error: unknown): Buffer {
   const message = messageOf(error);
   if (error instanceof SchemaError) return encodeAnswer("invalid", message);
   if (error instanceof RangeError && /call stack/i.test(message)) {

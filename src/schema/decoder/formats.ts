@@ -1,7 +1,19 @@
-/** The formats. Only the decoder process imports this file. */
+/** The formats. Only child processes import this file. */
 import { avroFormat } from "../avro/avro-format.ts";
+import { makeAvroCheck } from "../avro/check.ts";
+import { makeJsonCheck } from "../json/check-value.ts";
 import { jsonFormat } from "../json/json-format.ts";
 import { protobufFormat } from "../protobuf/protobuf-format.ts";
+import { makeProtobufCheck } from "../protobuf/records/check-value.ts";
+import type { SchemaSource } from "../schema.ts";
+import type { ValueCheck } from "../value-check.ts";
 import type { Formats } from "./format-runner.ts";
 
 export const FORMATS: Formats = { AVRO: avroFormat, PROTOBUF: protobufFormat, JSON: jsonFormat };
+
+/** Throws a SchemaError. */
+export function makeValueCheck({ type, text, references, isLenient }: SchemaSource): ValueCheck {
+  if (type === "AVRO") return makeAvroCheck(avroFormat.parse(text, references, isLenient));
+  if (type === "JSON") return makeJsonCheck(jsonFormat.parse(text, references, isLenient).graph);
+  return makeProtobufCheck(protobufFormat.parse(text, references, isLenient));
+}

@@ -21,6 +21,7 @@
 import { frame, LENGTH_BYTES, type Message, MessageReader } from "../../machine/child-frames.ts";
 import { MAX_DECODED_BYTES } from "../limits.ts";
 import type { Direction, Policy, SchemaForm, SchemaSource, SchemaType, TagChange } from "../schema.ts";
+import type { SchemaId } from "../wire-format.ts";
 
 export interface ChildLimits {
   readonly memoryBytes: number;
@@ -28,7 +29,17 @@ export interface ChildLimits {
   readonly requestMs: number;
 }
 
+/** Its one record is a record batch. Its sources are the registry's responses for `ids`. */
+export interface CheckTask {
+  readonly verb: "check";
+  readonly topic: string;
+  /** Where the ids are valid. */
+  readonly scope: string;
+  readonly ids: readonly SchemaId[];
+}
+
 export type Task =
+  | CheckTask
   | { readonly verb: "print"; readonly form: SchemaForm }
   | { readonly verb: "compare"; readonly direction: Direction; readonly policy?: Policy | undefined }
   | { readonly verb: "changeTags"; readonly changes: readonly TagChange[] }
@@ -36,8 +47,8 @@ export type Task =
   | { readonly verb: "decode"; readonly messageName?: string | undefined }
   | { readonly verb: "encode" | "makeExample"; readonly messageName: string | undefined };
 
-export const countSchemas = ({ verb }: Task): number => (verb === "compare" ? 2 : 1);
-export const hasRecords = ({ verb }: Task): boolean => verb === "decode" || verb === "encode";
+export const countSchemas = (task: Task): number => (task.verb === "check" ? task.ids.length : task.verb === "compare" ? 2 : 1);
+export const hasRecords = ({ verb }: Task): boolean => verb === "decode" || verb === "encode" || verb === "check";
 
 const ANSWER_KINDS = ["ready", "parsed", "value", "invalid", "bug", "exhausted", "paused"] as const;
 export type AnswerKind = (typeof ANSWER_KINDS)[number];

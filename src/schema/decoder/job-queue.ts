@@ -16,6 +16,10 @@ interface Line {
   bytes: number;
 }
 
+export type WaitingJobs = Pick<JobQueue, "length" | "bytes" | "hasRoomFor" | "add" | "tryTake"> & {
+  takeAll(isTaken: (job: Job) => boolean): Job[];
+};
+
 export class JobQueue {
   readonly #schemas: Line = { jobs: [], bytes: 0 };
   readonly #records: Line = { jobs: [], bytes: 0 };

@@ -152,7 +152,7 @@ export class Job<Value = unknown> {
 
   #describeStep(): string {
     const { verb } = this.task;
-    if (this.#parsedCount === 0) return "Parsing the schema";
+    if (this.#parsedCount === 0 && this.isParsing) return "Parsing the schema";
     return {
       print: "Printing the schema",
       compare: "Comparing the schemas",
@@ -161,6 +161,7 @@ export class Job<Value = unknown> {
       listTags: "Listing the tags of the schema",
       changeTags: "Changing the tags of the schema",
       locateMaps: "Listing the maps of the schema",
+      check: "Checking the batch",
       decode: "Decoding the record",
       encode: "Encoding the record",
       makeExample: "Making an example of the schema",
@@ -170,7 +171,7 @@ export class Job<Value = unknown> {
   #tryGetKnownProblem(index: number): string | undefined {
     const record = this.#order.records[index];
     if (record === undefined) return undefined;
-    if (record.length > MAX_DECODED_BYTES) return `The record has more than ${MAX_DECODED_BYTES} bytes.`;
+    if (record.length > MAX_DECODED_BYTES && this.task.verb !== "check") return `The record has more than ${MAX_DECODED_BYTES} bytes.`;
     // The task's key says that one of its records was too costly. Other records need no hash.
     if (this.#refusals.tryGet(() => this.#getTaskKey()) === undefined) return undefined;
     return this.#refusals.tryGet(() => this.#getRecordKey(index));

@@ -11,7 +11,7 @@ import { Budget } from "./budget.ts";
 import type { SchemaGraph } from "./build-graph.ts";
 import { Pattern } from "./pattern.ts";
 import { COUNT_KEYWORDS, listParts, type SchemaNode } from "./schema-node.ts";
-import { ALL_TYPES, clip, nameTypes, show, toPlain } from "./values.ts";
+import { ALL_TYPES, clip, NUMBER, nameTypes, show, toExact, toPlain } from "./values.ts";
 
 const BASE_STEPS = 1_000_000;
 const STEPS_PER_BYTE = 20;
@@ -25,7 +25,8 @@ const MAX_SHOWN_PROBLEMS = 3;
 /** One validation. ajv passes it to the keywords as `this`. */
 interface Run {
   readonly record: ExactJson;
-  readonly originals: ReadonlyMap<unknown, ExactJson>;
+  /** Undefined: ajv has the result of `JSON.parse`, in which no number was rounded. */
+  readonly originals: ReadonlyMap<unknown, ExactJson> | undefined;
   readonly budget: Budget;
 }
 
@@ -34,7 +35,13 @@ export class RecordValidator {
   readonly #validate: ValidateFunction;
   readonly #exactNodes: SchemaNode[] = [];
   readonly #targetNames = new Map<SchemaNode, string>();
+  /** The names of all properties that the schema mentions. */
+  readonly #names = new Set<string>();
+  /** ajv would find a name such as "constructor" in every object that has a prototype. */
+  readonly #hasInheritedNames: boolean;
   #skipsPatterns = false;
+  /** Whether a rounded number could change the result. */
+  readonly comparesNumbers: boolean;
 
   constructor(graph: SchemaGraph) {
     this.#graph = graph;
@@ -42,15 +49,36 @@ export class RecordValidator {
     const $defs: Record<string, AnySchema> = {};
     for (const [target, name] of this.#targetNames) $defs[name] = { step: true, ...this.#write(target) };
     this.#validate = createAjv(this.#exactNodes).compile({ ...root, $defs });
+    this.#hasInheritedNames = this.#names.values().some((name) => name in Object.prototype);
+    this.comparesNumbers = this.#exactNodes.some(
+      ({ values }) => values === undefined || values.values().some((value) => typeof value !== "string"),
+    );
   }
 
   check(record: ExactJson, sizeBytes: number): void {
-    const budget = new Budget(BASE_STEPS + STEPS_PER_BYTE * sizeBytes, "The schema is too complex to check this record against it.");
+    const errors = this.#findErrors(record, sizeBytes);
+    if (errors !== undefined) throw new SchemaError(`The record does not match the schema: ${describe(errors)}.`);
+  }
+
+  /** For a result of `JSON.parse`. False means that the exact record must decide. */
+  acceptsPlain(plain: unknown, sizeBytes: number): boolean {
+    const run: Run = { record: null, originals: undefined, budget: makeBudget(sizeBytes) };
+    return !this.#hasInheritedNames && this.#validate.call(run, plain);
+  }
+
+  /** The result names only properties that the schema has. Other keys are content. */
+  findFaultWithoutContent(record: ExactJson, sizeBytes: number): string | undefined {
+    const errors = this.#findErrors(record, sizeBytes);
+    return errors && describe(errors.map((error) => hideContent(error, record, this.#names)));
+  }
+
+  #findErrors(record: ExactJson, sizeBytes: number): readonly ErrorObject[] | undefined {
+    const budget = makeBudget(sizeBytes);
     const originals = new Map<unknown, ExactJson>();
-    if (this.#validate.call({ record, originals, budget } satisfies Run, toPlain(record, originals))) return;
+    if (this.#validate.call({ record, originals, budget } satisfies Run, toPlain(record, originals))) return undefined;
     // A skipped pattern matches everything. Below "not" or "oneOf", that refuses valid records.
-    if (this.#skipsPatterns && acceptsValue(this.#graph.root, record, budget) === undefined) return;
-    throw new SchemaError(`The record does not match the schema: ${describe(this.#validate.errors!)}.`);
+    if (this.#skipsPatterns && acceptsValue(this.#graph.root, record, budget) === undefined) return undefined;
+    return this.#validate.errors!;
   }
 
   #refer(node: SchemaNode): SchemaObject {
@@ -62,6 +90,7 @@ export class RecordValidator {
   #write(node: SchemaNode): SchemaObject {
     if (node.types === 0) return { allOf: [false] };
     const refer = (child: SchemaNode) => (child.types === 0 ? false : this.#refer(child));
+    for (const name of listNames(node)) this.#names.add(name);
     const schema: SchemaObject = {};
     const parts = listParts(node).map(refer);
     if (node.types !== ALL_TYPES) schema.type = nameTypes(node.types);
@@ -111,6 +140,29 @@ export class RecordValidator {
   }
 }
 
+function makeBudget(sizeBytes: number): Budget {
+  return new Budget(BASE_STEPS + STEPS_PER_BYTE * sizeBytes, "The schema is too complex to check this record against it.");
+}
+
+function listNames({ properties, required, dependentRequired, dependentSchemas }: SchemaNode): string[] {
+  const lists = [properties, required, dependentRequired, dependentSchemas, ...(dependentRequired?.values() ?? [])];
+  return lists.flatMap((list) => [...(list?.keys() ?? [])]);
+}
+
+function hideContent(error: ErrorObject, record: ExactJson, names: ReadonlySet<string>): ErrorObject {
+  let value: ExactJson | undefined = record;
+  const instancePath = error.instancePath.replace(/\/([^/]*)/g, (step, escaped: string) => {
+    const key = escaped.replaceAll("~1", "/").replaceAll("~0", "~");
+    const isShown = Array.isArray(value) || names.has(key);
+    value = Array.isArray(value) ? value[Number(key)] : value instanceof Map ? value.get(key) : undefined;
+    return isShown ? step : "/*";
+  });
+  const { schemaPath, params, propertyName } = error;
+  if (params.additionalProperty === undefined && propertyName === undefined && !schemaPath.endsWith("/unevaluated"))
+    return { ...error, instancePath };
+  return { keyword: "hidden", schemaPath, instancePath, params: {}, message: "has a property or an item that the schema does not allow" };
+}
+
 function writeCondition(test: AnySchema, ifTrue: AnySchema, ifFalse: AnySchema): SchemaObject {
   // biome-ignore lint/suspicious/noThenProperty: it is the keyword of JSON Schema
   return { if: test, then: ifTrue, else: ifFalse };
@@ -135,7 +187,9 @@ function createAjv(exactNodes: readonly SchemaNode[]): Ajv2020 {
   ajv.opts.unevaluated = false;
   const define = (findFault: (node: SchemaNode, value: ExactJson, budget: Budget) => string | undefined) => {
     function validate(this: Run, index: number, data: unknown, _schema: unknown, context?: DataValidationCxt): boolean {
-      const message = findFault(exactNodes[index]!, findOriginal(this, data, context!), this.budget);
+      const node = exactNodes[index]!;
+      if (this.originals === undefined && typeof data === "number" && isClearlyValid(node, data)) return true;
+      const message = findFault(node, findOriginal(this, data, context!), this.budget);
       validate.errors = message === undefined ? [] : [{ message, params: {} }];
       return message === undefined;
     }
@@ -158,7 +212,14 @@ function findUnevaluatedFault(node: SchemaNode, value: ExactJson, budget: Budget
   return key === undefined ? undefined : `has item ${key}, which "unevaluatedItems" refuses`;
 }
 
+/** Saves the exact arithmetic for most numbers. A bound may be rounded, so a number that equals it is not clear. */
+function isClearlyValid({ types, values, multipleOf, minimum, maximum }: SchemaNode, number: number): boolean {
+  if (values || multipleOf || ((types & NUMBER) !== NUMBER && !Number.isInteger(number))) return false;
+  return (!minimum || number > Number(minimum.value.text)) && (!maximum || number < Number(maximum.value.text));
+}
+
 function findOriginal(run: Run, data: unknown, { parentData, parentDataProperty }: DataValidationCxt): ExactJson {
+  if (run.originals === undefined) return toExact(data);
   if (typeof data !== "number") return run.originals.get(data) ?? (data as ExactJson);
   const parent = run.originals.get(parentData);
   if (Array.isArray(parent)) return parent[Number(parentDataProperty)]!;

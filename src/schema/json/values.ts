@@ -59,6 +59,13 @@ export function toPlain(value: ExactJson, originals?: Map<unknown, ExactJson>): 
   return plain;
 }
 
+/** For a result of `JSON.parse` in which no number was rounded. */
+export function toExact(plain: unknown): ExactJson {
+  if (typeof plain === "number") return new ExactNumber(String(plain));
+  if (plain === null || typeof plain !== "object") return plain as ExactJson;
+  return Array.isArray(plain) ? plain.map(toExact) : new Map(Object.entries(plain).map(([key, member]) => [key, toExact(member)]));
+}
+
 /** One line of bounded length, whatever the user wrote. */
 export function clip(text: string, maxLength = 100): string {
   const line = text.slice(0, maxLength).replace(/[\p{Cc}\u2028\u2029]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);

@@ -158,6 +158,9 @@ export async function startBroker(
     getSchemaDecoder: () => {
       throw new Error("there are no schemas");
     },
+    startChecker: () => {
+      throw new Error("there are no schemas");
+    },
     startTableWorker: () => {
       throw new Error("there are no tables");
     },

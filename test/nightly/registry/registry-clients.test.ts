@@ -59,7 +59,8 @@ class Topic {
 
   static async create(name: string, type: SchemaType): Promise<Topic> {
     using connection = await KafkaConnection.open(cluster.get(1).kafkaPort);
-    expect((await createTopicRaw(connection, `${name}-${type}`)).errorCode).toBe(0);
+    // Whatever a serializer writes must pass the check.
+    expect((await createTopicRaw(connection, `${name}-${type}`, { configs: { "weir.schema.check": "refuse" } })).errorCode).toBe(0);
     return new Topic(`${name}-${type}`, type);
   }
 

@@ -20,13 +20,14 @@ import { ScheduledStore } from "../../../src/objectstore/scheduled-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
 import { StoreUsage } from "../../../src/objectstore/store-usage.ts";
 import { openPeers } from "../../../src/peer/open-peers.ts";
+import { decompress } from "../../../src/protocol/compression.ts";
 import { POISON_BYTE } from "../../../src/storage/ring/memory-ring.ts";
 import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
 import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
 import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
 import { NO_ROUTES } from "../../support/no-routes.ts";
 import { blockCodecs } from "../../unit/protocol/block-codecs.ts";
-import { makeInProcessDecoder } from "../../unit/support/in-process-decoder.ts";
+import { makeInProcessDecoder, startInProcessChecker } from "../../unit/support/in-process-decoder.ts";
 import { startInProcessWorker } from "../../unit/support/in-process-worker.ts";
 import { NO_METRICS } from "../../unit/support/recording-telemetry.ts";
 import { tableCrc32c } from "../../unit/support/table-crc32c.ts";
@@ -227,6 +228,10 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     neighbours: machine?.neighbours ?? ALONE,
     evacuators: machine?.evacuators ?? NO_EVACUATORS,
     getSchemaDecoder: () => schemaDecoder,
+    startChecker: (listener) =>
+      startInProcessChecker(listener, (codec, bytes, start, end, maxBytes) =>
+        decompress(codec, bytes.subarray(start, end), maxBytes, native.blockCodecs),
+      ),
     startTableWorker: (listener) =>
       startInProcessWorker(listener, { post: (work) => process.post(process.random.nextFloat() * 3, "job", work) }),
     processor: {

@@ -42,7 +42,7 @@ import { fakeConfig } from "./fake-config.ts";
 import { FakeMetadata } from "./fake-metadata.ts";
 import { FakeShareOwners } from "./fake-share-ports.ts";
 import { FakeStorage, type FakeStream } from "./fake-storage.ts";
-import { makeInProcessDecoder } from "./in-process-decoder.ts";
+import { makeInProcessDecoder, startInProcessChecker } from "./in-process-decoder.ts";
 import { ManualClock } from "./manual-clock.ts";
 import { NO_PAGES } from "./no-pages.ts";
 import { onBug } from "./on-bug.ts";
@@ -200,6 +200,7 @@ export class ApiHarnessOver<Held extends Storage> {
         release: { version: "0.0.0", commitId: "0" },
         getDecoder: () => decoder,
       }),
+      startChecker: (listener) => startInProcessChecker(listener, shared.decompress),
       fencing: parts.fencing,
       clientMetrics,
       waiters: this.waiters,

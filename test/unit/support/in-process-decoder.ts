@@ -2,6 +2,7 @@
 
 import { LENGTH_BYTES } from "../../../src/machine/child-frames.ts";
 import type { ConfinedProcess, ProcessListener } from "../../../src/machine/confined-process.ts";
+import type { Decompress } from "../../../src/partition/batch/record-content.ts";
 import { FormatRunner, type Formats } from "../../../src/schema/decoder/format-runner.ts";
 import { encodeAnswer } from "../../../src/schema/decoder/frames.ts";
 import { ProcessDecoder } from "../../../src/schema/decoder/process-decoder.ts";
@@ -17,7 +18,7 @@ export function makeInProcessDecoder(formats?: Formats): SchemaDecoder {
     clock: STOPPED_CLOCK,
     logger: { warn: console.error, error: console.error },
     metrics: NO_METRICS,
-    start: (listener) => startInProcess(formats ?? loadFormats(), listener),
+    start: (listener) => startInProcess(new FormatRunner(formats ?? loadFormats(), STOPPED_CLOCK, listener.onOutput), listener),
   });
 }
 
@@ -26,8 +27,15 @@ function loadFormats(): Formats {
   return FORMATS;
 }
 
-function startInProcess(formats: Formats, listener: ProcessListener): ConfinedProcess {
-  const runner = new FormatRunner(formats, STOPPED_CLOCK, listener.onOutput);
+/** The child of `BatchChecker`. */
+export function startInProcessChecker(listener: ProcessListener, decompress: Decompress): ConfinedProcess {
+  const {
+    CheckRunner,
+  }: typeof import("../../../src/registry/validation/check-runner.ts") = require("../../../src/registry/validation/check-runner.ts");
+  return startInProcess(new CheckRunner(decompress, STOPPED_CLOCK, listener.onOutput), listener);
+}
+
+function startInProcess(runner: Pick<FormatRunner, "run">, listener: ProcessListener): ConfinedProcess {
   let isReady = false;
   const take = (bytes: Buffer): void => {
     if (isReady) runner.run(bytes.subarray(LENGTH_BYTES));

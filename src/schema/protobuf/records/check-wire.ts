@@ -15,10 +15,12 @@ import { getWireType } from "../wire-types.ts";
 const MAX_PROPERTIES = 16_000_000;
 
 /** What the walk needs to know of a field. */
-interface Slot {
+export interface Slot {
   readonly name: string;
   readonly wireType: WireType;
   readonly isRepeated: boolean;
+  /** A string that parsers validate. Those of proto2 may hold any bytes. */
+  readonly isUtf8?: boolean;
   readonly message?: DescMessage | undefined;
   /** The key and the value of a map. */
   readonly entry?: ReadonlyMap<number, Slot>;
@@ -137,19 +139,27 @@ function isReserved({ proto }: DescMessage, number: number): boolean {
   return [...proto.reservedRange, ...proto.extensionRange].some(({ start, end }) => number >= start && number < end);
 }
 
-function getSlots(message: DescMessage): ReadonlyMap<number, Slot> {
+export function getSlots(message: DescMessage): ReadonlyMap<number, Slot> {
   if (!slotsOfMessages.has(message)) slotsOfMessages.set(message, new Map(message.fields.map((field) => [field.number, toSlot(field)])));
   return slotsOfMessages.get(message)!;
 }
 
-function toSlot(field: DescField | DescExtension): Slot {
+export function toSlot(field: DescField | DescExtension): Slot {
   const name = field.kind === "field" ? `${field.parent.typeName}.${field.name}` : field.typeName;
   // Well-known types have JSON forms without keys.
   const keyLength = name.startsWith("google.protobuf.") ? 0 : (field.kind === "field" ? field.name : name).length;
   const type = field.message ? Type.MESSAGE : ((field.scalar as Type | undefined) ?? Type.ENUM);
-  const value = { name, wireType: getWireType(type), isRepeated: false, message: field.message, enum: field.enum, keyLength: 0 };
+  const isUtf8 = type === Type.STRING && field.utf8Validation;
+  const value = { name, wireType: getWireType(type), isRepeated: false, isUtf8, message: field.message, enum: field.enum, keyLength: 0 };
   if (field.fieldKind === "map") {
-    const key = { name, wireType: getWireType(field.mapKey as number), isRepeated: false, keyLength: 0 };
+    const keyType = field.mapKey as number;
+    const key = {
+      name,
+      wireType: getWireType(keyType),
+      isRepeated: false,
+      isUtf8: keyType === Type.STRING && field.utf8Validation,
+      keyLength: 0,
+    };
     return {
       name,
       wireType: WireType.LengthDelimited,

@@ -115,7 +115,11 @@ export function findMessage(schema: LinkedSchema, name: string | undefined): Mes
   );
 }
 
-function useLibrary<Result>(schema: LinkedSchema, message: MessageType, use: (type: DescMessage, registry: Registry) => Result): Result {
+export function useLibrary<Result>(
+  schema: LinkedSchema,
+  message: MessageType,
+  use: (type: DescMessage, registry: Registry) => Result,
+): Result {
   return translateErrors(
     () => {
       if (!registries.has(schema)) registries.set(schema, buildRegistry(schema));

@@ -1,0 +1,17 @@
+/** The checker process. It is confined as the decoder is, but keeps the broker's priority, because producers wait for it. */
+// No code can be loaded after the confinement.
+import "node:zlib";
+import { SystemClock } from "../../base/system/system-clock.ts";
+import { loadAddon } from "../../native/load-addon.ts";
+import type { Decompress } from "../../partition/batch/record-content.ts";
+import { decompress } from "../../protocol/compression.ts";
+import { serveRequests } from "../../schema/decoder/decoder-main.ts";
+import { CheckRunner } from "./check-runner.ts";
+
+export function runChecker(): Promise<never> {
+  return serveRequests({ name: "weir-checker", keepsPriority: true }, async (write) => {
+    const addon = loadAddon();
+    const open: Decompress = (codec, bytes, start, end, maxBytes) => decompress(codec, bytes.subarray(start, end), maxBytes, addon);
+    return new CheckRunner(open, new SystemClock(), write);
+  });
+}

@@ -1,0 +1,170 @@
+/**
+ * `weir.schema.check`: has the checker process compare the values of a batch with their schemas, and gets those from the registry.
+ *
+ * - A batch is rejected only by a schema that was read after its arrival, or by one whose id it names. So a new version counts at once.
+ * - A permanent deletion voids all cached schemas. For other changes, this cache and the child's each keep a schema for REFRESH_MS.
+ * - A cached schema stays in use while the registry is unavailable.
+ *
+ * Neighbours: `api/produce/schema-demands.ts` calls it, `id-route.ts` responds at the leader of `_schemas`, and `check-runner.ts` is the child.
+ */
+import { LruCache } from "../../base/collections/lru-cache.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import { getRegistryNote, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import type { BatchRefusal } from "../../partition/batch/batch-validation.ts";
+import type { SchemaDemand } from "../../partition/topic-rules.ts";
+import { RegistryErrorCodes } from "../../protocol/registry-request.ts";
+import { BatchChecker, type BatchResult, LATEST } from "../../schema/decoder/batch-checker.ts";
+import type { DecoderParts } from "../../schema/decoder/dispatcher.ts";
+import type { SchemaId } from "../../schema/wire-format.ts";
+import { type BatchCheckOptions, RECONFIRM_WITHIN_MS, REFRESH_MS, refuseBatch, type TryAgain } from "./batch-check.ts";
+import { IdLookUps, PATIENCE_MS, type Verdict } from "./id-look-ups.ts";
+
+export type ValueChecksOptions = Omit<BatchCheckOptions, "decompress"> & DecoderParts;
+
+export interface ValueVerdict {
+  /** Undefined: all values match. */
+  readonly found: BatchRefusal | TryAgain | undefined;
+  /** The child's time. */
+  readonly usedMs: number;
+}
+
+/** Of one batch. It holds up all requests of its connection. */
+const MAX_WAIT_MS = 5_000;
+/** Without schemas, with them, with a newer latest one, and once more if the child is replaced in between. */
+const MAX_ROUNDS = 4;
+const MAX_CACHED_BYTES = 32 * 1024 ** 2;
+const MAX_BATCH_SCHEMA_BYTES = 16 * 1024 ** 2;
+const ENTRY_BYTES = 300;
+const NO_BODY = new Uint8Array();
+/** A retry would get the same error. */
+const LASTING: readonly unknown[] = [
+  RegistryErrorCodes.SCHEMA_NOT_FOUND,
+  RegistryErrorCodes.INVALID_SCHEMA,
+  RegistryErrorCodes.SCHEMA_TOO_LARGE,
+  RegistryErrorCodes.TOO_LARGE,
+];
+
+const tryAgain = (why: string): TryAgain => ({ kind: "unavailable", message: `The values cannot be checked now. ${why}` });
+const refuseRecord = (batchIndex: number, message: string): BatchRefusal => refuseBatch([{ batchIndex, message }]);
+
+function refuseWhole(why: string): BatchRefusal {
+  return { kind: "refused", reason: "invalid-record", stage: "records", message: `The values cannot be checked. ${why}`, recordErrors: [] };
+}
+
+export class ValueChecks {
+  readonly #options: ValueChecksOptions;
+  readonly #checker: BatchChecker;
+  readonly #lookUps: IdLookUps;
+  /** The registry's responses stay unparsed, because one may have megabytes. */
+  readonly #schemas = new LruCache<{ readonly schema: Buffer; readMs: number }>(MAX_CACHED_BYTES);
+
+  constructor(options: ValueChecksOptions) {
+    this.#options = options;
+    this.#checker = new BatchChecker(options);
+    this.#lookUps = new IdLookUps(options.clock, (demand, id) => this.#read(demand, id));
+  }
+
+  get waitingBytes(): number {
+    return this.#checker.waitingBytes;
+  }
+
+  /** `batch` has passed `validateFramedBatch`. Rejects only for a bug. */
+  async check(batch: Uint8Array, demand: SchemaDemand, timeoutMs = MAX_WAIT_MS): Promise<ValueVerdict> {
+    const { clock, limits } = this.#options;
+    const startMs = clock.monotonicMs();
+    const deadlineMs = startMs + Math.min(timeoutMs, MAX_WAIT_MS);
+    const sent = new Map<SchemaId, Buffer>();
+    let usedMs = 0;
+    const end = (found: ValueVerdict["found"]): ValueVerdict => ({ found, usedMs });
+    let isLatestFresh = false;
+    try {
+      for (let round = 0; round < MAX_ROUNDS; round++) {
+        const scope = `${Math.floor(startMs / REFRESH_MS)} ${this.#getScope(demand)}`;
+        const pending = this.#checker.check(
+          { verb: "check", topic: demand.topicName, scope, ids: [...sent.keys()] },
+          [...sent.values()],
+          batch,
+        );
+        const result = await withDeadline(clock, Math.max(0, deadlineMs - clock.monotonicMs()), pending.result);
+        if (result === undefined) {
+          pending.abandon();
+          return end(tryAgain("The checker process has not responded in time."));
+        }
+        if ("problem" in result) {
+          usedMs += Math.min(clock.monotonicMs() - startMs, limits.timeoutMs);
+          return end(refuseWhole(result.problem));
+        }
+        const { needs, faults, blamesLatest } = result.value;
+        usedMs += result.value.usedMs;
+        if (needs.length === 0 && faults.length === 0) return end(undefined);
+        if (needs.length === 0 && (isLatestFresh || !blamesLatest)) {
+          return end(refuseBatch(faults.map(([batchIndex, message]) => ({ batchIndex, message }))));
+        }
+        const isRecheck = needs.length === 0;
+        const failure = await this.#gather(demand, isRecheck ? [[LATEST, faults[0]![0]]] : needs, sent, deadlineMs, isRecheck);
+        if (failure !== undefined) return end(failure);
+        isLatestFresh ||= isRecheck;
+      }
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      return end(error.retryable ? tryAgain(error.message) : refuseWhole(error.message));
+    }
+    return end(tryAgain("The checker process was replaced."));
+  }
+
+  /** Adds the schemas to `sent`. It stops at the first one that is missing, so a bad batch costs one look-up. */
+  async #gather(
+    demand: SchemaDemand,
+    needs: BatchResult["needs"],
+    sent: Map<SchemaId, Buffer>,
+    deadlineMs: number,
+    skipsCache: boolean,
+  ): Promise<ValueVerdict["found"]> {
+    const { clock } = this.#options;
+    let sizeBytes = 0;
+    for (const [id, index] of needs) {
+      if (sent.has(id) && !skipsCache) continue;
+      const cached = skipsCache ? undefined : this.#schemas.get(`${this.#getScope(demand)} ${id}`);
+      const nowMs = clock.monotonicMs();
+      let schema = cached?.schema;
+      if (cached === undefined || nowMs - cached.readMs >= REFRESH_MS) {
+        const verdict = await this.#lookUps.lookUp(demand, id, Math.min(deadlineMs - nowMs, cached ? RECONFIRM_WITHIN_MS : PATIENCE_MS));
+        if (verdict.kind === "refused") return refuseRecord(index, verdict.message);
+        if (verdict.kind === "accepted") schema = verdict.schema;
+        else if (cached === undefined) return tryAgain(verdict.message);
+        else cached.readMs = nowMs;
+      }
+      sent.set(id, schema!);
+      sizeBytes += schema!.length;
+      if (sizeBytes > MAX_BATCH_SCHEMA_BYTES)
+        return refuseWhole(`The schemas of the batch have more than ${MAX_BATCH_SCHEMA_BYTES} bytes.`);
+    }
+    return undefined;
+  }
+
+  #getScope({ scope }: SchemaDemand): string {
+    const { image } = this.#options.metadata;
+    return `${image.getTopic(SCHEMAS_TOPIC)?.topicId} ${getRegistryNote(image, "purges")} ${scope}`;
+  }
+
+  async #read(demand: SchemaDemand, id: SchemaId): Promise<Verdict> {
+    const { registry, clock, lookUps } = this.#options;
+    // If a permanent deletion comes in between, the response gets a key that is no longer used.
+    const key = `${this.#getScope(demand)} ${id}`;
+    const readMs = clock.monotonicMs();
+    lookUps.add(1);
+    const query = new URLSearchParams({ topic: demand.topicName, part: demand.part, strategy: demand.strategy, check: "true" });
+    const { status, body } = await registry.ask({ method: "GET", target: `/validation/${id}/source?${query}`, body: NO_BODY }, "broker");
+    const response = Buffer.from(body);
+    if (status === 200) {
+      this.#schemas.set(key, { schema: response, readMs }, ENTRY_BYTES + key.length + response.length);
+      return { kind: "accepted", schema: response };
+    }
+    const { error_code: code, message = "" }: { error_code?: number; message?: string } = JSON.parse(response.toString());
+    if (!LASTING.includes(code)) return { kind: "unavailable", message: `The schema registry has responded with ${status}: ${message}` };
+    this.#schemas.delete(key);
+    if (id !== LATEST) return { kind: "refused", message };
+    return { kind: "refused", message: `The value has no schema id. ${message} Write it with a serializer for a schema registry.` };
+  }
+}

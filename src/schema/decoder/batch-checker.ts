@@ -1,0 +1,83 @@
+/**
+ * The parent's side of the checker, a second decoder process that takes a whole record batch and responds once.
+ *
+ * The parent does not open the batch, so it does not know its schema ids. The child remembers schemas by scope and id. If it lacks one, it
+ * lists all ids of the batch, and the parent sends the batch again with their schemas. `registry/validation/check-runner.ts` is the child's side.
+ */
+import { tryParseJson } from "../../base/text/json.ts";
+import { BrokenProtocol } from "../../machine/child-frames.ts";
+import type { Converted } from "../schema-decoder.ts";
+import type { SchemaId } from "../wire-format.ts";
+import { type DecoderParts, Dispatcher } from "./dispatcher.ts";
+import { type CheckTask, MAX_LIST_BYTES } from "./frames.ts";
+import { Job } from "./job.ts";
+import { RecentRefusals } from "./recent-refusals.ts";
+import { TopicQueue } from "./topic-queue.ts";
+
+export type StartChecker = DecoderParts["start"];
+
+/** Stands for the id of a value that has none. */
+export const LATEST = "latest";
+
+export interface BatchResult {
+  /** If the child lacks a schema: each id of the batch, with its first record. `faults` is empty then. */
+  readonly needs: readonly (readonly [id: SchemaId, index: number])[];
+  readonly faults: readonly (readonly [index: number, message: string])[];
+  /** A value without an id has a fault. */
+  readonly blamesLatest: boolean;
+  readonly usedMs: number;
+}
+
+export interface PendingCheck {
+  /** Has a problem if the batch was too costly. Rejects as `SchemaDecoder` does. */
+  readonly result: Promise<Converted<BatchResult>>;
+  /** The caller no longer waits, and may reuse the memory of the batch. */
+  abandon(): void;
+}
+
+export class BatchChecker {
+  readonly #queue = new TopicQueue();
+  readonly #dispatcher: Dispatcher;
+  readonly #refusals: RecentRefusals;
+
+  constructor(parts: DecoderParts) {
+    this.#dispatcher = new Dispatcher(parts, this.#queue);
+    this.#refusals = new RecentRefusals(parts.clock);
+  }
+
+  get waitingBytes(): number {
+    return this.#queue.bytes;
+  }
+
+  /** `schemas`: the registry's response for each of the task's ids. */
+  check(task: CheckTask, schemas: readonly Buffer[], batch: Uint8Array): PendingCheck {
+    const { promise: result, resolve, reject } = Promise.withResolvers<Converted<BatchResult>>();
+    const records = [batch];
+    const job = new Job({ task, schemas, records, readValue, resolve: ([only]) => resolve(only!), reject }, this.#refusals);
+    this.#dispatcher.submit(job);
+    const abandon = (): void => {
+      // A job that has begun goes on. If it is too costly, the producer's retry is rejected at once.
+      if (this.#queue.takeAll((each) => each === job).length === 0) records[0] = new Uint8Array(batch);
+    };
+    return { result, abandon };
+  }
+}
+
+const isPairs = (list: unknown, fits: (first: unknown, second: unknown) => boolean): boolean =>
+  Array.isArray(list) && list.every((pair) => Array.isArray(pair) && fits(pair[0], pair[1]));
+const isIndex = (value: unknown): boolean => typeof value === "number" && value >= 0 && (value | 0) === value;
+/** It becomes part of a path of the registry. */
+const isId = (value: unknown): boolean =>
+  Number.isInteger(value) || value === LATEST || (typeof value === "string" && /^[\da-f-]{36}$/.test(value));
+
+/** The child is not trusted. */
+function readValue(body: Buffer): BatchResult {
+  const result = (body.length <= MAX_LIST_BYTES ? tryParseJson(body.toString()) : undefined) as Partial<BatchResult> | null | undefined;
+  const isResult =
+    isPairs(result?.needs, (id, index) => isId(id) && isIndex(index)) &&
+    isPairs(result?.faults, (index, message) => isIndex(index) && typeof message === "string") &&
+    Number.isFinite(result?.usedMs) &&
+    result!.usedMs! >= 0;
+  if (!isResult) throw new BrokenProtocol("something other than the result of a check");
+  return result as BatchResult;
+}

@@ -1,0 +1,17 @@
+/** What the three formats share to check produced values (`weir.schema.check`). */
+import { isUtf8 } from "node:buffer";
+
+/**
+ * Throws a SchemaError unless the payload from `start` to `end` matches the schema. The message is logged, so it names the field and never
+ * holds content. The key of a map is content.
+ */
+export type ValueCheck = (bytes: Buffer, start: number, end: number) => void;
+
+/** Beyond it, a view and a call of the runtime cost less than the loop. */
+const MAX_LOOPED_BYTES = 128;
+
+export function isUtf8Between(bytes: Buffer, start: number, end: number): boolean {
+  let at = start;
+  if (end - start <= MAX_LOOPED_BYTES) while (at < end && bytes[at]! < 0x80) at++;
+  return at === end || isUtf8(bytes.subarray(at, end));
+}
