@@ -100,6 +100,7 @@ const SHARED_WITH_PAGES = [
   "src/base/text/elapsed.ts",
   "src/base/text/name-doubt.ts",
   "src/base/text/schema-text.ts",
+  "src/client/records/key-holders.ts",
   "src/client/records/plain-decoders.ts",
 ];
 

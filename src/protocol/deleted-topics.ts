@@ -32,3 +32,6 @@ export const DELETED_TOPICS_CALL = ownCall(10_120, EMPTY, json<DeletedTopics>())
  * topic. A server that passes over the tag keeps nothing anyway.
  */
 export const PURGE = ownField(10_121, EMPTY);
+
+/** In a DeleteRecords request: a topic that is only compacted loses its records too. A server that ignores the tag rejects such a topic. */
+export const EVEN_COMPACTED = ownField(10_188, EMPTY);

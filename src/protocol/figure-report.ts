@@ -22,6 +22,8 @@ export interface FigureQuestion {
   /** Also what every broker knows from the metadata log. One broker is asked for it. */
   readonly isSurveyed?: boolean | undefined;
   readonly hasMoves?: boolean | undefined;
+  /** Also the summaries of `topics`. */
+  readonly hasSummaries?: boolean | undefined;
   /** Of a topic, or with null of all that the client may describe. */
   readonly history?: string | null | undefined;
   /** Asks only for the past lag of this group. It needs `span`. */
@@ -39,6 +41,16 @@ export interface TopicRowFields {
   readonly uploadedBytes: number;
   /** Only in this broker's WAL. */
   readonly tailBytes: number;
+}
+
+/** The partitions of a topic that one broker owns. */
+export interface TopicSummaryFields {
+  readonly name: string;
+  readonly partitions: number;
+  /** Their end offsets minus their start offsets, as decimal text. */
+  readonly records: string;
+  /** Null without DESCRIBE_CONFIGS on the topic. */
+  readonly cleanupPolicy: string | null;
 }
 
 /** Of the topics that the client may describe. Internal topics are left out. */
@@ -118,6 +130,8 @@ export interface FigureReport {
   readonly rates: RateFields;
   readonly tailBytes: number;
   readonly topics: readonly TopicRowFields[];
+  /** Earlier releases leave it out. */
+  readonly summaries?: readonly TopicSummaryFields[] | undefined;
   readonly survey?: SurveyFields | undefined;
   /** Only with DESCRIBE on the cluster. */
   readonly vitals?: VitalFields | undefined;
@@ -131,12 +145,13 @@ export const FIGURES_CALL = ownCall<FigureQuestion, FigureReport>(10_110, { ...j
 function decodeQuestion(data: Uint8Array): FigureQuestion | undefined {
   if (data.length > QUESTION_BYTES_MAX) return undefined;
   try {
-    const { topics, isSurveyed, hasMoves, history, group, span } = json<Record<string, unknown> | null>().decode(data) ?? {};
+    const { topics, isSurveyed, hasMoves, hasSummaries, history, group, span } = json<Record<string, unknown> | null>().decode(data) ?? {};
     const names = Array.isArray(topics) ? topics.filter((name) => typeof name === "string") : undefined;
     return {
       topics: topics === "all" || topics === "busiest" ? topics : names,
       isSurveyed: isSurveyed === true,
       hasMoves: hasMoves === true,
+      hasSummaries: hasSummaries === true,
       history: history === null || typeof history === "string" ? history : undefined,
       group: typeof group === "string" ? group : undefined,
       span: decodeSpan(span),

@@ -21,6 +21,7 @@ import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
 import type { FigureSources } from "./figure-sources.ts";
 import { reportTopicHistory } from "./report-history.ts";
+import { summarizeTopics } from "./topic-summaries.ts";
 import { countUploadedBytes, surveyTopics, type TopicSurvey } from "./topic-survey.ts";
 
 const BUSIEST_TOPICS = 20;
@@ -84,6 +85,7 @@ export function reportFigures(
     topics: pickTopics(question)
       .map(toRow)
       .filter((row) => row.rates !== NO_RATES || row.uploadedBytes + row.tailBytes > 0),
+    summaries: question.hasSummaries ? summarizeTopics(services, context, pickTopics({ ...question, isSurveyed: true })) : undefined,
     survey: question.isSurveyed && question.topics !== "all" ? reportSurvey(asked) : undefined,
     vitals: asked.mayDescribeCluster
       ? {

@@ -4,12 +4,14 @@
  *
  * Offset -1 stands for the high watermark. An offset below the present start changes nothing and is answered with it, as in Kafka. Codes in Kafka's
  * order: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION (internal topics), NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION (compacted only, or a copy),
- * OFFSET_OUT_OF_RANGE.
+ * OFFSET_OUT_OF_RANGE. With the tag `EVEN_COMPACTED`, a compacted topic passes, except that of the schema registry.
  */
 
 import { messageOf } from "../../base/trouble.ts";
 import type { LogStart, TopicView } from "../../metadata/cluster-metadata.ts";
+import { isRegistryTopic } from "../../metadata/registry-notes.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
+import { EVEN_COMPACTED } from "../../protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DeleteRecordsPartition,
@@ -42,11 +44,12 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
   async handle(request: DeleteRecordsRequest, context: RequestContext): Promise<DeleteRecordsResponse> {
     const { image } = this.services.metadata;
     const deletions: Deletion[] = [];
+    const evenCompacted = EVEN_COMPACTED.read(request) !== undefined;
     const topics = await Promise.all(
       request.topics.map(async ({ name, partitions }) => {
         if (!isAllowed(this.services, context, RIGHTS[21].topic, name)) return refuse(name, partitions);
         const topic = image.getTopic(name);
-        const results = await Promise.all(partitions.map((partition) => this.#prepare(topic, partition, deletions)));
+        const results = await Promise.all(partitions.map((partition) => this.#prepare(topic, partition, deletions, evenCompacted)));
         return newDeleteRecordsTopicResult({ name, partitions: results });
       }),
     );
@@ -59,10 +62,11 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
     topic: TopicView | undefined,
     asked: DeleteRecordsPartition,
     deletions: Deletion[],
+    evenCompacted: boolean,
   ): Promise<DeleteRecordsPartitionResult> {
     const { partitionIndex } = asked;
     const answer = newDeleteRecordsPartitionResult({ partitionIndex, lowWatermark: -1n });
-    const log = topic === undefined ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : await this.#open(topic, partitionIndex);
+    const log = topic === undefined ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : await this.#open(topic, partitionIndex, evenCompacted);
     if (!(log instanceof PartitionLog)) {
       answer.errorCode = log;
       return answer;
@@ -82,12 +86,13 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
   }
 
   /** The open log, or why there is none as Kafka's code. */
-  async #open(topic: TopicView, partition: number): Promise<PartitionLog | number> {
+  async #open(topic: TopicView, partition: number, evenCompacted: boolean): Promise<PartitionLog | number> {
     if (topic.isInternal) return ErrorCodes.INVALID_TOPIC_EXCEPTION;
     const found = await findServedLog(this.services, topic, partition);
     if (!(found instanceof PartitionLog)) return found.errorCode;
     const { isCompacted, isDeleted } = this.services.topicRules.get(topic);
-    return found.copy !== undefined || (isCompacted && !isDeleted) ? ErrorCodes.POLICY_VIOLATION : found;
+    const isProtected = isCompacted && !isDeleted && (!evenCompacted || isRegistryTopic(topic));
+    return found.copy !== undefined || isProtected ? ErrorCodes.POLICY_VIOLATION : found;
   }
 
   async #delete(deletions: readonly Deletion[], timeoutMs: number): Promise<void> {

@@ -2,6 +2,7 @@
 
 import { type Command, Option } from "commander";
 import { usage } from "../../base/trouble.ts";
+import { PLAIN_DECODERS } from "../../client/records/plain-decoders.ts";
 import { addAclVerbs } from "./access/acl-verbs.ts";
 import { addTokenVerbs } from "./access/token-verbs.ts";
 import { addUserVerbs } from "./access/user-verbs.ts";
@@ -9,6 +10,7 @@ import type { BrokerFlags } from "./broker-session.ts";
 import { addGroupVerbs, addTransactionVerbs } from "./groups/group-verbs.ts";
 import { addLinkVerbs } from "./links/link-verbs.ts";
 import { addConsumeVerb } from "./records/consume-verb.ts";
+import type { DeleteKeyOptions, EmptyOptions } from "./records/deletion-commands.ts";
 import { addProduceVerb } from "./records/produce-verb.ts";
 import { addSchemaVerbs } from "./schemas/schema-verbs.ts";
 import { addTableVerbs } from "./tables/table-verbs.ts";
@@ -23,6 +25,8 @@ Examples:
   weir topic describe orders --output json
   weir topic add-partitions orders --total 8
   weir topic fork orders orders-test --at 2026-05-01T12:00:00Z
+  weir topic empty orders --dry-run
+  weir topic delete-key customers 42 --key-decoder int64
   weir topic delete orders --bootstrap-server broker1:9092,broker2:9092
   weir topic undelete orders
 
@@ -46,9 +50,9 @@ function addTopicVerbs(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const topic = program
     .command("topic")
-    .description("list, create, describe, fork, delete, undelete topics")
+    .description("list, create, describe, fork, empty, delete, undelete topics")
     .addHelpText("after", TOPIC_EXAMPLES);
-  withBrokerOptions(topic.command("list").description("list topics with partitions and ids"))
+  withBrokerOptions(topic.command("list").description("list topics with partitions, ids, records and cleanup policy"))
     .option("--internal", "include internal topics", false)
     .addOption(new Option("--deleted", "list what can be undeleted instead, the newest first").default(false).conflicts("internal"))
     .action((flags: BrokerFlags & { readonly internal: boolean; readonly deleted: boolean }) =>
@@ -110,6 +114,7 @@ function addTopicVerbs(program: Command, finish: Finish): void {
       }),
     );
   addDeletionVerbs(topic, finish);
+  addRecordDeletionVerbs(topic, finish);
   withBrokerOptions(topic.command("add-partitions <name>").description("increase the number of partitions"))
     .requiredOption("--total <count>", "new number of partitions", parseCount("--total"))
     .action((name: string, flags: BrokerFlags & { readonly total: number }) =>
@@ -149,6 +154,32 @@ function addDeletionVerbs(topic: Command, finish: Finish): void {
         const { as: name = source, id: topicId, config: configs } = flags;
         return (await import("./undelete-command.ts")).undelete(session, { source, name, topicId, configs });
       }),
+    );
+}
+
+function addRecordDeletionVerbs(topic: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const load = () => import("./records/deletion-commands.ts");
+  withBrokerOptions(topic.command("empty <name>").description("delete all records of a topic; this cannot be undone"))
+    .option("--dry-run", "only count the records", false)
+    .option("--accept-data-loss", "do not ask on a terminal, and also empty a topic that has a table", false)
+    .action((name: string, flags: BrokerFlags & EmptyOptions) =>
+      run(flags, async (session) => (await load()).emptyTopic(session, name, flags)),
+    );
+  withBrokerOptions(topic.command("delete-key <name> <key>").description("write a tombstone to each partition that has the key"))
+    .addOption(
+      new Option("--key-decoder <decoder>", "how the key is written; schema takes JSON")
+        .choices([...PLAIN_DECODERS, "schema"])
+        .default("text"),
+    )
+    .option("--dry-run", "only find the partitions", false)
+    .option("--force", "also if the topic is not compacted, so that no record is removed", false)
+    .action((name: string, key: string, flags: BrokerFlags & DeleteKeyOptions) =>
+      run(
+        flags,
+        async (session) => (await load()).deleteKey(session, name, key, flags),
+        flags.keyDecoder === "schema" ? "needed" : undefined,
+      ),
     );
 }
 

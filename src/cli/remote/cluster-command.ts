@@ -78,8 +78,7 @@ async function tryJudge({ client, warn }: BrokerSession): Promise<Judgement | un
 }
 
 function renderJudgement({ health, attention }: Judgement): string {
-  const verdict =
-    health.status === "unknown" ? "The cluster's health is hidden without DESCRIBE on the cluster." : `The cluster is ${health.status}.`;
+  const verdict = health.status === "unknown" ? "The cluster's health is hidden without DESCRIBE on the cluster." : `${health.headline}.`;
   const isCalm = health.status === "healthy" && attention.length === 0;
   return `${verdict}${isCalm ? " Nothing needs your attention." : ""}\n${renderAttention(attention)}`;
 }

@@ -1,28 +1,42 @@
 /** `weir topic list|create|describe|delete|add-partitions`. */
 import { showElapsed } from "../../base/text/elapsed.ts";
-import { invalidValue, Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble, invalidValue, Trouble } from "../../base/trouble.ts";
+import { askBrokers } from "../../client/admin/ask-brokers.ts";
 import { findUndo, type Undo } from "../../client/admin/deleted-topics.ts";
 import { findUnitDoubt } from "../../client/admin/setting-values.ts";
 import { findDeletionLosses } from "../../client/admin/table-loss.ts";
 import { describeTableFates } from "../../client/admin/tables.ts";
 import * as changes from "../../client/admin/topic-changes.ts";
 import { findZoneWarning } from "../../client/admin/topic-zones.ts";
+import { sumTopics } from "../../client/admin/topics/topic-summaries.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { readKnown, readLogBounds } from "./known-answers.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
 
+const NO_NODE = -1;
+
+/** A server that reports no summaries, such as Apache Kafka, has dashes there. */
 export async function listTopics({ client, output, print }: BrokerSession, showInternal: boolean): Promise<number> {
   const all = await client.retrying(() => client.topics(null));
   const topics = all.filter((topic) => showInternal || !topic.isInternal).sort((left, right) => (left.name < right.name ? -1 : 1));
-  const rows = topics.map((topic) => ({ name: topic.name, partitions: topic.partitions.length, topicId: topic.topicId }));
+  // The bootstrap address does not say which broker it is, so that one is asked again by its node id.
+  const asked = await askBrokers(client, { topics: "all", hasSummaries: true }, () => NO_NODE).catch(ignoreTrouble);
+  const reports = [...(asked?.reports ?? [])].flatMap(([id, report]) => (id === NO_NODE ? [] : report));
+  const summarize = sumTopics(reports);
+  const rows = topics.map(({ name, partitions: { length }, topicId }) => ({
+    name,
+    partitions: length,
+    topicId,
+    ...summarize(name, length),
+  }));
   await print(
     output === "json"
       ? renderJson(rows)
       : renderTable(
-          ["topic", "partitions", "id"],
-          rows.map((row) => [row.name, row.partitions, row.topicId]),
+          ["topic", "partitions", "id", "records", "cleanup"],
+          rows.map((row) => [row.name, row.partitions, row.topicId, row.records, row.cleanupPolicy]),
         ),
   );
   return 0;

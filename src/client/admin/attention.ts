@@ -20,7 +20,12 @@ export interface Attention {
 }
 
 export interface Judgement {
-  readonly health: { readonly status: "healthy" | "degraded" | "unhealthy" | "unknown"; readonly reasons: string[] };
+  readonly health: {
+    readonly status: "healthy" | "degraded" | "unhealthy" | "unknown";
+    /** A sentence without its full stop. It does not blame the brokers for an application or a table. */
+    readonly headline: string;
+    readonly reasons: string[];
+  };
   /** The most severe first. */
   readonly attention: Attention[];
 }
@@ -70,11 +75,20 @@ export function judgeCluster({ offlinePartitions, missing, findings = [], cluste
   // A lost broker is often the cause of the other warnings.
   attention.push(...judgeFailures(cluster?.failures ?? [], cluster?.brokers ?? []));
   if (cluster !== undefined) judgeBrokers(cluster, missing, noteOf);
+  const areBrokersWell = attention.every(({ severity }) => severity === "info");
   attention.push(...findings);
   attention.sort(bySeverity);
   const reasons = attention.filter(({ severity }) => severity !== "info").map(({ message }) => message);
   const status = attention[0]?.severity === "error" ? "unhealthy" : reasons.length > 0 ? "degraded" : "healthy";
-  return { attention, health: { status: cluster === undefined ? "unknown" : status, reasons } };
+  if (cluster === undefined)
+    return { attention, health: { status: "unknown", headline: "The cluster's health is hidden from you", reasons } };
+  const headline = areBrokersWell && status !== "healthy" ? nameSufferers(findings) : `The cluster is ${status}`;
+  return { attention, health: { status, headline, reasons } };
+}
+
+function nameSufferers(findings: readonly Attention[]): string {
+  const areTables = findings.every(({ severity, code }) => severity === "info" || code.startsWith("table"));
+  return `The brokers are healthy, but ${areTables ? "a table" : "an application"} needs attention`;
 }
 
 function judgeBrokers(

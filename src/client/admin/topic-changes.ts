@@ -1,7 +1,7 @@
 /** Creates, grows and deletes topics, and deletes their records. Each function tries once, and rejects with a Trouble. */
 
 import { Trouble } from "../../base/trouble.ts";
-import { PURGE } from "../../protocol/deleted-topics.ts";
+import { EVEN_COMPACTED, PURGE } from "../../protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { createPartitionsApi, newCreatePartitionsRequest, newCreatePartitionsTopic } from "../../protocol/messages/create-partitions.ts";
 import {
@@ -29,6 +29,7 @@ const TIMEOUT_MS = 30_000;
 const CREATE_TOPICS_MIN_VERSION = 2;
 /** This version names topics as objects. */
 const DELETE_TOPICS_NAMED_STATES = 6;
+const DELETE_RECORDS_TAGS_FROM_VERSION = 2;
 const PURGING = { unknownTaggedFields: PURGE.write(null) };
 
 /** The client is above its quota for created and deleted partitions. */
@@ -147,18 +148,47 @@ export async function growTopic(client: KafkaClient, name: string, total: number
 
 /** Deletes the records below `offset`. Resolves with the partition's start offset. */
 export async function deleteRecords(client: KafkaClient, name: string, partition: number, offset: bigint): Promise<bigint> {
-  const failure = task(`no records of ${name}-${partition} were deleted`, `delete records of topic ${name}`, ["DELETE", "topic", name]);
-  const [topic] = await client.owners([name]);
-  const [ownerId] = topic === undefined ? [] : byLeader(topic, (each) => each === partition).keys();
-  if (ownerId === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, failure, "there is no such partition");
-  const topics = [newDeleteRecordsTopic({ name, partitions: [newDeleteRecordsPartition({ partitionIndex: partition, offset })] })];
-  const answer = await (await client.broker(ownerId)).request(deleteRecordsApi, newDeleteRecordsRequest({ topics, timeoutMs: TIMEOUT_MS }));
-  const { errorCode = ErrorCodes.UNKNOWN_SERVER_ERROR, lowWatermark = -1n } = answer.topics[0]?.partitions[0] ?? {};
-  const isOfSchemas = name === "_schemas" && errorCode === ErrorCodes.POLICY_VIOLATION;
-  expectNone(errorCode, failure, isOfSchemas ? SCHEMAS_ARE_COMPACTED : DELETION_REFUSALS.get(errorCode));
-  return lowWatermark;
+  return (await deleteRecordsBefore(client, name, new Map([[partition, offset]]))).get(partition)!;
 }
 
+/** `offsets` and the resulting start offsets are by partition. Each owner gets one request. After a failure, other partitions may be done. */
+export async function deleteRecordsBefore(
+  client: KafkaClient,
+  name: string,
+  offsets: ReadonlyMap<number, bigint>,
+  evenCompacted = false,
+): Promise<ReadonlyMap<number, bigint>> {
+  const failureOf = (partition: number | undefined) =>
+    task(`no records of ${name}-${partition} were deleted`, `delete records of topic ${name}`, ["DELETE", "topic", name]);
+  const [topic] = await client.owners([name]);
+  const absent = [...offsets.keys()].find((partition) => topic?.partitions[partition] === undefined);
+  if (topic === undefined || absent !== undefined)
+    throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, failureOf(absent), "there is no such partition");
+  const starts = new Map<number, bigint>();
+  for (const [ownerId, indexes] of byLeader(topic, (partition) => offsets.has(partition))) {
+    const partitions = indexes.map((partitionIndex) => newDeleteRecordsPartition({ partitionIndex, offset: offsets.get(partitionIndex)! }));
+    const request = (version: number) =>
+      newDeleteRecordsRequest({
+        topics: [newDeleteRecordsTopic({ name, partitions })],
+        timeoutMs: TIMEOUT_MS,
+        unknownTaggedFields: evenCompacted && version >= DELETE_RECORDS_TAGS_FROM_VERSION ? EVEN_COMPACTED.write(null) : [],
+      });
+    const response = await (await client.broker(ownerId)).request(deleteRecordsApi, request);
+    const results = new Map(response.topics[0]?.partitions.map((result) => [result.partitionIndex, result]));
+    for (const partition of indexes) {
+      const { errorCode = ErrorCodes.UNKNOWN_SERVER_ERROR, lowWatermark = -1n } = results.get(partition) ?? {};
+      const ofPolicy = name === "_schemas" ? SCHEMAS_ARE_COMPACTED : evenCompacted ? CANNOT_BE_EMPTIED : undefined;
+      const reason = (errorCode === ErrorCodes.POLICY_VIOLATION ? ofPolicy : undefined) ?? DELETION_REFUSALS.get(errorCode);
+      const others = starts.size === 0 ? "" : "other partitions have lost their records, so repeat this";
+      expectNone(errorCode, failureOf(partition), [reason, others].filter(Boolean).join("; ") || undefined);
+      starts.set(partition, lowWatermark);
+    }
+  }
+  return starts;
+}
+
+const CANNOT_BE_EMPTIED =
+  "the topic is the copy of a link, so empty its source; or this server needs delete in its cleanup.policy, as Apache Kafka and earlier releases do";
 const SCHEMAS_ARE_COMPACTED = "the topic's cleanup.policy is compact; delete schemas with `weir schema delete` or the registry's API";
 
 /** The answer has no message of its own. */

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect } from "bun:test";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { browserMissing, canBrowse, launchBrowser, Tab } from "../../support/browser.ts";
-import { basicLogin, SecuredBroker } from "../../support/secured-broker.ts";
+import { basicLogin, ROOT, SecuredBroker } from "../../support/secured-broker.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { testIf } from "../../support/tools.ts";
 import { WeirProcess } from "../../support/weir-process.ts";
@@ -107,4 +107,43 @@ check("without an authorizer the page says what is in force, and how to turn ACL
   await tab.page.getByText("Everybody may do everything").waitFor();
   expect(await tab.page.locator("main").textContent()).toContain("authorizer.class.name=");
   await inspect(tab, "off");
+});
+
+check("no page offers a viewer who may read records a change, and an admin is offered them", async () => {
+  await using own = await SecuredBroker.start(["vera"], { "offsets.topic.num.partitions": "1" });
+  await own.must("POST", "/access/roles/grant", { role: "viewer", principal: "User:vera" });
+  await own.run(["acl", "add", "--allow-principal", "User:vera", "--operation", "Read", "--topic", "*"]);
+  for (const name of ["orders", "gone"])
+    await own.must("POST", "/topics", { name, partitions: 1, settings: { "cleanup.policy": "compact" } });
+  await own.must("POST", "/topics/orders/records?key=k", "v");
+  await own.must("DELETE", "/topics/gone");
+  await own.must("PUT", "/groups/billing/offsets", { offsets: [{ topic: "orders", partition: 0, offset: "0" }] });
+  await own.register("orders-value", "string");
+  const changes =
+    /^(Create|Delete|Empty|Fork|Add|Change|Reset|Register|New version|Defaults|Produce a|Import|Edit|Undelete|Purge|Turn on|Grant|Revoke|Remove|Set|Copy offsets)\b/;
+  // Each page, and a text that it shows when it is loaded.
+  const pages = {
+    "/topics": "orders",
+    "/topics/~deleted": "gone",
+    "/topics/orders": "Broker 1",
+    "/topics/orders/messages?view=record&partition=0&offset=0": "Record as JSON",
+    "/topics/orders/settings": "cleanup.policy",
+    "/schemas": "orders-value",
+    "/schemas/orders-value": "Compatibility",
+    "/access": "vera",
+  };
+  for (const user of ["vera", ROOT]) {
+    await using tab = await Tab.open(browser, own.url);
+    const { page } = tab;
+    await page.context().setExtraHTTPHeaders({ authorization: basicLogin(user) });
+    for (const [path, text] of Object.entries(pages)) {
+      await page.goto(path);
+      await page.locator("main").getByText(text).first().waitFor();
+      // The session is loaded too.
+      await page.getByText(user, { exact: true }).first().waitFor({ state: "attached" });
+      const offered = page.locator("main").getByRole("button", { name: changes });
+      if (user === ROOT) await offered.first().waitFor();
+      else expect(await offered.allTextContents(), path).toEqual([]);
+    }
+  }
 });

@@ -62,6 +62,7 @@ check("a topic is created with the keyboard only, and Kafka's error leads to its
   };
   await page.goto("/topics");
   await page.getByText("No topics to show").waitFor();
+  await button(page, "Create topic").waitFor();
   await tabTo(page, "Create topic");
   await page.keyboard.press("Enter");
   await page.getByRole("dialog").waitFor();
@@ -208,4 +209,76 @@ check("a deleted topic is undeleted under another name, and another one is purge
   await page.keyboard.press("Enter");
   await page.getByRole("row", { name: /^0 Broker 1 1 3 2/ }).waitFor();
   await weir("topic delete back --purge --accept-data-loss");
+});
+
+check("a key is deleted where it is, by typing it or from its record, and the topic is emptied", async () => {
+  await weir("topic create accounts --partitions 3 --config cleanup.policy=compact");
+  for (const partition of [0, 2]) await weir(`produce accounts --key-separator : --partition ${partition}`, "alice:1\n");
+  await weir("produce accounts --format json", '{"keyBase64":"AP8KAQI=","value":"binary","partition":1}\n');
+  await using tab = await openTab({});
+  const { page } = tab;
+  await page.goto("/topics");
+  await page.getByRole("row", { name: /accounts compact 3 ≤ 3/ }).waitFor();
+  await inspect(tab, "topics-list");
+
+  await page.goto("/topics/accounts/messages");
+  await button(page, "Delete a key").click();
+  const key = page.getByRole("dialog").getByLabel("Key", { exact: true });
+  await key.fill("alic");
+  await button(page, "Find the key").click();
+  await page.getByText("No record has this key").waitFor();
+  await key.fill("alice");
+  await button(page, "Find the key").click();
+  await page.getByText("The key is in partitions 0, 2.").waitFor();
+  await inspect(tab, "topics-delete-key");
+  await button(page, "Write 2 tombstones").click();
+  await page.getByText("Wrote 2 tombstones").waitFor();
+  await page.getByRole("button", { name: /binary/ }).click();
+  await inspect(tab, "topics-record");
+  await button(page, "Delete this key").click();
+  await button(page, "Find the key").click();
+  await button(page, "Write 1 tombstone").click();
+  await page.getByText("Wrote 1 tombstone").waitFor();
+  for (const deleted of ["alice", "00ff0a0102 --key-decoder hex"])
+    expect(await weir(`topic delete-key accounts ${deleted}`)).toBe("the key is deleted already in topic accounts\n");
+
+  await button(page, "Empty").click();
+  await page.getByText("This deletes 6 records.").waitFor();
+  await inspect(tab, "topics-empty");
+  await page.getByLabel("Type accounts to confirm").fill("accounts");
+  await button(page, "Empty topic").click();
+  await page.getByText("Deleted 6 records of accounts").waitFor();
+  await page.getByRole("list", { name: "Records" }).waitFor({ state: "detached" });
+  expect(await weir("consume accounts --from beginning --until-end")).toBe("");
+});
+
+check("a key with a schema is found by its JSON, and a topic that is not compacted says what a tombstone does", async () => {
+  const body = JSON.stringify({ schema: JSON.stringify({ type: "record", name: "Id", fields: [{ name: "id", type: "long" }] }) });
+  await fetch(`http://127.0.0.1:${broker.httpPort}/registry/subjects/visits-key/versions`, { method: "POST", body });
+  await weir("topic create visits --partitions 2");
+  await weir("produce visits --schema --key-separator | --partition 1", '{"id":7}|seven\n{"id":8}|eight\n');
+  await using tab = await openTab({});
+  const { page } = tab;
+  await page.goto("/topics/visits/messages");
+  await button(page, "Delete a key").click();
+  await page.getByText("is not compacted, so a tombstone removes nothing").waitFor();
+  await page.getByRole("dialog").getByLabel("Key", { exact: true }).fill('{"id": 7}');
+  await page.getByLabel("Written as").selectOption("schema");
+  await button(page, "Find the key").click();
+  await button(page, "Write 1 tombstone").click();
+  await page.getByText("Wrote 1 tombstone").waitFor();
+  const remove = (id: number) => weir(`topic delete-key visits {"id":${id}} --key-decoder schema --force`);
+  expect([await remove(7), await remove(8)]).toEqual([
+    "the key is deleted already in topic visits\n",
+    "wrote a tombstone to partition 1 of topic visits\n",
+  ]);
+  await page.goto("/topics/visits/settings?search=schema");
+  for (const name of ["confluent.value.schema.validation", "weir.schema.check"]) await button(page, `Change ${name}`).waitFor();
+});
+
+check("a topic with a table is emptied only if the loss is accepted", async () => {
+  await weir("topic create lake --partitions 1 --config weir.table=append");
+  await weir("produce lake", "one\n");
+  await expect(weir("topic empty lake")).rejects.toThrow(/keeps its rows[\s\S]*--accept-data-loss/);
+  expect(await weir("topic empty lake --accept-data-loss")).toBe("deleted 1 record of topic lake\n");
 });

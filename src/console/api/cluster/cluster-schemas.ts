@@ -65,6 +65,7 @@ export const ClusterOverview = z
     commit: z.string().openapi({ description: "The commit from which the answering broker was built." }),
     health: z.object({
       status: z.enum(["healthy", "degraded", "unhealthy", "unknown"]).openapi({ description: "Unknown without DESCRIBE on the cluster." }),
+      headline: z.string().openapi({ description: "A summary for people. It tells a problem of brokers from one of an application." }),
       reasons: z.array(z.string()),
     }),
     attention: z.array(Attention).openapi({ description: "The most severe first." }),

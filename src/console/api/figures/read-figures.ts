@@ -2,6 +2,7 @@
 
 import { readVisitedNode } from "../../../api/visit-endpoint.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
+import { sumTopics } from "../../../client/admin/topics/topic-summaries.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askBroker } from "../../../client/own-calls.ts";
 import { tryReadTenantName } from "../../../metadata/tables/tenants.ts";
@@ -19,11 +20,24 @@ export interface FiguresOfTopics {
   readonly missing: MissingBroker[];
 }
 
+export interface SummarizedTopics extends FiguresOfTopics {
+  summarize(name: string, partitions: number): { records: string | null; cleanupPolicy: string | null };
+}
+
 /** At most 1,000 names. Without names: of all topics. */
-export async function readTopicFigures(kafka: KafkaClient, names?: readonly string[]): Promise<FiguresOfTopics> {
-  const { reports, missing } = await askBrokers(kafka, { topics: names ?? "all", isSurveyed: names === undefined }, readVisitedNode);
+export async function readTopicFigures(kafka: KafkaClient, names?: readonly string[]): Promise<SummarizedTopics> {
+  const { reports, missing } = await askBrokers(
+    kafka,
+    { topics: names ?? "all", isSurveyed: names === undefined, hasSummaries: true },
+    readVisitedNode,
+  );
   const topics = addTopics(reports.values());
-  return { get: (name) => topics.get(name) ?? IDLE, missing };
+  const sum = sumTopics(reports.values());
+  const summarize = (name: string, partitions: number) => {
+    const { records, cleanupPolicy } = sum(name, partitions);
+    return { records: records?.toString() ?? null, cleanupPolicy };
+  };
+  return { get: (name) => topics.get(name) ?? IDLE, summarize, missing };
 }
 
 /** `get` takes the name of a tenant, and answers the sum of its topics. */

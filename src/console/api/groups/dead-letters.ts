@@ -14,7 +14,10 @@ import { Producer, splitBySize } from "../../../client/producer.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { ConfigResourceType } from "../../../protocol/config-resource.ts";
 import type { RecordInput } from "../../../protocol/records.ts";
+import { AclResource, Operation } from "../../../security/authorizer.ts";
 import { NAME_SETTING, toLetterTopic } from "../../../share/dead-letters/letter-targets.ts";
+import type { ConsoleServices } from "../../console-services.ts";
+import { toWho, type Visitor } from "../../visits/visitor.ts";
 import { ApiProblem } from "../problems.ts";
 import { tryWithLock } from "./group-lock.ts";
 import type { DeadLetters, LetterReturn, LetterStep } from "./group-schemas.ts";
@@ -54,10 +57,23 @@ interface Letter {
   readonly outcome: Return | Skip | undefined;
 }
 
-export async function readDeadLetters(visit: GroupVisit, groupId: string): Promise<DeadLetters> {
+export async function readDeadLetters(visit: GroupVisit, groupId: string): Promise<Omit<DeadLetters, "allowed">> {
   const topic = await tryReadTopicName(visit, groupId);
   const { spans } = topic === undefined ? { spans: [] } : await readSpans(visit, groupId, topic, undefined);
   return { topic: topic ?? null, progressGroup: progressGroupOf(groupId), waiting: String(countWaiting(spans)) };
+}
+
+/** For what the page offers. It logs no denial. */
+export function findLetterPermissions(
+  { authorizer }: ConsoleServices,
+  visitor: Visitor,
+  { topic, progressGroup }: Omit<DeadLetters, "allowed">,
+): DeadLetters["allowed"] {
+  const who = toWho(visitor);
+  const mayRead = (type: AclResource, name: string): boolean => authorizer.isAllowed(who, Operation.READ, type, name, true);
+  const read = topic !== null && mayRead(AclResource.TOPIC, topic);
+  const mayCommit = [progressGroup, `${progressGroup}.lock`].every((group) => mayRead(AclResource.GROUP, group));
+  return { read, sendBack: read && mayCommit && authorizer.isAllowedOnAny(who, Operation.WRITE, AclResource.TOPIC, true) };
 }
 
 export async function returnLetters(visit: ReturnVisit, groupId: string, request: LetterReturn): Promise<LetterStep> {

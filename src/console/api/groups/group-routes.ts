@@ -6,7 +6,7 @@ import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-route
 import { HistoryRange, LagHistory } from "../figures/figure-schemas.ts";
 import { readLagHistory } from "../figures/read-figures.ts";
 import { busy, Claim, RecordLimits, throttled } from "../records/record-limits.ts";
-import { readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
+import { findLetterPermissions, readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
 import { commitForGroup, copyGroup, createGroup, deleteGroupOffsets, resetGroup } from "./group-changes.ts";
 import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
 import { listGroups } from "./group-list.ts";
@@ -225,7 +225,11 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       request: { params: GroupPath },
       responses: { 200: answers(DeadLetters, "The topic and the count."), ...PROBLEMS },
     }),
-    async (context) => context.json(await context.var.kafka.retrying(() => readDeadLetters(toGroupVisit(context.var), idOf(context))), 200),
+    async (context) => {
+      const { kafka, services, visitor } = context.var;
+      const letters = await kafka.retrying(() => readDeadLetters(toGroupVisit(context.var), idOf(context)));
+      return context.json({ ...letters, allowed: findLetterPermissions(services, visitor, letters) }, 200);
+    },
   );
   api.openapi(
     createRoute({

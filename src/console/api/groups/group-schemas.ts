@@ -297,6 +297,9 @@ export const DeadLetters = z
     topic: z.string().nullable().openapi({ description: "Null: the group has no dead-letter topic." }),
     progressGroup: z.string().openapi({ description: "Its offsets say how far the letters were sent back." }),
     waiting: Int64.openapi({ description: "The records beyond those offsets. Letters of other groups in the same topic count too." }),
+    allowed: z
+      .object({ read: z.boolean(), sendBack: z.boolean() })
+      .openapi({ description: "What the ACLs allow this user. Sending back also needs READ and WRITE on each source topic." }),
   })
   .openapi("DeadLetters");
 export type DeadLetters = z.infer<typeof DeadLetters>;

@@ -1,5 +1,6 @@
 /** The login of the pages. Programs need none of it: they send HTTP Basic, a token or a certificate with each request. */
 import { createRoute } from "@hono/zod-openapi";
+import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { isGroup } from "../../../security/sasl/token-groups.ts";
 import type { Login, Logins } from "../../access/logins.ts";
 import { toWho } from "../../visits/visitor.ts";
@@ -10,6 +11,10 @@ const COMMON = { path: "/session" as const, tags: ["Session"], security: [] };
 
 function describe(logins: Logins, { services: { authorizer } }: ApiEnv["Variables"], login: Login): Session {
   const { by, principal, groups = [], session } = login;
+  const who = toWho(login);
+  const isAdmitted = by !== "nothing" || logins.access.mode === "open";
+  const onAnyTopic = (operation: Operation): boolean => authorizer.isAllowedOnAny(who, operation, AclResource.TOPIC, true);
+  const mayCreate = onAnyTopic(Operation.CREATE) || authorizer.isAllowed(who, Operation.CREATE, AclResource.CLUSTER, CLUSTER_NAME, true);
   return {
     access: logins.access.mode === "open" ? "open" : "login",
     reason: logins.access.reason,
@@ -17,7 +22,8 @@ function describe(logins: Logins, { services: { authorizer } }: ApiEnv["Variable
     groups: groups.filter(isGroup),
     groupsWarning: logins.findGroupsWarning(login),
     tenant: authorizer.findTenant(login)?.name ?? null,
-    administers: authorizer.listAdministered(toWho(login)).map(({ name }) => name),
+    administers: authorizer.listAdministered(who).map(({ name }) => name),
+    allowed: { createTopics: isAdmitted && mayCreate, writeTopics: isAdmitted && onAnyTopic(Operation.WRITE) },
     by,
     endsAtMs: session?.endsAtMs ?? null,
     takesLogins: logins.takesLogins,

@@ -15,6 +15,9 @@ export const Session = z
     groupsWarning: z.string().nullable().openapi({ description: "Why groups are missing or have no effect. Null: all of them count." }),
     tenant: z.string().nullable().openapi({ description: "The tenant whose member the visitor is.", example: "shop" }),
     administers: z.array(z.string()).openapi({ description: "The tenants whose administrator the visitor is." }),
+    allowed: z
+      .object({ createTopics: z.boolean(), writeTopics: z.boolean() })
+      .openapi({ description: "What the ACLs allow this user for at least one topic name." }),
     by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).openapi({ description: "How this request has logged in." }),
     endsAtMs: z.number().nullable().openapi({ description: "When the cookie expires." }),
     takesLogins: z.boolean().openapi({ description: "False: everybody may do everything without one." }),

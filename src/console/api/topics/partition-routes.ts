@@ -2,13 +2,16 @@
 import { createRoute } from "@hono/zod-openapi";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { deleteRecords, growTopic } from "../../../client/admin/topic-changes.ts";
+import { emptyTopic, planEmptying } from "../../../client/admin/topics/empty-topic.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { EARLIEST, LATEST, readKnownOffsets, readOffsets } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
-import { change } from "./topic-problems.ts";
+import { change, refuseRowLosses } from "./topic-problems.ts";
 import {
+  EmptiedTopic,
+  Emptying,
   PartitionList,
   PartitionPath,
   PartitionQuery,
@@ -96,6 +99,29 @@ export function addPartitionRoutes(api: ApiRouter): void {
         deleteRecords(kafka, topic, partition, before),
       );
       return context.json({ startOffset: String(start), deleted: formerStart === undefined ? null : String(start - formerStart) }, 200);
+    },
+  );
+}
+
+export function addEmptyingRoute(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/topics/{topic}/empty",
+      operationId: "emptyTopic",
+      summary: "Delete all records of a topic",
+      description: "This cannot be undone. It also empties a compacted topic. A fork that was made before keeps the records.",
+      tags,
+      request: { params: TopicPath, body: body(Emptying, "An empty object deletes the records.") },
+      responses: { 200: answers(EmptiedTopic, "What was deleted, or would be."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const { dryRun, acceptDataLoss } = context.req.valid("json");
+      const plan = await kafka.retrying(() => planEmptying(kafka, context.req.valid("param").topic));
+      if (!dryRun && !acceptDataLoss) refuseRowLosses([plan.tableLoss]);
+      if (!dryRun) await change(context.var, {}, () => emptyTopic(kafka, plan));
+      return context.json({ deleted: String(plan.deleted), kept: String(plan.kept), tableLoss: plan.tableLoss }, 200);
     },
   );
 }

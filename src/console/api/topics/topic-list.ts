@@ -26,8 +26,10 @@ export async function listTopics(visit: Visit, query: TopicQuery): Promise<Topic
     if (isWanted && may(Operation.DESCRIBE, AclResource.TOPIC, topic.name)) found.push(topic);
   }
   const ofAll = sort === "name" || sort === "partitions" ? undefined : await readTopicFigures(visit.kafka);
-  const keyOf = ({ name, partitionCount }: TopicView) =>
-    sort === "name" ? name : sort === "partitions" ? partitionCount : ofAll!.get(name)[sort];
+  const keyOf = ({ name, partitionCount }: TopicView) => {
+    if (sort === "records") return Number(ofAll!.summarize(name, partitionCount).records ?? -1);
+    return sort === "name" ? name : sort === "partitions" ? partitionCount : ofAll!.get(name)[sort];
+  };
   // Topics with the same key are in the order of their names.
   found.sort((left, right) => (left.name < right.name ? -1 : 1));
   const page = takePage(sortBy(found, keyOf, order), query);
@@ -36,6 +38,7 @@ export async function listTopics(visit: Visit, query: TopicQuery): Promise<Topic
   const figures = ofAll ?? (await readTopicFigures(visit.kafka, names));
   const items = page.map(({ name, partitionCount, isInternal }) => ({
     ...figures.get(name),
+    ...figures.summarize(name, partitionCount),
     name,
     partitions: partitionCount,
     isInternal,

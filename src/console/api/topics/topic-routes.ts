@@ -9,12 +9,13 @@ import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
 import { LATEST } from "../../../client/consumer.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS } from "../../../metadata/links/link-tables.ts";
+import { isRegistryTopic } from "../../../metadata/registry-notes.ts";
 import { findTenantOfMember, findTenantOfName } from "../../../metadata/tables/tenants.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { readTopicFigures } from "../figures/read-figures.ts";
 import { addDeletedRoutes } from "./deleted-routes.ts";
-import { addPartitionRoutes, readTopic } from "./partition-routes.ts";
+import { addEmptyingRoute, addPartitionRoutes, readTopic } from "./partition-routes.ts";
 import { addSettingRoutes } from "./setting-routes.ts";
 import { listTopics, quietRights } from "./topic-list.ts";
 import { change, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
@@ -37,6 +38,7 @@ export function addTopicRoutes(api: ApiRouter): void {
   addReads(api);
   addChanges(api);
   addPartitionRoutes(api);
+  addEmptyingRoute(api);
   addSettingRoutes(api);
   addDeletedRoutes(api);
 }
@@ -80,11 +82,14 @@ function addReads(api: ApiRouter): void {
       const may = quietRights(context.var);
       const onTopic = (operation: Operation): boolean => may(operation, AclResource.TOPIC, name);
       const onCluster = (operation: Operation): boolean => may(operation, AclResource.CLUSTER, CLUSTER_NAME);
+      const view = context.var.services.metadata.image.getTopic(name);
+      const isOfRegistry = view !== undefined && isRegistryTopic(view);
       const allowed = {
         read: onTopic(Operation.READ),
-        write: !isInternal && onTopic(Operation.WRITE),
+        write: !isInternal && !isOfRegistry && onTopic(Operation.WRITE),
         delete: onTopic(Operation.DELETE) || onCluster(Operation.DELETE),
         deleteRecords: onTopic(Operation.DELETE),
+        empty: onTopic(Operation.DELETE) && !isInternal && !isOfRegistry,
         addPartitions: onTopic(Operation.ALTER),
         describeSettings: onTopic(Operation.DESCRIBE_CONFIGS),
         changeSettings: onTopic(Operation.ALTER_CONFIGS),
@@ -99,7 +104,10 @@ function addReads(api: ApiRouter): void {
         tenant: findTenantOfName(context.var.services.metadata.image, name)?.name ?? null,
         copy: describeCopy(context.var.services.metadata.image, topicId, context.var.visitor.principal),
       };
-      return context.json({ ...about, ...figures.get(name), allowed, missing: [...figures.missing] }, 200);
+      return context.json(
+        { ...about, ...figures.get(name), ...figures.summarize(name, partitions.length), allowed, missing: [...figures.missing] },
+        200,
+      );
     },
   );
 

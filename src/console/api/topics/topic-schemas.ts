@@ -23,14 +23,23 @@ export const TopicPath = z.object({ topic: TopicName });
 export const PartitionPath = TopicPath.extend({ partition: wholeNumber(0, PARTITIONS_MAX) });
 
 export const TopicQuery = PageQuery.extend({
-  sort: z.enum(["name", "partitions", "storedBytes", "producedBytes", "fetchedBytes"]).default("name"),
+  sort: z.enum(["name", "partitions", "records", "storedBytes", "producedBytes", "fetchedBytes"]).default("name"),
   order: z.enum(["asc", "desc"]).default("asc"),
   internal: z.enum(["true", "false"]).default("false").openapi({ description: "Also the topics of the coordinators." }),
 });
 export type TopicQuery = z.infer<typeof TopicQuery>;
 
 export const TopicRow = z
-  .object({ name: TopicName, partitions: z.number().int(), isInternal: z.boolean(), ...TopicFigures.shape })
+  .object({
+    name: TopicName,
+    partitions: z.number().int(),
+    isInternal: z.boolean(),
+    ...TopicFigures.shape,
+    records: z
+      .union([Int64, z.null()])
+      .openapi({ description: "End offsets minus start offsets, so a compacted topic may have fewer. Null: a leader has not reported." }),
+    cleanupPolicy: z.string().nullable().openapi({ description: "Null without DESCRIBE_CONFIGS on the topic.", example: "delete" }),
+  })
   .openapi("TopicRow");
 export type TopicRow = z.infer<typeof TopicRow>;
 
@@ -51,6 +60,7 @@ export const TopicDetail = z
         write: z.boolean(),
         delete: z.boolean(),
         deleteRecords: z.boolean(),
+        empty: z.boolean(),
         addPartitions: z.boolean(),
         describeSettings: z.boolean(),
         changeSettings: z.boolean(),
@@ -120,6 +130,22 @@ export const PartitionStart = z
   })
   .openapi("PartitionStart");
 export type PartitionStart = z.infer<typeof PartitionStart>;
+
+export const Emptying = z
+  .strictObject({
+    dryRun: z.boolean().optional().openapi({ description: "Only count the records." }),
+    acceptDataLoss: z.boolean().optional().openapi({ description: "A topic with a table needs it." }),
+  })
+  .openapi("Emptying");
+
+export const EmptiedTopic = z
+  .object({
+    deleted: Int64.openapi({ description: "The number of deleted offsets." }),
+    kept: Int64.openapi({ description: "The offsets from an open transaction on. They are not deleted." }),
+    tableLoss: z.string().optional().openapi({ description: "A sentence about what happens to the topic's table." }),
+  })
+  .openapi("EmptiedTopic");
+export type EmptiedTopic = z.infer<typeof EmptiedTopic>;
 
 export const SettingKind = z
   .object({

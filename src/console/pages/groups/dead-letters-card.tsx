@@ -155,10 +155,12 @@ export function DeadLettersCard({ group, onChanged }: { group: string; onChanged
   };
   const actions = (
     <>
-      <LinkButton href={`${topicUrl(data.topic)}/messages`}>Read them</LinkButton>
-      <Button kind="primary" icon="send" disabled={data.waiting === "0"} onClick={() => setOpen(true)}>
-        Send back
-      </Button>
+      {data.allowed.read && <LinkButton href={`${topicUrl(data.topic)}/messages`}>Read them</LinkButton>}
+      {data.allowed.sendBack && (
+        <Button kind="primary" icon="send" disabled={data.waiting === "0"} onClick={() => setOpen(true)}>
+          Send back
+        </Button>
+      )}
     </>
   );
   return (

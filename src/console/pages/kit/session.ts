@@ -5,6 +5,9 @@ import type { Session } from "../../api/session/session-schemas.ts";
 /** Undefined until it is loaded. A view that reads it is rendered again then. */
 export const session = signal<Session | undefined>(undefined);
 
+/** False until the session is loaded. */
+export const isAllowed = (action: keyof Session["allowed"]): boolean => session.value?.allowed[action] === true;
+
 /** Of a member. */
 export const getTenant = (): string | undefined => session.value?.tenant ?? undefined;
 

@@ -4,11 +4,13 @@ import { useState } from "preact/hooks";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
 import { Button, Card, Empty, formatLocalTime, formatZone, type Query, Segmented, Select, TextField, useQuery } from "../kit/kit.ts";
 import { ChosenSubjects, SubjectsBar, useChosenSubjects } from "../schemas/chosen-subjects.tsx";
+import { DeleteKeyDialog } from "../topics/delete-key-dialog.tsx";
 import { TopicFrame } from "../topics/topic-frame.tsx";
 import { ImportButton } from "./import-dialog.tsx";
 import { LiveRecords } from "./live-records.tsx";
 import { OneRecord } from "./one-record.tsx";
 import { ProduceDialog } from "./produce-dialog.tsx";
+import { KeyDeletion } from "./record-list.tsx";
 import { SEARCH_DEFAULTS, SearchBar, toSearchQuery } from "./search-bar.tsx";
 import { StoredRecords } from "./stored-records.tsx";
 import "./messages.css";
@@ -40,7 +42,9 @@ function toQuery(state: View): Query {
   return view === "time" ? { ...common, cursor, time } : { ...common, cursor, order: "newest" };
 }
 
-function Messages({ detail: { name, partitions, allowed, copy } }: { detail: TopicDetail }) {
+function Messages({ detail }: { detail: TopicDetail }) {
+  const { name, partitions, allowed, copy } = detail;
+  const [deleted, setDeleted] = useState<{ keyBytes?: Uint8Array }>();
   const [view, setView] = useQuery(DEFAULTS);
   const [isProducing, setProducing] = useState(false);
   const [round, setRound] = useState(0);
@@ -52,8 +56,14 @@ function Messages({ detail: { name, partitions, allowed, copy } }: { detail: Top
   const [subjects, chooseSubjects] = useChosenSubjects(name);
   const query = { ...toQuery(view), ...subjects };
   const key = JSON.stringify(query);
-  const produceButton = allowed.write && (copy === null || (copy.forwards && !copy.isStopped)) && (
+  const mayWrite = allowed.write && (copy === null || (copy.forwards && !copy.isStopped));
+  const produceButton = mayWrite && (
     <div class="row">
+      {allowed.read && (
+        <Button icon="trash" onClick={() => setDeleted({})}>
+          Delete a key
+        </Button>
+      )}
       <ImportButton topic={name} partitions={partitions} onImported={refresh} />
       <Button kind="primary" icon="send" onClick={() => setProducing(true)}>
         Produce a record
@@ -61,42 +71,47 @@ function Messages({ detail: { name, partitions, allowed, copy } }: { detail: Top
     </div>
   );
   return (
-    <Card flush>
-      {allowed.read ? (
-        <Controls view={view} partitions={partitions} change={change} action={produceButton}>
-          <SubjectsBar topic={name} subjects={subjects} onChoose={chooseSubjects} />
-        </Controls>
-      ) : (
-        <Empty icon="access" title="You may not read this topic" action={produceButton}>
-          An administrator can grant the role consumer.
-        </Empty>
-      )}
-      <ChosenSubjects.Provider value={subjects}>
-        {allowed.read && view.view === "record" && (
-          <OneRecord key={`${view.partition}-${view.offset}-${JSON.stringify(subjects)}`} topic={name} place={view} />
+    <KeyDeletion.Provider
+      value={mayWrite && detail.cleanupPolicy?.includes("compact") ? (keyBytes) => setDeleted({ keyBytes }) : undefined}
+    >
+      <Card flush>
+        {allowed.read ? (
+          <Controls view={view} partitions={partitions} change={change} action={produceButton}>
+            <SubjectsBar topic={name} subjects={subjects} onChoose={chooseSubjects} />
+          </Controls>
+        ) : (
+          <Empty icon="access" title="You may not read this topic" action={produceButton}>
+            An administrator can grant the role consumer.
+          </Empty>
         )}
-        {allowed.read && view.view === "live" && <LiveRecords key={key} topic={name} query={query} />}
-        {allowed.read && view.view !== "live" && view.view !== "record" && (
-          <StoredRecords
-            key={key + round}
+        <ChosenSubjects.Provider value={subjects}>
+          {allowed.read && view.view === "record" && (
+            <OneRecord key={`${view.partition}-${view.offset}-${JSON.stringify(subjects)}`} topic={name} place={view} />
+          )}
+          {allowed.read && view.view === "live" && <LiveRecords key={key} topic={name} query={query} />}
+          {allowed.read && view.view !== "live" && view.view !== "record" && (
+            <StoredRecords
+              key={key + round}
+              topic={name}
+              query={query}
+              partitions={partitions}
+              onRefresh={refresh}
+              onChange={(changes) => change(changes, true)}
+            />
+          )}
+        </ChosenSubjects.Provider>
+        {isProducing && (
+          <ProduceDialog
             topic={name}
-            query={query}
             partitions={partitions}
-            onRefresh={refresh}
-            onChange={(changes) => change(changes, true)}
+            mayRead={allowed.read}
+            onProduced={refresh}
+            onClose={() => setProducing(false)}
           />
         )}
-      </ChosenSubjects.Provider>
-      {isProducing && (
-        <ProduceDialog
-          topic={name}
-          partitions={partitions}
-          mayRead={allowed.read}
-          onProduced={refresh}
-          onClose={() => setProducing(false)}
-        />
-      )}
-    </Card>
+        {deleted && <DeleteKeyDialog topic={detail} {...deleted} onDone={refresh} onClose={() => setDeleted(undefined)} />}
+      </Card>
+    </KeyDeletion.Provider>
   );
 }
 

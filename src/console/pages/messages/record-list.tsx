@@ -1,8 +1,9 @@
 /** Records as rows that open. */
+import { createContext } from "preact";
 import { useContext, useMemo, useState } from "preact/hooks";
 import { decodePlain } from "../../../client/records/plain-decoders.ts";
 import type { Bytes, TopicRecord } from "../../api/records/record-schemas.ts";
-import { Badge, Button, formatBytes, formatCount, formatInteger, formatTime, Icon, LinkButton, UserText } from "../kit/kit.ts";
+import { Badge, Button, formatBytes, formatCount, formatInteger, formatTime, Icon, isAllowed, LinkButton, UserText } from "../kit/kit.ts";
 import { ChosenSubjects } from "../schemas/chosen-subjects.tsx";
 import { BytesView } from "./bytes-view.tsx";
 import { type Columns, DecoderBar, nameDecoder, useColumns } from "./decoder-bar.tsx";
@@ -10,6 +11,9 @@ import { type Column, type Decoder, hasFixedSize, type Part, type PartName, pick
 import { toBytes, toPreview, toText } from "./record-text.ts";
 import { recordFileUrl, recordUrl } from "./record-urls.ts";
 import { ResendDialog } from "./resend-dialog.tsx";
+
+/** Opens the dialog that deletes a key. Undefined: the page does not offer that. */
+export const KeyDeletion = createContext<((key: Uint8Array) => void) | undefined>(undefined);
 
 /** Such as a UUID. */
 const LONG_KEY_BYTES = 16;
@@ -128,7 +132,8 @@ function RecordRow({ isOpenAtFirst, ...props }: RecordProps & { isOpenAtFirst: b
 }
 
 function RecordDetail({ topic, record, columns, onResend }: RecordProps) {
-  const { value, headers, headerCount } = record;
+  const { key, value, headers, headerCount } = record;
+  const deleteKey = useContext(KeyDeletion);
   const subjects = useContext(ChosenSubjects);
   const view = (name: PartName) => {
     const part = tryGetPart(record, name);
@@ -164,9 +169,16 @@ function RecordDetail({ topic, record, columns, onResend }: RecordProps) {
         </div>
       </div>
       <div class="row messages-actions">
-        <Button small icon="send" onClick={() => onResend(record)}>
-          Edit and resend
-        </Button>
+        {isAllowed("writeTopics") && (
+          <Button small icon="send" onClick={() => onResend(record)}>
+            Edit and resend
+          </Button>
+        )}
+        {deleteKey && key && key.bytes > 0 && !key.isCut && value !== null && (
+          <Button small icon="trash" onClick={() => deleteKey(toBytes(key))}>
+            Delete this key
+          </Button>
+        )}
         <LinkButton small icon="message" href={recordUrl(topic, record)}>
           Link to this record
         </LinkButton>

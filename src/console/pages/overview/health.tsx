@@ -5,11 +5,11 @@ import { Card, formatCount, getTenant, Icon, streamState, UserText } from "../ki
 import { AttentionList } from "./attention-list.tsx";
 
 const LOOKS = {
-  healthy: { tone: "ok", icon: "ok", title: "The cluster is healthy" },
-  degraded: { tone: "warning", icon: "warning", title: "The cluster is degraded" },
-  unhealthy: { tone: "danger", icon: "error", title: "The cluster is unhealthy" },
-  unknown: { tone: "neutral", icon: "access", title: "The cluster's health is hidden from you" },
-  lost: { tone: "warning", icon: "warning", title: "The broker does not answer" },
+  healthy: { tone: "ok", icon: "ok" },
+  degraded: { tone: "warning", icon: "warning" },
+  unhealthy: { tone: "danger", icon: "error" },
+  unknown: { tone: "neutral", icon: "access" },
+  lost: { tone: "warning", icon: "warning" },
 } as const;
 
 function summarize({ health, attention, missing }: ClusterOverview): string {
@@ -31,7 +31,7 @@ export function Health({ cluster }: { cluster: ClusterOverview }) {
       </Card>
     );
   }
-  const { tone, icon, title } = LOOKS[isLost ? "lost" : cluster.health.status];
+  const { tone, icon } = LOOKS[isLost ? "lost" : cluster.health.status];
   return (
     <section class="card">
       <div class={`overview-health tone-${tone}`} role="status">
@@ -39,7 +39,7 @@ export function Health({ cluster }: { cluster: ClusterOverview }) {
           <Icon name={icon} />
         </span>
         <div class="grow">
-          <h2>{title}</h2>
+          <h2>{isLost ? "The broker does not answer" : cluster.health.headline}</h2>
           <p class="muted">
             <UserText text={isLost ? "These are the last figures that it sent. This page keeps trying." : summarize(cluster)} />
           </p>

@@ -17,6 +17,7 @@ import {
   formatPercent,
   formatRate,
   getTenant,
+  isAllowed,
   LinkButton,
   LiveBadge,
   PageHeader,
@@ -123,6 +124,12 @@ function ClusterFacts({ cluster: { counts, wal, version, commit, clusterId } }: 
 }
 
 function Welcome({ tenant }: { tenant?: string }) {
+  if (!isAllowed("createTopics"))
+    return (
+      <Card>
+        <Empty icon="topics" title="No topics to show" />
+      </Card>
+    );
   const create = (
     <LinkButton kind="primary" icon="plus" href="/topics?create=1">
       Create a topic

@@ -11,6 +11,7 @@ import {
   Empty,
   formatCount,
   formatSchemaType,
+  isAllowed,
   PageHeader,
   Pager,
   SearchField,
@@ -62,7 +63,9 @@ export function SubjectsPage() {
       return <Empty icon="search" title="No subject has this in its name" action={clear} />;
     }
     if (deleted === "true") return <Empty icon="trash" title="No deleted subjects" />;
-    const first = isWritable && <Button onClick={() => setDialog("register")}>Register the first schema</Button>;
+    const first = isWritable && isAllowed("writeTopics") && (
+      <Button onClick={() => setDialog("register")}>Register the first schema</Button>
+    );
     return (
       <Empty icon="schemas" title={topic === "" ? "No subjects to show" : "This topic has no subjects"} action={first}>
         A subject holds the versions of one schema. Serializers register theirs by themselves, with <code>schema.registry.url</code> set to{" "}
@@ -86,9 +89,11 @@ export function SubjectsPage() {
                   Defaults
                 </Button>
               )}
-              <Button kind="primary" icon="plus" onClick={() => setDialog("register")}>
-                Register a schema
-              </Button>
+              {isAllowed("writeTopics") && (
+                <Button kind="primary" icon="plus" onClick={() => setDialog("register")}>
+                  Register a schema
+                </Button>
+              )}
             </>
           )
         }

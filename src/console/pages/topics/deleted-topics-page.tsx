@@ -17,6 +17,7 @@ import {
   formatDuration,
   formatInteger,
   formatTime,
+  isAllowed,
   PageHeader,
   Pager,
   SearchField,
@@ -96,7 +97,8 @@ type Action = "undelete" | "purge";
 
 function makeColumns(open: (action: Action, row: DeletedTopicRow) => void): readonly Column<DeletedTopicRow>[] {
   const button = (action: Action, text: string, row: DeletedTopicRow) =>
-    row.allowed[action] && (
+    row.allowed[action] &&
+    (action !== "undelete" || isAllowed("createTopics")) && (
       <Button small label={`${text} ${row.name}`} onClick={() => open(action, row)}>
         {text}
       </Button>

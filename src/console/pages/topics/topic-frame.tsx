@@ -1,8 +1,9 @@
 /** What the pages of one topic share: the header with its tabs and actions, and the state of a topic that is missing or hidden. */
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, Fragment } from "preact";
 import { useState } from "preact/hooks";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
-import { Await, Badge, Button, Card, LinkButton, PageHeader, topicUrl, useApi, withQuery } from "../kit/kit.ts";
+import { Await, Badge, Button, Card, isAllowed, LinkButton, PageHeader, topicUrl, useApi, withQuery } from "../kit/kit.ts";
+import { EmptyTopicDialog } from "./empty-topic-dialog.tsx";
 import { CopyNotice } from "./notices.tsx";
 import { DeleteTopicDialog, ForkDialog } from "./topic-dialogs.tsx";
 import "./topics.css";
@@ -16,8 +17,8 @@ interface TopicFrameProps {
 
 const CRUMBS = [{ href: "/topics", label: "Topics" }];
 
-function TopicActions({ topic }: { topic: TopicDetail }) {
-  const [dialog, setDialog] = useState<"fork" | "delete">();
+function TopicActions({ topic, onEmptied }: { topic: TopicDetail; onEmptied: () => void }) {
+  const [dialog, setDialog] = useState<"fork" | "empty" | "delete">();
   const close = () => setDialog(undefined);
   return (
     <>
@@ -29,17 +30,19 @@ function TopicActions({ topic }: { topic: TopicDetail }) {
           Its schemas
         </LinkButton>
       )}
-      {topic.allowed.read && !topic.isInternal && (
+      {topic.allowed.read && !topic.isInternal && isAllowed("createTopics") && (
         <Button icon="fork" onClick={() => setDialog("fork")}>
           Fork
         </Button>
       )}
+      {topic.allowed.empty && topic.copy === null && <Button onClick={() => setDialog("empty")}>Empty</Button>}
       {topic.allowed.delete && (topic.copy?.isStopped ?? true) && (
         <Button icon="trash" onClick={() => setDialog("delete")}>
           Delete
         </Button>
       )}
       {dialog === "fork" && <ForkDialog topic={topic} onClose={close} />}
+      {dialog === "empty" && <EmptyTopicDialog name={topic.name} onDone={onEmptied} onClose={close} />}
       {dialog === "delete" && <DeleteTopicDialog topic={topic} onClose={close} />}
     </>
   );
@@ -49,7 +52,9 @@ export function TopicFrame({ topic, refreshMs, children }: TopicFrameProps) {
   const url = topicUrl(topic);
   const loaded = useApi<TopicDetail>(url, refreshMs === undefined ? {} : { refreshMs });
   const { data, error, reload } = loaded;
-  const content = <Await loaded={loaded}>{(detail) => children(detail, reload)}</Await>;
+  // The page starts anew, so that it shows no deleted records.
+  const [emptyings, setEmptyings] = useState(0);
+  const content = <Await loaded={loaded}>{(detail) => <Fragment key={emptyings}>{children(detail, reload)}</Fragment>}</Await>;
   const hasFailed = data === undefined && error !== undefined;
   const tabs = [
     { href: `${url}/messages`, label: "Messages" },
@@ -63,7 +68,7 @@ export function TopicFrame({ topic, refreshMs, children }: TopicFrameProps) {
         title={topic}
         crumbs={CRUMBS}
         badges={data?.isInternal ? <Badge>Internal</Badge> : data?.copy && <Badge tone="info">Copy</Badge>}
-        actions={data && <TopicActions topic={data} />}
+        actions={data && <TopicActions topic={data} onEmptied={() => setEmptyings(emptyings + 1)} />}
         {...(hasFailed ? {} : { tabs })}
       />
       {data && <CopyNotice topic={data} />}

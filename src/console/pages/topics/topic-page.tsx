@@ -115,7 +115,7 @@ function Partitions({ topic, onChanged }: { topic: TopicDetail; onChanged: () =>
     ),
   };
   const isOrdinary = !topic.isInternal && topic.copy === null;
-  const columns = topic.allowed.deleteRecords && isOrdinary ? [...COLUMNS, trim] : COLUMNS;
+  const columns = topic.allowed.deleteRecords && isOrdinary && topic.cleanupPolicy !== "compact" ? [...COLUMNS, trim] : COLUMNS;
   const add = topic.allowed.addPartitions && isOrdinary && (
     <Button small icon="plus" onClick={() => setDialog("add")}>
       Add partitions

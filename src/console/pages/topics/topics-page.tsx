@@ -13,6 +13,7 @@ import {
   formatCount,
   formatInteger,
   getTenant,
+  isAllowed,
   LinkButton,
   type List,
   PageHeader,
@@ -20,6 +21,7 @@ import {
   SearchField,
   Table,
   topicUrl,
+  UNKNOWN,
   UserText,
   useApi,
   useList,
@@ -34,6 +36,12 @@ const REFRESH_MS = 5000;
 /** Busy topics stand out. */
 const figure = (value: number, format: (value: number) => string) => <span class={value === 0 ? "muted" : undefined}>{format(value)}</span>;
 
+/** Offsets are counted, and log compaction leaves gaps between them. */
+function Records({ records, cleanupPolicy }: TopicRow) {
+  if (records === null || records === "0") return <span class="muted">{formatInteger(records)}</span>;
+  return <span class="nowrap">{`${cleanupPolicy?.includes("compact") ? "≤ " : ""}${formatInteger(records)}`}</span>;
+}
+
 const COLUMNS: readonly Column<TopicRow>[] = [
   {
     title: "Name",
@@ -47,7 +55,9 @@ const COLUMNS: readonly Column<TopicRow>[] = [
       </div>
     ),
   },
-  { title: "Partitions", sort: "partitions", numeric: true, cell: (row) => formatInteger(row.partitions) },
+  { title: "Cleanup", cell: ({ cleanupPolicy }) => cleanupPolicy ?? <span class="muted">{UNKNOWN}</span> },
+  { title: "Partitions", sort: "partitions", numeric: true, wide: true, cell: (row) => formatInteger(row.partitions) },
+  { title: "Records", sort: "records", numeric: true, cell: (row) => <Records {...row} /> },
   { title: "Size", sort: "storedBytes", numeric: true, cell: (row) => figure(row.storedBytes, formatBytes) },
   { title: "Produced", sort: "producedBytes", numeric: true, wide: true, cell: (row) => figure(row.producedBytes, formatByteRate) },
   { title: "Consumed", sort: "fetchedBytes", numeric: true, wide: true, cell: (row) => figure(row.fetchedBytes, formatByteRate) },
@@ -65,7 +75,11 @@ function NoTopics({ list, total, onCreate }: { list: List; total: number; onCrea
     );
   }
   return (
-    <Empty icon="topics" title="No topics to show" action={<Button onClick={onCreate}>Create the first topic</Button>}>
+    <Empty
+      icon="topics"
+      title="No topics to show"
+      action={isAllowed("createTopics") && <Button onClick={onCreate}>Create the first topic</Button>}
+    >
       A topic is a named log of records. This list has the topics that you may describe.
     </Empty>
   );
@@ -83,9 +97,11 @@ export function TopicsPage() {
         actions={
           <>
             <LinkButton href="/topics/~deleted">Deleted topics</LinkButton>
-            <Button kind="primary" icon="plus" onClick={create}>
-              Create topic
-            </Button>
+            {isAllowed("createTopics") && (
+              <Button kind="primary" icon="plus" onClick={create}>
+                Create topic
+              </Button>
+            )}
           </>
         }
       />
@@ -116,7 +132,7 @@ export function TopicsPage() {
           )}
         </Await>
       </Card>
-      {isCreating !== "" && <CreateTopicDialog onClose={() => change({ create: "" })} />}
+      {isCreating !== "" && isAllowed("createTopics") && <CreateTopicDialog onClose={() => change({ create: "" })} />}
     </>
   );
 }

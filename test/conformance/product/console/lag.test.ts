@@ -70,7 +70,8 @@ testIf(hasWeir, weirMissing)(
     expect((await cluster.read<ClusterOverview>(1, "/cluster")).attention).toContainEqual(
       expect.objectContaining({ group: "behind", message }),
     );
-    expect(await cluster.run(1, ["cluster"])).toContain(message);
+    const printed = await cluster.run(1, ["cluster"]);
+    for (const text of [message, "The brokers are healthy, but an application needs attention."]) expect(printed).toContain(text);
     await expect(cluster.run(1, abort)).rejects.toThrow("transaction-not-open");
   },
   120_000,

@@ -15,7 +15,7 @@ const RULES = {
   filtered: `getSession listTopics listTopicSettingKinds listDeletedTopics listTables listSubjects listGroups describeCluster followFigures
     listOpenTransactions describeAccess listTenants createProducer`,
   /** It names a resource, and is refused if that is outside. Inside, ACLs decide. */
-  named: `getTopic createTopic forkTopic deleteTopic listPartitions addPartitions deleteRecords getTopicSettings changeTopicSettings
+  named: `getTopic createTopic forkTopic deleteTopic listPartitions addPartitions deleteRecords emptyTopic getTopicSettings changeTopicSettings
     undeleteTopic purgeDeletedTopic produceRecords readRecords readRecord downloadRecord exportRecords getTopicTable dropTopicTable
     getSubject getSchemaVersion diffSchemaVersions getRecordExample readHistory getGroup listGroupPartitions
     listGroupMembers readGroupHistory resetGroup commitGroupOffsets deleteGroup getDeadLetters returnDeadLetters

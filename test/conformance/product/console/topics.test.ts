@@ -14,7 +14,7 @@ import type {
 } from "../../../../src/console/api/topics/topic-schemas.ts";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
-import { mustRunTool, testIf } from "../../../support/tools.ts";
+import { mustRunTool, runTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
 
 const USERS = ["root", "shop", "nobody"] as const;
@@ -291,4 +291,82 @@ check("a visitor above the quota for partitions is told when to come back", asyn
   }
   expect(answer).toMatchObject({ status: 429, body: { code: "throttling-quota-exceeded" } });
   expect(Number(answer.headers.get("retry-after"))).toBeGreaterThan(1);
+});
+
+const attempt = (command: string) =>
+  runTool([weirExecutable, ...command.split(" "), "--command-config", join(folder.path, "root.properties")]);
+
+check("a key is deleted in each partition that has it, and a compacted topic is emptied up to an open transaction", async () => {
+  const topic = "accounts";
+  await must("POST /topics", { name: topic, partitions: 4, settings: { "cleanup.policy": "compact" } });
+  const [producer, transactional] = [
+    kafka().producer(),
+    kafka().producer({ transactionalId: "accounts", retry: { initialRetryTime: 30, retries: 20 } }),
+  ];
+  await Promise.all([producer.connect(), transactional.connect()]);
+  const number = Buffer.from([0, 0, 0, 42]);
+  const send = (partition: number, key: string | Buffer, value: string | null) =>
+    producer.send({ topic, messages: [{ partition, key, value }] });
+  await Promise.all([send(0, "a", "1"), send(1, "a", "1").then(() => send(1, "a", null)), send(2, "a", "1"), send(3, number, "1")]);
+  // Neither its tombstone nor its value is decided.
+  const open = await transactional.transaction();
+  await open.send({
+    topic,
+    messages: [
+      { partition: 2, key: "a", value: null },
+      { partition: 3, key: "a", value: "2" },
+    ],
+  });
+
+  const tombstones = [0, 2, 3].map((partition) => ({ partition, keyBase64: btoa("a") }));
+  const [dryRun, asText, uncompacted, listed] = await Promise.all([
+    weir("topic delete-key accounts a --dry-run"),
+    attempt("topic delete-key accounts 42"),
+    attempt("topic delete-key orders a"),
+    weir("topic list"),
+  ]);
+  expect(dryRun).toEqual({ topic, tombstones, dryRun: true });
+  expect(asText).toMatchObject({ exitCode: 1, stderr: expect.stringContaining("add --key-decoder int32") });
+  expect(uncompacted).toMatchObject({ exitCode: 2, stderr: expect.stringContaining("a tombstone removes nothing") });
+  expect(listed).toContainEqual(expect.objectContaining({ name: topic, records: 7, cleanupPolicy: "compact" }));
+  expect(listed).toContainEqual(expect.objectContaining({ name: "orders", records: 3, cleanupPolicy: "delete" }));
+  expect((await must<TopicList>("GET /topics?sort=records&order=desc")).items[0]).toMatchObject({ name: topic, records: "7" });
+
+  expect(await weir("topic delete-key accounts a")).toEqual({ topic, tombstones, dryRun: false });
+  expect(await run("topic delete-key accounts 42 --key-decoder int32")).toBe("wrote a tombstone to partition 3 of topic accounts\n");
+  const lines = (await run("consume accounts --from beginning --until-end --format json")).trim().split("\n");
+  const deletions = lines.map((line) => JSON.parse(line)).filter(({ value }) => value === null);
+  expect(deletions.map(({ partition, offset }) => `${partition}:${offset}`).sort()).toEqual(["0:1", "1:1", "2:1", "2:2", "3:2", "3:3"]);
+
+  expect((await call("POST /topics/accounts/partitions/0/delete-records", { before: "1" })).body.code).toBe("policy-violation");
+  expect(await must<object>("POST /topics/accounts/empty", { dryRun: true })).toEqual({ deleted: "6", kept: "5" });
+  expect(await attempt("topic empty accounts")).toMatchObject({
+    exitCode: 1,
+    stdout: "deleted 6 records of topic accounts\n",
+    stderr: expect.stringContaining("keeps 5 more, from an open transaction on"),
+  });
+  await open.commit();
+  while ((await must<{ kept: string }>("POST /topics/accounts/empty", {})).kept !== "0") await Bun.sleep(10);
+  const { items } = await must<PartitionList>("GET /topics/accounts/partitions");
+  expect(items.map(({ startOffset, endOffset }) => `${startOffset}-${endOffset}`)).toEqual(["2-2", "2-2", "4-4", "5-5"]);
+  await Promise.all([producer.disconnect(), transactional.disconnect()]);
+});
+
+check("emptying needs DELETE and spares internal topics and schemas, and the policy needs DESCRIBE_CONFIGS", async () => {
+  await run("acl add --allow-principal User:nobody --operation Read --topic orders");
+  while ((await names("", "nobody")).length === 0) await Bun.sleep(10);
+  expect(await must("GET /topics/orders", undefined, "nobody")).toMatchObject({
+    records: "3",
+    cleanupPolicy: null,
+    allowed: { empty: false },
+  });
+  expect((await call("POST /topics/orders/empty", {}, "nobody")).status).toBe(403);
+  expect((await call("POST /topics/__consumer_offsets/empty", {})).body.message).toContain("is internal");
+  const registered = await fetch(`http://127.0.0.1:${brokers[1]!.httpPort}/registry/subjects/orders-value/versions`, {
+    method: "POST",
+    headers: { authorization: `Basic ${btoa("root:root-password")}` },
+    body: JSON.stringify({ schema: '"string"' }),
+  });
+  expect(registered.status).toBe(200);
+  expect((await call("POST /topics/_schemas/empty", {})).body.code).toBe("policy-violation");
 });

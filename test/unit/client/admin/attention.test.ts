@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { judgeCluster } from "../../../../src/client/admin/attention.ts";
 import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
-import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
+import type { BrokerReportFields, FailureReport } from "../../../../src/protocol/broker-report.ts";
 
 function judge(broker: Partial<BrokerReportFields>, vitals = {}, { formatLevel = NEWEST_FORMAT, offlinePartitions = 0 } = {}): string {
   const brokers = [{ id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0, ...broker }];
@@ -42,4 +42,16 @@ test("a broker that weir restore has stopped is not said to have a WAL in memory
 test("a degraded mirror of which its broker warns is listed once", () => {
   const warnings = ["the WAL is mirrored to the cluster's bucket, which is as durable but slower: no other zone"];
   expect(judge({ degraded: "it uses the bucket" }, { warnings })).toBe("degraded broker-warning");
+});
+
+test("a stuck application does not get the headline of a lost broker", () => {
+  const finding = (code: string) => ({ severity: "warning", code, message: "", remedy: null, broker: null }) as const;
+  const lost = { broker: 3, status: "lost", message: "", atMs: 0, isRecent: true } as FailureReport;
+  const headline = (codes: string[], failures: FailureReport[] = []) =>
+    judgeCluster({ offlinePartitions: 0, missing: [], findings: codes.map(finding), cluster: { brokers: [], failures, vitals: new Map() } })
+      .health.headline;
+  expect(headline([])).toBe("The cluster is healthy");
+  expect(headline(["group-stuck", "table-stopped"])).toBe("The brokers are healthy, but an application needs attention");
+  expect(headline(["table-stopped"])).toBe("The brokers are healthy, but a table needs attention");
+  expect(headline(["group-stuck"], [lost])).toBe("The cluster is degraded");
 });

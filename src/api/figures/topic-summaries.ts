@@ -1,0 +1,28 @@
+/** This broker's share of the records of topics. It reads the metadata image and the open logs, and opens no partition. */
+import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { TopicSummaryFields } from "../../protocol/figure-report.ts";
+import type { RequestContext } from "../handler.ts";
+import { isAllowed, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+
+/** Topics without a partition at this broker are left out. */
+export function summarizeTopics(services: ApiServices, context: RequestContext, topics: readonly TopicView[]): TopicSummaryFields[] {
+  const { config, metadata, partitions } = services;
+  const openLogs = Map.groupBy(partitions.listOpen(), ({ topicId }) => topicId);
+  return topics.flatMap(({ name, topicId, partitionCount, configs }) => {
+    const openEnds = new Map(openLogs.get(topicId)?.map((log) => [log.partition, log.highWatermark]));
+    let [owned, records] = [0, 0n];
+    for (let partition = 0; partition < partitionCount; partition++) {
+      const view = metadata.image.getPartition(topicId, partition);
+      if (view?.ownerNodeId !== config.nodeId) continue;
+      owned++;
+      const count = (openEnds.get(partition) ?? view.committedEndOffset) - view.logStartOffset;
+      if (count > 0) records += BigInt(count);
+    }
+    if (owned === 0) return [];
+    const mayDescribe = isAllowed(services, context, RIGHTS[32].topic, name, true);
+    const cleanupPolicy = mayDescribe ? getEffectiveTopicSetting(config, configs, "cleanup.policy") : null;
+    return { name, partitions: owned, records: String(records), cleanupPolicy };
+  });
+}

@@ -1,0 +1,160 @@
+/** `weir topic empty` and `weir topic delete-key`. */
+import { mistake, Trouble, usage } from "../../../base/trouble.ts";
+import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
+import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
+import * as emptying from "../../../client/admin/topics/empty-topic.ts";
+import { type ConsumedRecord, Consumer, EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
+import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
+import { Producer } from "../../../client/producer.ts";
+import { isOneOf, type KeyForm, listKeyForms, makeDecodedKeyTest } from "../../../client/records/key-filter.ts";
+import { explainUncompacted, KeyHolders } from "../../../client/records/key-holders.ts";
+import type { PlainDecoder } from "../../../client/records/plain-decoders.ts";
+import { loadAddon } from "../../../native/load-addon.ts";
+import { confirm, isInteractive } from "../../confirm.ts";
+import { lossNotAccepted, renderJson, renderLines } from "../../output.ts";
+import { makeProgress } from "../../progress.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { checkRowLosses } from "../outcomes.ts";
+import { decodeWith } from "../schemas/decode-records.ts";
+import { openCodec } from "../schemas/open-registry.ts";
+
+const POLL_MS = 500;
+/** A partition that has a record to send and sends none for so long fails the search. */
+const STALL_MS = 60_000;
+
+export interface EmptyOptions {
+  readonly dryRun: boolean;
+  readonly acceptDataLoss: boolean;
+}
+
+export async function emptyTopic(session: BrokerSession, name: string, { dryRun, acceptDataLoss }: EmptyOptions): Promise<number> {
+  const { client, output, print, warn } = session;
+  const plan = await client.retrying(() => emptying.planEmptying(client, name));
+  const { deleted, kept, tableLoss } = plan;
+  const asks = !dryRun && !acceptDataLoss && deleted > 0n && isInteractive();
+  checkRowLosses(session, [tableLoss], dryRun || acceptDataLoss || asks);
+  const records = `${deleted} ${deleted === 1n ? "record" : "records"} of topic ${name}`;
+  if (asks && !(await confirm(`Delete ${records}? This cannot be undone.`))) throw lossNotAccepted("those records are not needed");
+  if (!dryRun) await client.retrying(() => emptying.emptyTopic(client, plan));
+  await print(
+    output === "json" ? renderJson({ topic: name, deleted, kept, dryRun }) : `${dryRun ? "would delete" : "deleted"} ${records}\n`,
+  );
+  if (kept === 0n) return 0;
+  warn(
+    `topic ${name} keeps ${kept} more, from an open transaction on; see \`weir transaction list --topic ${name}\`, and repeat this when it has ended`,
+  );
+  return dryRun ? 0 : 1;
+}
+
+export interface DeleteKeyOptions {
+  readonly keyDecoder: PlainDecoder | "schema";
+  readonly dryRun: boolean;
+  /** Also if the topic is not compacted. */
+  readonly force: boolean;
+}
+
+export async function deleteKey(session: BrokerSession, name: string, key: string, options: DeleteKeyOptions): Promise<number> {
+  const { client, output, print, warn } = session;
+  const { keyDecoder, dryRun, force } = options;
+  const select = makeSelection(session, name, key, keyDecoder);
+  const topic = (await client.retrying(() => client.topics([name])))[0]!;
+  if (topic.isInternal) throw mistake("invalid-topic-exception", `topic ${name} is internal`, "delete groups or offsets instead");
+  const policy = await readCleanupPolicy(client, name);
+  const doubt = explainUncompacted(name, policy);
+  if (doubt !== undefined && policy !== null && !force && !dryRun)
+    throw mistake("topic-not-compacted", doubt, "if its consumers or its table act on tombstones, add --force");
+  if (doubt !== undefined) warn(doubt);
+
+  const holders = new KeyHolders();
+  const otherForms = listKeyForms(key, "auto") as KeyForm[];
+  let otherDecoder: PlainDecoder | undefined;
+  for await (const { records, isStable } of readAll(client, topic)) {
+    for (const { partition, key, value } of await select(records))
+      holders.add({ partition, keyBase64: key!.toBase64() }, value === null, isStable);
+    otherDecoder ??= otherForms.find((form) => records.some(({ key }) => key !== null && isOneOf([form], key)))?.decoder;
+  }
+  if (!holders.isSeen) {
+    const remedy = otherDecoder
+      ? `it has one as ${otherDecoder}, so add --key-decoder ${otherDecoder}`
+      : "for a binary key or one with a schema, add --key-decoder";
+    throw new Trouble({
+      code: "key-not-found",
+      message: `topic ${name} has no record with this key as ${keyDecoder}`,
+      remedy,
+      retryable: false,
+    });
+  }
+
+  const tombstones = holders.list();
+  const addon = loadAddon();
+  const crc32c = (bytes: Uint8Array, start: number, end: number) => addon.crc32c(bytes, start, end);
+  const producer = new Producer({ client, topic: name, acks: -1, isIdempotent: true, codec: 0, blocks: addon, crc32c });
+  for (const { partition, keyBase64 } of tombstones) {
+    const timestamp = BigInt(Math.floor(client.options.clock.wallMs()));
+    if (!dryRun) await producer.send(partition, [{ key: Uint8Array.fromBase64(keyBase64), value: null, timestamp }]);
+    // A later failure must not hide what was written.
+    if (output === "table") await print(`${dryRun ? "would write" : "wrote"} a tombstone to partition ${partition} of topic ${name}\n`);
+  }
+  if (output === "json") await print(renderJson({ topic: name, tombstones, dryRun }));
+  else if (tombstones.length === 0) await print(renderLines([`the key is deleted already in topic ${name}`]));
+  return 0;
+}
+
+type Select = (records: readonly ConsumedRecord[]) => Promise<readonly ConsumedRecord[]>;
+
+/** No decoder is guessed, because 42 as text and 42 as a number are different keys. */
+function makeSelection(session: BrokerSession, topic: string, text: string, decoder: DeleteKeyOptions["keyDecoder"]): Select {
+  if (decoder !== "schema") {
+    const forms = listKeyForms(text, decoder);
+    if ("problem" in forms) throw usage(`the key ${forms.problem}`, "correct it, or choose another --key-decoder");
+    return async (records) => records.filter(({ key }) => key !== null && isOneOf(forms, key));
+  }
+  const [decode, isKey] = [decodeWith(openCodec(session), topic, true, session.warn), makeDecodedKeyTest(text)];
+  return async (records) => {
+    const keys = await decode("key", records, "searched");
+    return records.filter((_, at) => keys[at] !== undefined && isKey(keys[at].json));
+  };
+}
+
+/** Null without DESCRIBE_CONFIGS, which the roles producer and consumer lack. */
+async function readCleanupPolicy(client: KafkaClient, topic: string): Promise<string | null> {
+  try {
+    const configs = await client.retrying(() => readConfigs(client, topicResource(topic)));
+    return configs.find(({ name }) => name === "cleanup.policy")?.value ?? null;
+  } catch (error) {
+    if (error instanceof Trouble && error.code === "topic-authorization-failed") return null;
+    throw error;
+  }
+}
+
+/** The committed records of all partitions, and then all records from an open transaction on. */
+async function* readAll(client: KafkaClient, topic: TopicInfo): AsyncGenerator<{ records: readonly ConsumedRecord[]; isStable: boolean }> {
+  const { clock } = client.options;
+  const locate = (place: bigint, isCommitted = false) =>
+    client.retrying(async () => readOffsets(client, (await client.topics([topic.name]))[0]!, place, isCommitted));
+  const [starts, stable, ends] = [await locate(EARLIEST), await locate(LATEST, true), await locate(LATEST)];
+  const unstable = new Map([...starts].map(([partition, start]) => [partition, laterOf(start, stable.get(partition) ?? start)]));
+  const showProgress = makeProgress(clock);
+  let count = 0;
+  for (const [from, to, isStable] of [
+    [starts, stable, true],
+    [unstable, ends, false],
+  ] as const) {
+    const consumer = new Consumer(client, topic, from, loadAddon(), isStable);
+    const sumPositions = () => [...consumer.positions.values()].reduce((sum, offset) => sum + offset, 0n);
+    for (let movedMs = clock.monotonicMs(); ; ) {
+      for (const [partition, offset] of consumer.positions) if (offset >= (to.get(partition) ?? 0n)) consumer.drop(partition);
+      if (consumer.positions.size === 0) break;
+      const before = sumPositions();
+      const records = await consumer.poll(POLL_MS);
+      yield { records, isStable };
+      if (sumPositions() > before) movedMs = clock.monotonicMs();
+      if (clock.monotonicMs() - movedMs > STALL_MS) {
+        const message = `topic ${topic.name} could not be read to its end, and nothing was written`;
+        throw new Trouble({ code: "search-stalled", message, remedy: "check `weir cluster`, and try again", retryable: true });
+      }
+      count += records.length;
+      showProgress(() => `${count.toLocaleString("en-US")} records searched`);
+    }
+  }
+}

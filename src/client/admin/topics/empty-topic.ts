@@ -1,0 +1,49 @@
+/**
+ * Deletes all records of a topic, for `weir topic empty` and the console. The topic keeps its id, its settings and its end offsets.
+ * A partition is emptied up to its last stable offset, so that an open transaction is not committed with only some of its records.
+ */
+import { mistake } from "../../../base/trouble.ts";
+import { EARLIEST, LATEST, readOffsets } from "../../consumer.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { laterOf } from "../groups/partition-bounds.ts";
+import { listTables } from "../tables.ts";
+import { deleteRecordsBefore } from "../topic-changes.ts";
+
+/** Records are counted by their offsets. */
+export interface EmptyingPlan {
+  readonly topic: string;
+  /** The new start offsets, by partition. */
+  readonly starts: ReadonlyMap<number, bigint>;
+  readonly deleted: bigint;
+  /** The records from an open transaction on. */
+  readonly kept: bigint;
+  /** A sentence, if the topic has a table. The user must accept it. */
+  readonly tableLoss: string | undefined;
+}
+
+/** Tries once, and rejects with a Trouble. */
+export async function planEmptying(client: KafkaClient, name: string): Promise<EmptyingPlan> {
+  const topic = (await client.owners([name]))[0]!;
+  if (topic.isInternal)
+    throw mistake("invalid-topic-exception", `topic ${name} is internal, and cannot be emptied`, "delete groups or offsets instead");
+  const oldStarts = await readOffsets(client, topic, EARLIEST);
+  // The ends are read first, so that a stable offset below its end proves an open transaction.
+  const ends = await readOffsets(client, topic, LATEST);
+  const stable = await readOffsets(client, topic, LATEST, true);
+  const starts = new Map([...oldStarts].map(([partition, old]) => [partition, laterOf(old, stable.get(partition) ?? old)]));
+  let [deleted, kept] = [0n, 0n];
+  for (const [partition, start] of starts) {
+    deleted += start - oldStarts.get(partition)!;
+    kept += laterOf(0n, (ends.get(partition) ?? start) - start);
+  }
+  const [table] = deleted === 0n ? [] : (await listTables(client, { topics: [name] })).tables;
+  const tableLoss =
+    table &&
+    `Table ${table.namespace}.${table.name} keeps its rows, and they can no longer be rebuilt. If it lacks some of the records, it gets a gap, or stops.`;
+  return { topic: name, starts, deleted, kept, tableLoss };
+}
+
+/** Tries once, and rejects with a Trouble. It can be repeated, and deletes no record that is newer than the plan. */
+export function emptyTopic(client: KafkaClient, { topic, starts }: EmptyingPlan): Promise<unknown> {
+  return deleteRecordsBefore(client, topic, starts, true);
+}

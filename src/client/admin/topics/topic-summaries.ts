@@ -1,0 +1,26 @@
+/** The number of records and the cleanup policy of topics, for their lists. It takes one request to each broker, and opens no partition. */
+import type { FigureReport } from "../../../protocol/figure-report.ts";
+
+export interface TopicSummary {
+  /** End offsets minus start offsets, so the gaps of compaction and the markers of transactions count. Null: a leader has not reported. */
+  readonly records: bigint | null;
+  /** Null: the user lacks DESCRIBE_CONFIGS, or no broker has reported it. */
+  readonly cleanupPolicy: string | null;
+}
+
+/** `reports`: one for each broker, requested with `hasSummaries`. */
+export function sumTopics(reports: Iterable<FigureReport>): (name: string, partitions: number) => TopicSummary {
+  const byName = Map.groupBy(
+    [...reports].flatMap(({ summaries = [] }) => summaries),
+    ({ name }) => name,
+  );
+  return (name, partitions) => {
+    const shares = byName.get(name) ?? [];
+    // A partition that moves can be reported twice, or not at all.
+    const isComplete = shares.reduce((sum, share) => sum + share.partitions, 0) === partitions;
+    return {
+      records: isComplete ? shares.reduce((sum, share) => sum + BigInt(share.records), 0n) : null,
+      cleanupPolicy: shares[0]?.cleanupPolicy ?? null,
+    };
+  };
+}

@@ -1,0 +1,35 @@
+/** Finds the partitions in which a key has a value, from the records that a search has found. The pages import this file, so it imports nothing. */
+
+export interface HeldKey {
+  readonly partition: number;
+  /** A key with a schema has other bytes for each schema id. */
+  readonly keyBase64: string;
+}
+
+export class KeyHolders {
+  readonly #held = new Map<string, HeldKey>();
+  /** Whether any record has the key, also a tombstone. */
+  isSeen = false;
+
+  /** Takes the records of a partition in order. `isStable`: it is committed, and before all open transactions. */
+  add(key: HeldKey, isTombstone: boolean, isStable: boolean): void {
+    const id = `${key.partition} ${key.keyBase64}`;
+    this.isSeen = true;
+    if (!isTombstone) this.#held.set(id, key);
+    // Any other tombstone may be aborted.
+    else if (isStable) this.#held.delete(id);
+  }
+
+  /** The tombstones to write, by partition. */
+  list(): HeldKey[] {
+    return [...this.#held.values()].sort((left, right) => left.partition - right.partition);
+  }
+}
+
+/** Undefined: the policy compacts. Null stands for a policy that the user may not describe. */
+export function explainUncompacted(topic: string, cleanupPolicy: string | null): string | undefined {
+  if (cleanupPolicy === null)
+    return `the cleanup.policy of topic ${topic} is not known, and a tombstone removes records only if it includes compact`;
+  if (cleanupPolicy.includes("compact")) return undefined;
+  return `topic ${topic} is not compacted, so a tombstone removes nothing, and the key's records stay readable until retention deletes them`;
+}
