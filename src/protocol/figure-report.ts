@@ -151,7 +151,7 @@ function decodeQuestion(data: Uint8Array): FigureQuestion | undefined {
       topics: topics === "all" || topics === "busiest" ? topics : names,
       isSurveyed: isSurveyed === true,
       hasMoves: hasMoves === true,
-      hasSummaries: hasSummaries === true,
+      hasSummaries: hasSummaries === true || undefined,
       history: history === null || typeof history === "string" ? history : undefined,
       group: typeof group === "string" ? group : undefined,
       span: decodeSpan(span),
