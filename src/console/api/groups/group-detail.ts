@@ -31,7 +31,7 @@ interface VisibleGroup extends GroupView {
 type Position = Omit<GroupPartition, "lag" | keyof LagCause> & { readonly lag: bigint | null };
 type Row = Position & LagCause;
 
-export async function readDetail(visit: GroupVisit, groupId: string): Promise<GroupDetail> {
+export async function readDetail(visit: GroupVisit, groupId: string): Promise<Omit<GroupDetail, "allowed">> {
   const { kafka } = visit;
   const group = await readVisibleGroup(visit, groupId);
   const { rows, isComplete, lagMs, committedAtMs } = await readPartitions(visit, group, false);

@@ -21,7 +21,7 @@ interface Entry {
   measured: GroupLag | undefined;
 }
 
-export async function listGroups(visit: GroupVisit, query: GroupQuery): Promise<GroupList> {
+export async function listGroups(visit: GroupVisit, query: GroupQuery): Promise<Omit<GroupList, "allowed">> {
   let isComplete = true;
   const onMissing = (): void => {
     isComplete = false;

@@ -10,6 +10,7 @@ import { findLetterPermissions, readDeadLetters, returnLetters, STEP_BYTES_MAX }
 import { commitForGroup, copyGroup, createGroup, deleteGroupOffsets, resetGroup } from "./group-changes.ts";
 import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
 import { listGroups } from "./group-list.ts";
+import { findGroupPermissions, mayCreateGroups } from "./group-permissions.ts";
 import {
   DeadLetters,
   GroupCopy,
@@ -58,8 +59,10 @@ function addViews(api: ApiRouter): void {
       request: { query: GroupQuery },
       responses: { 200: answers(GroupList, "One page."), ...PROBLEMS },
     }),
-    async (context) =>
-      context.json(await context.var.kafka.retrying(() => listGroups(toGroupVisit(context.var), context.req.valid("query"))), 200),
+    async (context) => {
+      const list = await context.var.kafka.retrying(() => listGroups(toGroupVisit(context.var), context.req.valid("query")));
+      return context.json({ ...list, allowed: { create: mayCreateGroups(context.var) } }, 200);
+    },
   );
   api.openapi(
     createRoute({
@@ -71,7 +74,10 @@ function addViews(api: ApiRouter): void {
       request: { params: GroupPath },
       responses: { 200: answers(GroupDetail, "The group."), ...PROBLEMS },
     }),
-    async (context) => context.json(await context.var.kafka.retrying(() => readDetail(toGroupVisit(context.var), idOf(context))), 200),
+    async (context) => {
+      const detail = await context.var.kafka.retrying(() => readDetail(toGroupVisit(context.var), idOf(context)));
+      return context.json({ ...detail, allowed: findGroupPermissions(context.var, detail.group) }, 200);
+    },
   );
   api.openapi(
     createRoute({

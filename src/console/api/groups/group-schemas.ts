@@ -32,6 +32,8 @@ const Deleted = Int64.openapi({
 });
 const Members = Count.nullable().openapi({ description: "Null: the visitor may not see the members, or they cannot be read." });
 
+const ALLOWED = { description: "What the ACLs allow this user. A change of offsets also needs READ on each topic." };
+
 export const GroupType = z.enum(["classic", "consumer", "share", "streams"]).openapi("GroupType");
 
 export const GroupPath = z.object({
@@ -67,7 +69,9 @@ export const GroupRow = z
   .openapi("GroupRow");
 export type GroupRow = z.infer<typeof GroupRow>;
 
-export const GroupList = pageOf(GroupRow).extend({ isComplete }).openapi("GroupList");
+export const GroupList = pageOf(GroupRow)
+  .extend({ isComplete, allowed: z.object({ create: z.boolean() }).openapi(ALLOWED) })
+  .openapi("GroupList");
 export type GroupList = z.infer<typeof GroupList>;
 
 export const LagSample = z.object({ atMs: z.number(), lag: Int64 }).openapi("LagSample");
@@ -123,6 +127,7 @@ export const GroupDetail = z
       .array(LagSample)
       .openapi({ description: "The coordinator's samples of the last hour, rounded by up to 0.05 %, and the present lag." }),
     isComplete,
+    allowed: z.object({ reset: z.boolean(), copy: z.boolean(), delete: z.boolean() }).openapi(ALLOWED),
   })
   .openapi("GroupDetail");
 export type GroupDetail = z.infer<typeof GroupDetail>;

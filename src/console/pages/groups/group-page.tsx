@@ -96,22 +96,26 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
   );
   const actions = detail && (
     <>
-      <Button icon="refresh" onClick={() => setDialog("reset")}>
-        Reset offsets
-      </Button>
-      {detail.topics.length > 0 && (
-        <>
-          <Button icon="copy" onClick={() => setDialog("copy")}>
-            Copy offsets
-          </Button>
-          <Button icon="close" onClick={() => setDialog("delete-offsets")}>
-            Delete offsets
-          </Button>
-        </>
+      {detail.allowed.reset && (
+        <Button icon="refresh" onClick={() => setDialog("reset")}>
+          Reset offsets
+        </Button>
       )}
-      <Button icon="trash" onClick={() => setDialog("delete")}>
-        Delete
-      </Button>
+      {detail.allowed.copy && detail.topics.length > 0 && (
+        <Button icon="copy" onClick={() => setDialog("copy")}>
+          Copy offsets
+        </Button>
+      )}
+      {detail.allowed.delete && detail.topics.length > 0 && (
+        <Button icon="close" onClick={() => setDialog("delete-offsets")}>
+          Delete offsets
+        </Button>
+      )}
+      {detail.allowed.delete && (
+        <Button icon="trash" onClick={() => setDialog("delete")}>
+          Delete
+        </Button>
+      )}
     </>
   );
   const tabs = [

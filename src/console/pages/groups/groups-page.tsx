@@ -69,7 +69,7 @@ export function GroupsPage() {
   const [{ type, state, topic }, change] = useQuery({ type: "", state: "", topic: "", page: "1" });
   const groups = useApi<GroupList>("/groups", { query: { ...list.query, type, state, topic }, refreshMs: REFRESH_MS });
   const [isCreating, setCreating] = useState(false);
-  const create = (
+  const create = groups.data?.allowed.create && (
     <Button icon="plus" onClick={() => setCreating(true)}>
       Create group
     </Button>
