@@ -27,6 +27,7 @@ What Weir supports of Kafka. Where it behaves differently is in [differences.md]
 | share groups (KIP-932) with dead-letter topics and delayed delivery ([queues.md](queues.md)); streams groups (KIP-1071) with standby tasks and static members ([streams-groups.md](streams-groups.md)) | |
 | topics: create, delete, add partitions, automatic creation; retention by time and size, DeleteRecords, log compaction, forks ([topics.md](topics.md)); settings of topics, brokers and groups that change at run time | |
 | a schema registry with Confluent's REST API for Avro, Protobuf and JSON Schema; topics that demand schemas ([schema-registry.md](schema-registry.md)) | exporters, the registry of encryption keys |
+| the produce routes of [Confluent's REST Proxy](http-api.md#confluents-rest-proxy), v2 and v3 | its consumer and administration routes |
 | all codecs: gzip, snappy, lz4, zstd; \`compression.type\` with levels | |
 | a single broker, or brokers on many machines with takeover and moves ([cluster.md](cluster.md)); balancing by load and spot notices; clients that stay in their zone, also by \`client.rack\` (KIP-392, [zones.md](zones.md)) | |
 | WAL on a block device, in a file, in a bucket, or mirrored to a peer or a bucket; objects on S3, [Google Cloud Storage, Azure Blob Storage or Alibaba Cloud OSS](clouds.md), in a directory or in memory | |

@@ -1,4 +1,4 @@
-/** Gives the HTTP listeners the console, the registry and the catalog, and lets the visitors of other brokers reach this one's handlers. */
+/** Gives the HTTP listeners the console, the registry, the catalog and the REST Proxy, and lets the visitors of other brokers reach this one's handlers. */
 
 import { stackOf } from "../base/trouble.ts";
 import { listPeers } from "../cluster/membership.ts";
@@ -9,7 +9,7 @@ import type { LoginParts } from "../console/access/logins.ts";
 import { answerCatalogRefusal, answerRefusal, answerRegistryRefusal, CONSOLE_OFF, type Refuse } from "../console/access/refusal.ts";
 import type { StopGate } from "../console/access/stop-gate.ts";
 import type { ConsoleServices } from "../console/console-services.ts";
-import { type HttpHandler, isForCatalog, isForRegistry } from "../console/http-listener.ts";
+import { type HttpHandler, isForCatalog, isForRegistry, isForRestProxy } from "../console/http-listener.ts";
 import { serveVisits } from "../console/visits/serve-visits.ts";
 import type { AcceptVisitor } from "../console/visits/visitor.ts";
 import type { RegistryPort } from "../registry/registry.ts";
@@ -65,8 +65,14 @@ export function wireConsole(
     const { makeCatalogApp } = await import("../console/iceberg/catalog-app.ts");
     return makeCatalogApp(services, makeLoginParts("http", FLEET_PENDING_LOGINS));
   });
-  const choose = (request: Request) =>
-    isForRegistry(request, "http") ? toRegistry : isForCatalog(request, "http") ? toCatalog : toConsole;
+  const toProxy = serve("http", answerRefusal, async () => {
+    const { makeProxyApp } = await import("../console/rest-proxy/proxy-app.ts");
+    return makeProxyApp(services, makeLoginParts("http", FLEET_PENDING_LOGINS), stopGate.closed);
+  });
+  const choose = (request: Request): HttpHandler => {
+    if (isForRegistry(request, "http")) return toRegistry;
+    return isForCatalog(request, "http") ? toCatalog : isForRestProxy(request) ? toProxy : toConsole;
+  };
   return {
     http: (request, caller) => choose(request)(request, caller),
     registry: serveRegistry("registry"),

@@ -22,6 +22,17 @@ export function isForCatalog({ url }: Request, listener: HttpListenerName): bool
   return listener === "http" && (`${path}/`.startsWith(`${CATALOG_ROOT}/`) || path === "/v1/config" || path === "/v1/oauth/tokens");
 }
 
+const PROXY_PATHS = /^\/(?:consumers|(?:kafka\/)?v3)(?:\/|$)/;
+/** The console has views at some of these. */
+const SHARED_PATHS = /^\/(?:brokers|topics(?:\/[^/]+(?:\/partitions(?:\/.*)?)?)?)\/?$/;
+
+/** The routes of Confluent's REST Proxy are at the root of `http.listener`. A read that accepts HTML is for the console. */
+export function isForRestProxy({ url, method, headers }: Request): boolean {
+  const path = URL.parse(url, "http://localhost")?.pathname ?? "";
+  const isPage = (method === "GET" || method === "HEAD") && headers.get("accept")?.includes("text/html") === true;
+  return PROXY_PATHS.test(path) || (SHARED_PATHS.test(path) && !isPage);
+}
+
 /** The request's body is a stream, and its signal aborts when the client goes. The answer's body is read as fast as the client takes it. */
 export type HttpHandler = (request: Request, caller: HttpCaller) => Response | Promise<Response>;
 

@@ -6,6 +6,7 @@
  *   /metrics   Prometheus exposition text
  *   /registry  the schema registry (`registry-app.ts`)
  *   /iceberg   the catalog of the Iceberg tables (`iceberg/catalog-app.ts`)
+ *   /v3, ...   the produce routes of the REST Proxy (`rest-proxy/proxy-app.ts`)
  *   all else   the console and the API (`console-app.ts`)
  *
  * `schema.registry.listener` gives all paths to the registry.

@@ -194,13 +194,15 @@ async function send({ status, headers, body }: Response, response: ServerRespons
   gone.addEventListener("abort", stop);
   try {
     gone.throwIfAborted();
-    const isEvents = headers.get("content-type")?.startsWith("text/event-stream") === true;
+    // A producer may wait for a report before it sends the next record.
+    const isReports = response.req.method === "POST" && headers.get("x-accel-buffering") === "no";
+    const isLive = isReports || headers.get("content-type")?.startsWith("text/event-stream") === true;
     const next = async (): Promise<Uint8Array | undefined> => (await reader?.read())?.value;
     // An answer of one chunk gets a Content-Length, as from the runtime's server.
-    const ahead = isEvents || reader === undefined ? [] : [await next(), await next()];
+    const ahead = isLive || reader === undefined ? [] : [await next(), await next()];
     const isWhole = ahead.length > 0 && ahead[1] === undefined;
     response.writeHead(status, { ...Object.fromEntries(headers), ...(isWhole && { "content-length": ahead[0]?.length ?? 0 }) });
-    if (isEvents) response.flushHeaders();
+    if (isLive) response.flushHeaders();
     while (response.req.method !== "HEAD") {
       const chunk = ahead.shift() ?? (await next());
       if (chunk === undefined) break;

@@ -40,7 +40,7 @@ function findStringEnd(json: Buffer, opening: number): number {
 }
 
 /** The items of an array, or in turn the names and values of an object. */
-function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer> {
+export function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer> {
   const end = json.length - 1;
   let start = 1;
   let depth = 0;

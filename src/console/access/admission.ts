@@ -6,7 +6,7 @@ import type { ApiEnv } from "../api/api-router.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { Logins } from "./logins.ts";
 import { Places } from "./places.ts";
-import { readBody } from "./request-body.ts";
+import { getRecordsBodyBytes, readBody } from "./request-body.ts";
 import { watchStream } from "./watched-stream.ts";
 
 const BODY_BYTES = 1024 ** 2;
@@ -18,8 +18,7 @@ const RECORDS_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/records$`);
 /** `closed` aborts when the broker drains or is fenced. */
 export function admit(services: ConsoleServices, logins: Logins, closed: AbortSignal): MiddlewareHandler<ApiEnv> {
   const { config, clock } = services;
-  // Records in JSON may be base64.
-  const recordsBytes = Math.ceil((config.sizeLimits.largestBatchBytes * 4) / 3) + BODY_BYTES;
+  const recordsBytes = getRecordsBodyBytes(config);
   const bodiesBytes = Math.max(recordsBytes, config.requestMemoryBytes);
   const requests = new Places("open requests", { each: 128, all: 512 });
   const streams = new Places("event streams", { each: 32, all: 256 });

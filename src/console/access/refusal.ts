@@ -1,6 +1,7 @@
-/** Answers a request that does not reach the application: as a page, or in the JSON of the API, the registry or the catalog. It needs no library. */
+/** Answers a request that does not reach the application: as a page, or in the JSON of the API, the registry, the catalog or the REST Proxy. It needs no library. */
 import { createHash } from "node:crypto";
 import { answerError, REGISTRY_CONTENT_TYPE, type RegistryAnswer, RegistryErrorCodes } from "../../protocol/registry-request.ts";
+import { isForRestProxy } from "../http-listener.ts";
 
 type HeaderValues = Readonly<Record<string, string>>;
 
@@ -45,9 +46,23 @@ export const toStyleSource = (style: string): string => `'sha256-${createHash("s
 const toParagraph = (text: string): string =>
   `<p>${Bun.escapeHTML(text).replace(/\bconsole\.[a-z.]+=\S*[\w\]/]/g, "<code>$&</code>")}.</p>`;
 
-export function answerRefusal({ headers: asked }: Request, { status, code, title, message, remedy }: Refusal): Response {
+/** The REST Proxy's `error_code` for a status. */
+export const toProxyCode = (status: number): number => (status === 401 || status === 403 ? status * 100 + 1 : status);
+
+/** The REST Proxy's content type for the response. */
+export function toProxyType({ url, headers }: Request): string {
+  if (/^(?:\/kafka)?\/v3\b/.test(new URL(url).pathname)) return "application/json";
+  return /application\/(?:vnd\.kafka(?:\.v[12])?\+)?json/.exec(headers.get("accept") ?? "")?.[0] ?? "application/vnd.kafka.v2+json";
+}
+
+export function answerRefusal(request: Request, { status, code, title, message, remedy }: Refusal): Response {
   const headers = status === 503 ? { "retry-after": "2" } : {};
-  if (asked.get("accept")?.includes("text/html") !== true) return protect(Response.json({ code, message, remedy }, { status, headers }));
+  if (isForRestProxy(request)) {
+    const error = { error_code: toProxyCode(status), message: `${message}: ${remedy}` };
+    return protect(Response.json(error, { status, headers: { ...headers, "content-type": toProxyType(request) } }));
+  }
+  if (request.headers.get("accept")?.includes("text/html") !== true)
+    return protect(Response.json({ code, message, remedy }, { status, headers }));
   const page = `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
 <title>${title} · Weir</title><style>${STYLE}</style>
 <main><b>Weir</b><h1>${title}</h1>${toParagraph(message)}${toParagraph(remedy)}</main></html>`;

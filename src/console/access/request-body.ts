@@ -1,10 +1,14 @@
 /** Reads the body of a request, bounded in size and time. */
 import type { Clock } from "../../base/clock.ts";
+import type { Config } from "../../config/config.ts";
 import { ApiProblem } from "../api/problems.ts";
 
 /** A body may take so long, and a further second for each BYTES_PER_SECOND that have arrived. */
 const GRACE_MS = 10_000;
 const BYTES_PER_SECOND = 64 * 1024;
+
+/** The largest body that has records. In JSON they may be base64. */
+export const getRecordsBodyBytes = ({ sizeLimits }: Config): number => Math.ceil((sizeLimits.largestBatchBytes * 4) / 3) + 1024 ** 2;
 
 export interface BodyBounds {
   readonly clock: Clock;

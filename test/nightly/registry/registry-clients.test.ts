@@ -1,6 +1,8 @@
-// Watches: src/registry src/schema test/conformance/product/registry
-/** The serializers and registry clients of confluent-kafka, @confluentinc/schemaregistry and franz-go against the executable. */
+// Watches: src/registry src/schema src/console/rest-proxy test/conformance/product/registry
+/** The serializers and registry clients of confluent-kafka, @confluentinc/schemaregistry and franz-go against the executable. They also read what arrives by the REST Proxy's routes. */
 import { afterAll, beforeAll, expect } from "bun:test";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { API_CALLS, GUID, Refused } from "../../conformance/product/registry/api-calls.ts";
 import {
   type Address,
@@ -19,7 +21,7 @@ import { getFreePortRun } from "../../support/ports.ts";
 import { createTopicRaw } from "../../support/raw-client.ts";
 import { mustAskRest, registryOf } from "../../support/registry-rig.ts";
 import { passwordOf, ROOT, SecuredBroker } from "../../support/secured-broker.ts";
-import { testIf } from "../../support/tools.ts";
+import { mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
 
 const missing = whyNoClients();
 const withClients = testIf(missing === undefined, missing ?? "");
@@ -45,6 +47,8 @@ afterAll(async () => {
 });
 
 const through = (turn: number): Address => ({ registry: registryOf(cluster.get((turn % 3) + 1)) });
+
+const proxyOf = (turn: number): string => new URL(through(turn).registry).origin;
 
 /** A topic of orders in one format. */
 class Topic {
@@ -86,6 +90,21 @@ class Topic {
   async read(client: ClientName, address: Address, edition: Edition = "compatible"): Promise<unknown> {
     const where = { ...(await this.#describe(edition)), ...address };
     return clients[client].must({ name: "read", ...where, type: this.#type, count: this.written.length });
+  }
+
+  /** By the REST Proxy's v2 with the id of the latest schema, and by its v3 with no schema at all. */
+  async post(turn: number): Promise<void> {
+    const { id } = await mustAskRest<{ id: number }>(through(0).registry, `GET /subjects/${this.#name}-value/versions/latest`);
+    const value = ORDERS[this.#type].makeValue(`rest-${turn}`, "first");
+    const format = this.#type === "JSON" ? "jsonschema" : "avro";
+    for (const [path, type, body] of [
+      [`/topics/${this.#name}`, `vnd.kafka.${format}.v2+json`, { value_schema_id: id, records: [{ value }] }],
+      [`/v3/clusters/any/topics/${this.#name}/records`, "json", { value: { data: value } }],
+    ] as const) {
+      const init = { method: "POST", headers: { "content-type": `application/${type}` }, body: JSON.stringify(body) };
+      expect(await (await fetch(proxyOf(turn) + path, init)).text()).toContain(`"offset":${this.written.length},`);
+      this.written.push(value);
+    }
   }
 
   listVersions(): Promise<number[]> {
@@ -195,3 +214,66 @@ for (const client of CLIENT_NAMES) {
     expect(wrong).toEqual([]);
   });
 }
+
+for (const type of ["AVRO", "JSON"] as const) {
+  withClients(`${type}: each client reads what the routes of the REST Proxy have written through each broker`, async () => {
+    const topic = await Topic.create("proxied", type);
+    expect(await topic.write("python", through(0), "first")).toBe("written");
+    for (const turn of [0, 1, 2]) await topic.post(turn);
+    for (const client of CLIENT_NAMES) expect(await topic.read(client, through(0))).toEqual(topic.written);
+  });
+}
+
+withClients("PROTOBUF: each client reads the first message of a schema that a request to the REST Proxy has as text", async () => {
+  const schema = 'syntax = "proto3"; package rest; message Order { string id = 1; } message Other { int32 count = 1; }';
+  for (const [path, type, body] of [
+    ["/topics/text", "vnd.kafka.protobuf.v2+json", { value_schema: schema, records: [{ value: { id: "v2" } }] }],
+    ["/v3/clusters/any/topics/text/records", "json", { value: { type: "PROTOBUF", schema, data: { id: "v3" } } }],
+  ] as const) {
+    const init = { method: "POST", headers: { "content-type": `application/${type}` }, body: JSON.stringify(body) };
+    expect((await fetch(proxyOf(2) + path, init)).status).toBe(200);
+  }
+  const descriptors = (await clients.go.must({ name: "compile", files: { "order.proto": schema } })) as string;
+  const where = { ...through(0), bootstrap: cluster.get(1).bootstrap, topic: "text", message: "rest.Order", descriptors };
+  for (const client of CLIENT_NAMES)
+    expect(await clients[client].must({ name: "read", ...where, type: "PROTOBUF", count: 2 })).toEqual([{ id: "v2" }, { id: "v3" }]);
+});
+
+const restNode = join(repositoryRoot, "build", "rest-clients", "node", "node_modules", "kafka-rest");
+const restPython = join(repositoryRoot, "build", "rest-clients", "python", "bin", "python");
+const hasRestClients = missing === undefined && existsSync(restNode) && existsSync(restPython);
+
+testIf(hasRestClients, missing ?? "needs build/rest-clients")("two client libraries of the REST Proxy produce unchanged", async () => {
+  // The second Avro request has only the id that the first response has named.
+  const script = `
+    const KafkaRest = require(process.argv[1]);
+    const call = (target, method, ...args) => require("node:util").promisify(target[method]).call(target, ...args);
+    const kafka = new KafkaRest({ url: process.argv[2] });
+    const schema = new KafkaRest.AvroSchema({ type: "record", name: "User", fields: [{ name: "name", type: ["null", "string"] }] });
+    (async () => {
+      await call(kafka.topic("users"), "produce", schema, { name: { string: "Zoë" } });
+      await call(kafka.topicPartition("users", 0), "produce", schema, { name: null });
+      await call(kafka.topic("plain"), "produce", { key: "k", value: "binary" });
+      const topics = (await call(kafka.topics, "list")).map(({ name }) => name);
+      const partitions = await call(kafka.topic("users").partitions, "list");
+      const brokers = await call(kafka.brokers, "list");
+      const join = await call(kafka.consumer("group"), "join", {}).catch(({ status }) => status);
+      console.log(JSON.stringify({ id: schema.id, topics, partitions: partitions.length, brokers: brokers.length, join }));
+    })();`;
+  expect(JSON.parse(await mustRunTool(["node", "--no-deprecation", "-e", script, restNode, proxyOf(0)]))).toEqual({
+    id: expect.any(Number),
+    topics: expect.arrayContaining(["users", "plain"]),
+    partitions: 1,
+    brokers: 3,
+    join: 501,
+  });
+  const { bootstrap } = cluster.get(1);
+  const read = await clients.python.must({ name: "read", ...through(1), bootstrap, topic: "users", type: "AVRO", count: 2 });
+  expect(read).toEqual([{ name: "Zoë" }, { name: null }]);
+
+  const produce = `import sys, kafka_rest; kafka_rest.Producer(kafka_rest_api_url=sys.argv[1], topic_id="plain").produce([2**53 + 1], "é", ["j"])`;
+  await mustRunTool([restPython, "-c", produce, proxyOf(1)]);
+  expect(await mustRunTool(["kcat", "-b", bootstrap, "-C", "-t", "plain", "-e", "-q", "-f", "%k %s\\n"])).toBe(
+    'k binary\n"j" {"endpoint":"é","payload":9007199254740993}\n',
+  );
+});

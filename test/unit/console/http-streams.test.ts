@@ -66,6 +66,18 @@ describe.each(["http", "https"])("%s", (scheme) => {
     await Promise.all([aborted.promise, cancelled.promise]);
   });
 
+  test("the reports of a produce stream leave while its body is open", async () => {
+    start(({ body }) => new Response(body!.pipeThrough(new TransformStream()), { headers: { "x-accel-buffering": "no" } }));
+    const echoed = Promise.withResolvers<void>();
+    const data = (bytes: Uint8Array): void => void (Buffer.from(bytes).includes("record") && echoed.resolve());
+    const tls = isTls ? ({ verify: "host", ca: authority.cert } as const) : undefined;
+    const connection = await transport.connect("127.0.0.1", server.port, { data, drained: () => {}, ended: echoed.reject }, tls);
+    connection.write(Buffer.from("POST /x HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n6\r\nrecord\r\n"));
+    await echoed.promise;
+    connection.write(Buffer.from("0\r\n\r\n"));
+    connection.close();
+  });
+
   test("a client that reads nothing stops the answer, which goes on when it reads", async () => {
     const CHUNKS = 200;
     let pulled = 0;
@@ -99,6 +111,7 @@ describe.each(["http", "https"])("%s", (scheme) => {
     start(undefined, { getReadinessProblems });
     const answer = await ask("/api/v1/topics");
     expect([answer.status, await answer.json()]).toMatchObject([503, { code: "broker-starting", message: getReadinessProblems()[0] }]);
+    expect(await (await ask("/topics/orders", { method: "POST" })).json()).toMatchObject({ error_code: 503 });
     await server.close();
     start(undefined, { getReadinessProblems, authenticator: { check: async () => ({ kind: "allowed" }) } });
     expect(await (await ask("/")).json()).toMatchObject({ message: "the broker is starting" });

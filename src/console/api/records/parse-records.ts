@@ -13,7 +13,7 @@ export const ARRAY_TYPE = "application/vnd.weir.records+json";
 
 const NEWLINE = 0x0a;
 /** Parsing a record is one step on the event loop, and its structure takes many times its size in memory. */
-const MAX_STRUCTURE_BYTES = 4 * 1024 * 1024;
+export const MAX_STRUCTURE_BYTES = 4 * 1024 * 1024;
 
 const invalid = (message: string): ApiProblem => new ApiProblem(400, "invalid-record", message);
 

@@ -48,7 +48,7 @@ export const addRemedies = (warnings: readonly WriteWarning[]): Produced["warnin
 export function checkRawBody(body: Buffer, type = ""): WriteWarning[] {
   if (type.startsWith("application/vnd.kafka."))
     throw new ApiProblem(415, "unsupported-content-type", "this route does not take the bodies of Confluent's REST Proxy", {
-      remedy: `send the array in "records" as ${ARRAY_TYPE}, with keyBase64 and valueBase64 for binary data`,
+      remedy: `post it to /topics/TOPIC without /api/v1, or send the array in "records" as ${ARRAY_TYPE}, with keyBase64 and valueBase64 for binary data`,
     });
   const isEnvelope = /^\s*\{\s*"records"\s*:\s*\[\s*\{\s*"(?:key|value)"/.test(body.toString("latin1", 0, 200));
   if (!isEnvelope && !looksExported(body) && !/\/(?:x-)?(?:ndjson|jsonl|json-?lines)$/.test(type)) return [];

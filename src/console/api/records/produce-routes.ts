@@ -32,7 +32,7 @@ const PRODUCE = createRoute({
     headers: ProduceHeaders,
     body: {
       description:
-        "A body of any other type, also `application/json`, is the value of one record. Those of Confluent's REST Proxy are refused.",
+        "A body of any other type, also `application/json`, is the value of one record. Those of Confluent's REST Proxy belong to `/topics/{topic}` at the listener's root.",
       content: {
         "application/octet-stream": { schema: { type: "string", format: "binary" } },
         [LINES_TYPE]: { schema: { type: "string", description: "One NewRecord on each line." } },

@@ -45,12 +45,18 @@ export interface WriteOrder {
   readonly topic: TopicInfo;
   /** With it, all records are of one partition and become one batch. */
   readonly sequence: Sequence | undefined;
+  /** A record that is too large does not stop the later ones, as with Kafka's producers. */
+  readonly skipsTooLarge?: boolean;
 }
 
 export class RecordWriter {
   readonly outcomes: RecordOutcome[] = [];
   /** The first one. */
   failure: Trouble | ApiProblem | undefined;
+  /** By index. A record that was not sent has none. */
+  readonly failures = new Map<number, Trouble | ApiProblem>();
+  /** By index, if the topic uses LogAppendTime. */
+  readonly logAppendTimes = new Map<number, bigint>();
   readonly #order: WriteOrder;
   readonly #turns: Turns;
 
@@ -82,20 +88,24 @@ export class RecordWriter {
     const batch = buildBatch({ records, ...sequence }, services.crc32c);
     const attempts = { count: 0, mayBeStored: false };
     try {
-      const baseOffset = await kafka.retrying(() => this.#send(partition, batch, attempts));
+      const { baseOffset, logAppendTimeMs } = await kafka.retrying(() => this.#send(partition, batch, attempts));
       for (const [at, { index }] of records.entries())
         this.outcomes[index] = { status: "stored", partition, offset: `${baseOffset + BigInt(at)}` };
+      if (logAppendTimeMs >= 0n) for (const { index } of records) this.logAppendTimes.set(index, logAppendTimeMs);
       return true;
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      if (error.code !== "message-too-large" || records.length === 1 || sequence !== undefined)
-        return this.#fail(records, attempts.mayBeStored ? "unknown" : "not-stored", error);
+      const isTooLarge = error.code === "message-too-large";
+      if (!isTooLarge || records.length === 1 || sequence !== undefined) {
+        this.#fail(records, attempts.mayBeStored ? "unknown" : "not-stored", error);
+        return isTooLarge && this.#order.skipsTooLarge === true;
+      }
       const half = records.length >> 1;
       return this.#writeInOrder([records.slice(0, half), records.slice(half)]);
     }
   }
 
-  async #send(partition: number, batch: Uint8Array, attempts: { count: number; mayBeStored: boolean }): Promise<bigint> {
+  async #send(partition: number, batch: Uint8Array, attempts: { count: number; mayBeStored: boolean }) {
     const { kafka, limits, principal, sequence } = this.#order;
     const { name } = this.#order.topic;
     const topic = attempts.count++ === 0 ? this.#order.topic : (await kafka.topics([name]))[0];
@@ -116,12 +126,15 @@ export class RecordWriter {
       task(`records were not written to ${name}-${partition}`, `write to topic ${name}`, ["WRITE", "topic", name]),
       result.errorMessage,
     );
-    return result.baseOffset;
+    return result;
   }
 
   #fail(records: readonly PlacedRecord[], status: "not-stored" | "unknown", failure: Trouble | ApiProblem): false {
     this.failure ??= failure;
-    for (const { index, partition } of records) this.outcomes[index] = { status, partition, code: failure.code };
+    for (const { index, partition } of records) {
+      this.outcomes[index] = { status, partition, code: failure.code };
+      this.failures.set(index, failure);
+    }
     return false;
   }
 }

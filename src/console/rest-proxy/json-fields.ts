@@ -1,0 +1,95 @@
+/** Reads the JSON of requests. No number passes through a double. A null field counts as absent, and an unknown field is rejected. */
+import { isUtf8 } from "node:buffer";
+import { measureStructure, splitInside, trySplitArray } from "../../client/records/json-pieces.ts";
+import { trimLine } from "../../client/records/record-lines.ts";
+import { type ExactJson, ExactNumber, parseExactJson } from "../../schema/exact-json.ts";
+import { SchemaError } from "../../schema/schema.ts";
+import { MAX_STRUCTURE_BYTES } from "../api/records/parse-records.ts";
+import { MAX_RECORDS } from "../api/records/record-schemas.ts";
+import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
+
+const MAX_INT = 2 ** 31 - 1;
+/** More names and values than any valid body has. */
+const MAX_BODY_PIECES = 32;
+
+/** `name` begins the errors: "record 3". */
+export function parseJson(json: Buffer, name: string): ExactJson {
+  if (json.length > MAX_STRUCTURE_BYTES && measureStructure(json) > MAX_STRUCTURE_BYTES)
+    throw new ProxyError(ProxyCodes.TOO_LARGE, `${name} has more than 4 MiB of JSON outside its strings`);
+  if (!isUtf8(json)) throw new ProxyError(ProxyCodes.MALFORMED, `${name} is not UTF-8`);
+  try {
+    return parseExactJson(json.toString(), name);
+  } catch (error) {
+    throw error instanceof SchemaError ? new ProxyError(ProxyCodes.MALFORMED, error.message) : error;
+  }
+}
+
+export class Fields {
+  readonly name: string;
+  readonly #members: ReadonlyMap<string, ExactJson>;
+
+  constructor(json: ExactJson, name: string, known: readonly string[]) {
+    if (!(json instanceof Map)) throw invalid(`${name} must be an object with the fields ${known.join(", ")}`);
+    const unknown = json.keys().find((field) => !known.includes(field));
+    if (unknown !== undefined)
+      throw invalid(`${name} has the unknown field ${JSON.stringify(unknown.slice(0, 100))}; its fields are ${known.join(", ")}`);
+    this.name = name;
+    this.#members = json;
+  }
+
+  get(field: string): Exclude<ExactJson, null> | undefined {
+    return this.#members.get(field) ?? undefined;
+  }
+
+  reject(field: string, reason: string): ProxyError {
+    return invalid(`${this.name}: ${field} ${reason}`);
+  }
+
+  getText(field: string): string | undefined {
+    const json = this.get(field);
+    if (json !== undefined && typeof json !== "string") throw this.reject(field, "must be a string");
+    if (json?.isWellFormed() === false) throw this.reject(field, "has half of a surrogate pair");
+    return json;
+  }
+
+  getInt(field: string): number | undefined {
+    const json = this.get(field);
+    if (json === undefined) return undefined;
+    const text = json instanceof ExactNumber ? json.text : json;
+    if (typeof text === "string" && /^\d{1,10}$/.test(text) && Number(text) <= MAX_INT) return Number(text);
+    throw this.reject(field, "must be a whole number from 0");
+  }
+
+  /** In any case. */
+  getChoice<Choice extends string>(field: string, choices: readonly Choice[]): Choice | undefined {
+    const text = this.getText(field)?.toUpperCase();
+    const choice = choices.find((each) => each === text);
+    if (text !== undefined && choice === undefined) throw this.reject(field, `must be one of ${choices.join(", ")}`);
+    return choice;
+  }
+
+  /** The padding is optional. */
+  getBase64(field: string): Uint8Array | null {
+    const json = this.get(field);
+    if (json === undefined) return null;
+    if (typeof json === "string" && !/[^A-Za-z0-9+/=]|=[^=]|===/.test(json) && json.length % 4 !== 1) return Buffer.from(json, "base64");
+    throw this.reject(field, "must be a string in base64, because it is binary");
+  }
+}
+
+/** The items of the array `list` stay unparsed, so that the event loop gets turns between them. `others`: the other fields of the body. */
+export function splitBody(whole: Buffer, list: string, others: readonly string[]): { readonly body: Fields; readonly items: Buffer[] } {
+  const json = trimLine(whole);
+  const pieces = [...splitInside(json, true).take(MAX_BODY_PIECES)];
+  const quoted = Buffer.from(`"${list}"`);
+  const array = pieces.find((piece, at) => at % 2 === 1 && quoted.equals(pieces[at - 1]!) && trySplitArray(piece) !== undefined);
+  const start = array === undefined ? 0 : array.byteOffset - json.byteOffset;
+  const rest = array === undefined ? json : Buffer.concat([json.subarray(0, start + 1), json.subarray(start + array.length - 1)]);
+  const body = new Fields(parseJson(rest, "the body"), "the body", [list, ...others]);
+  const emptied = body.get(list);
+  if (array === undefined || !Array.isArray(emptied) || emptied.length > 0) throw body.reject(list, "must be an array, and occur once");
+  const items = [...splitInside(array, false).take(MAX_RECORDS + 1)];
+  if (items.length === 0) throw body.reject(list, "must not be empty");
+  if (items.length > MAX_RECORDS) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than ${MAX_RECORDS} records`);
+  return { body, items };
+}

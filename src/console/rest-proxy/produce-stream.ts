@@ -1,0 +1,128 @@
+/**
+ * The streaming mode of API v3: records arrive for as long as the request is open, and their reports leave in the same order.
+ * What has arrived during one write becomes the next one. After an error of the whole stream, its report is the last one.
+ */
+import { STOPPING } from "../access/refusal.ts";
+import { ApiProblem } from "../api/problems.ts";
+import { ObjectCutter } from "./object-cutter.ts";
+import { printReports, produceObjects, type Target } from "./produce-v3.ts";
+import type { ProxyCall } from "./proxy-call.ts";
+import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
+
+const READ_AHEAD_BYTES = 256 * 1024;
+const RECORDS_OF_A_WRITE = 2000;
+
+export interface StreamBounds {
+  readonly maxRecordBytes: number;
+  /** The client has gone, or the broker stops. */
+  readonly signal: AbortSignal;
+  /** Gives back all that was charged. */
+  release(): void;
+  /** May be called more than once. */
+  onEnd(): void;
+}
+
+/** Reads on while records are written. */
+class ReadAhead {
+  readonly #reader: { read(): Promise<{ readonly value?: Uint8Array | undefined }>; cancel(): Promise<void> };
+  #chunks: Uint8Array[] = [];
+  #bytes = 0;
+  #isOver = false;
+  #reading: Promise<void> | undefined;
+
+  constructor(body: ReadableStream<Uint8Array>) {
+    this.#reader = body.getReader();
+  }
+
+  /** Undefined: the body has ended, or has broken off. */
+  async take(): Promise<Buffer | undefined> {
+    while (this.#bytes === 0 && !this.#isOver) await this.#read();
+    const taken = this.#bytes === 0 ? undefined : Buffer.concat(this.#chunks);
+    this.#chunks = [];
+    this.#bytes = 0;
+    if (!this.#isOver) void this.#read();
+    return taken;
+  }
+
+  cancel(): void {
+    this.#reader.cancel().catch(() => {});
+  }
+
+  #read(): Promise<void> {
+    this.#reading ??= this.#reader
+      .read()
+      .catch(() => undefined)
+      .then((read) => {
+        this.#reading = undefined;
+        this.#isOver = read?.value === undefined;
+        if (read?.value === undefined) return;
+        this.#chunks.push(read.value);
+        this.#bytes += read.value.length;
+        if (this.#bytes < READ_AHEAD_BYTES) void this.#read();
+      });
+    return this.#reading;
+  }
+}
+
+export function produceStream(call: ProxyCall, target: Target, body: ReadableStream<Uint8Array>, bounds: StreamBounds): Response {
+  const input = new ReadAhead(body);
+  const reports = listReports(call, target, input, bounds);
+  const stop = (): void => input.cancel();
+  const end = (): void => {
+    bounds.signal.removeEventListener("abort", stop);
+    stop();
+    bounds.onEnd();
+  };
+  bounds.signal.addEventListener("abort", stop);
+  let isCancelled = false;
+  const output = new ReadableStream<Uint8Array>({
+    async pull(controller) {
+      const { value } = await reports.next();
+      if (isCancelled) return;
+      if (value !== undefined) return controller.enqueue(Buffer.from(value));
+      end();
+      controller.close();
+    },
+    cancel() {
+      isCancelled = true;
+      end();
+    },
+  });
+  return new Response(output, { headers: { "x-accel-buffering": "no" } });
+}
+
+async function* listReports(call: ProxyCall, target: Target, input: ReadAhead, bounds: StreamBounds): AsyncGenerator<string, undefined> {
+  const { services, limits, visitor } = call;
+  const cutter = new ObjectCutter();
+  const expectOpen = (): void => {
+    if (bounds.signal.aborted) throw new ApiProblem(STOPPING.status, STOPPING.code, STOPPING.message, { remedy: STOPPING.remedy });
+    if (!visitor.isValid()) throw new ApiProblem(401, "login-required", "the login of this stream is no longer valid");
+  };
+  const write = async (objects: readonly Buffer[]): Promise<string> => {
+    const throttleMs = limits.getThrottleMs(visitor.principal);
+    if (throttleMs > 0) await services.clock.sleep(throttleMs);
+    expectOpen();
+    return printReports(await produceObjects(call, target, objects));
+  };
+  const objects: Buffer[] = [];
+  try {
+    expectOpen();
+    for (let bytes = await input.take(); bytes !== undefined; bytes = await input.take()) {
+      call.charge(bytes.length);
+      try {
+        for (const object of cutter.cut(bytes)) if (objects.push(object) === RECORDS_OF_A_WRITE) yield await write(objects.splice(0));
+      } finally {
+        // Also the records before a syntax error get their reports.
+        if (objects.length > 0) yield await write(objects.splice(0));
+      }
+      if (cutter.heldBytes > bounds.maxRecordBytes)
+        throw new ProxyError(ProxyCodes.TOO_LARGE, `a record may have at most ${bounds.maxRecordBytes} bytes of JSON`);
+      bounds.release();
+      call.charge(cutter.heldBytes);
+    }
+    expectOpen();
+    cutter.expectEnd();
+  } catch (error) {
+    yield printReports([toProxyError(error, services)]);
+  }
+}

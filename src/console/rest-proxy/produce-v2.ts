@@ -1,0 +1,103 @@
+/** The produce routes of API v2. Those of v1 have the same bodies. If one record is invalid, none is stored. */
+import { Turns } from "../../base/turns.ts";
+import { printExactJson } from "../../schema/exact-json.ts";
+import type { RecordPart } from "../../schema/wire-format.ts";
+import { Fields, parseJson, splitBody } from "./json-fields.ts";
+import { findPartitionError, openTopic, type ProxyCall, writeRecords } from "./proxy-call.ts";
+import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
+import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS } from "./proxy-schemas.ts";
+
+const PARTS = ["key", "value"] as const;
+const SCHEMA_FIELDS = PARTS.flatMap((part) => [`${part}_schema`, `${part}_schema_id`]);
+const CONTENT_TYPE = /^application\/(?:json|octet-stream|vnd\.kafka(?:\.(binary|json|avro|protobuf|jsonschema))?(?:\.v[12])?\+json)$/;
+/** The `error_code` of one record. */
+const [NOT_RETRIABLE, RETRIABLE] = [1, 2];
+
+/** A string is JSON that a schema will encode. */
+type Draft = Record<RecordPart, Uint8Array | string | null> & { readonly name: string; readonly partition: number | undefined };
+
+export interface RequestV2 {
+  readonly topic: string;
+  readonly partition: number | undefined;
+  readonly contentType: string;
+  readonly body: Buffer;
+}
+
+export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Response> {
+  const format = readFormat(request.contentType);
+  const { body, items } = splitBody(request.body, "records", SCHEMA_FIELDS);
+  const turns = new Turns(call.services.clock, "an import");
+  const drafts: Draft[] = [];
+  for (const item of items) {
+    if (turns.isOver) await turns.next();
+    drafts.push(readRecord(item, `record ${drafts.length + 1}`, format, request.partition));
+  }
+  const named = PARTS.flatMap((part) => readSchema(body, part, format, drafts) ?? []);
+  const topic = await openTopic(call, request.topic);
+  const missing = drafts
+    .values()
+    .map(({ partition }) => findPartitionError(topic, partition))
+    .find(Boolean);
+  if (missing !== undefined) throw missing;
+  const ids = { key_schema_id: null as number | null, value_schema_id: null as number | null };
+  for (const schema of named) ids[`${schema.part}_schema_id`] = await encodePart(new ProxySchemas(call, topic.name), schema, drafts);
+
+  const records = drafts.map(({ key, value, partition }) => ({
+    key: key as Uint8Array | null,
+    value: value as Uint8Array | null,
+    partition,
+  }));
+  const results = await writeRecords(call, topic, records);
+  const offsets = results.map((result) =>
+    result instanceof ProxyError
+      ? { partition: null, offset: null, error_code: result.isRetriable ? RETRIABLE : NOT_RETRIABLE, error: result.message }
+      : { partition: result.partition, offset: result.offset, error_code: null, error: null },
+  );
+  if (!results.every((result) => result instanceof ProxyError)) return Response.json({ offsets, ...ids });
+  // Many clients look only at the status.
+  const first = results[0]!;
+  return Response.json({ ...first.toJSON(), offsets, ...ids }, { status: first.status, headers: first.headers });
+}
+
+function readFormat(contentType: string): string {
+  const match = CONTENT_TYPE.exec(contentType);
+  if (match !== null) return match[1]?.toUpperCase() ?? "BINARY";
+  const message = "the Content-Type must be application/vnd.kafka.FORMAT.v2+json, with binary, json, avro, protobuf or jsonschema";
+  throw new ProxyError(ProxyCodes.UNSUPPORTED_TYPE, message);
+}
+
+function readRecord(json: Buffer, name: string, format: string, ofPath: number | undefined): Draft {
+  const fields = new Fields(parseJson(json, name), name, [...PARTS, "partition"]);
+  const partition = fields.getInt("partition") ?? ofPath;
+  if (partition !== (ofPath ?? partition)) throw fields.reject("partition", "differs from the partition in the path");
+  const readPart = (part: RecordPart): Draft[RecordPart] => {
+    const data = fields.get(part);
+    if (format === "BINARY" || data === undefined) return fields.getBase64(part);
+    return format === "JSON" ? Buffer.from(printExactJson(data)) : printExactJson(data);
+  };
+  return { name, partition, key: readPart("key"), value: readPart("value") };
+}
+
+function readSchema(body: Fields, part: RecordPart, format: string, drafts: readonly Draft[]): NamedSchema | undefined {
+  const [type, id, text] = [SCHEMA_FORMATS[format], body.getInt(`${part}_schema_id`), body.getText(`${part}_schema`)];
+  if ((id ?? text) !== undefined) {
+    if (type !== undefined) return { part, type, id, text };
+    throw body.reject(`the schema of the ${part}`, "needs a Content-Type with avro, protobuf or jsonschema");
+  }
+  if (type === undefined || drafts.every((draft) => draft[part] === null)) return undefined;
+  const code = part === "key" ? ProxyCodes.KEY_SCHEMA_MISSING : ProxyCodes.VALUE_SCHEMA_MISSING;
+  throw new ProxyError(code, `the records have ${part}s, so the format ${format.toLowerCase()} needs ${part}_schema or ${part}_schema_id`);
+}
+
+/** Replaces the JSON in the drafts, and returns the schema's id. */
+async function encodePart(schemas: ProxySchemas, named: NamedSchema, drafts: readonly Draft[]): Promise<number> {
+  const { part } = named;
+  const found = await schemas.find(named);
+  const filled = drafts.filter((draft) => draft[part] !== null);
+  const inputs = filled.map((draft) => ({ text: draft[part] as string, name: `the ${part} of ${draft.name}` }));
+  for (const [at, result] of (await schemas.encode(found, inputs)).entries()) {
+    if (result instanceof ProxyError) throw result;
+    filled[at]![part] = result;
+  }
+  return found.encoder.id;
+}

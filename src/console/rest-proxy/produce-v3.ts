@@ -1,0 +1,200 @@
+/** The produce routes of API v3. Each record names its own formats, and gets its own delivery report. */
+import { z } from "zod";
+import { Turns } from "../../base/turns.ts";
+import type { RecordHeader } from "../../protocol/records.ts";
+import { type ExactJson, printExactJson } from "../../schema/exact-json.ts";
+import type { RecordPart } from "../../schema/wire-format.ts";
+import { MAX_RECORD_HEADERS, MAX_RECORDS } from "../api/records/record-schemas.ts";
+import { Fields, parseJson, splitBody } from "./json-fields.ts";
+import { ObjectCutter } from "./object-cutter.ts";
+import { findPartitionError, type NewRecord, openTopic, type ProxyCall, type Stored, writeRecords } from "./proxy-call.ts";
+import { invalid, ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
+import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS, STRATEGIES, toFormat } from "./proxy-schemas.ts";
+
+const RECORD_FIELDS = ["partition_id", "headers", "key", "value", "timestamp"];
+const SCHEMA_FIELDS = ["subject", "subject_name_strategy", "schema_id", "schema_version", "schema"];
+const FORMATS = ["BINARY", "JSON", "STRING", ...Object.keys(SCHEMA_FORMATS)];
+const Timestamp = z.iso.datetime({ offset: true });
+
+export interface Target {
+  /** It is not checked, so that producers keep the id of their former cluster. */
+  readonly clusterId: string;
+  readonly topic: string;
+}
+
+/** A key or a value. With a schema, `bytes` and `format` are set when `pending` is encoded. */
+interface Part {
+  bytes: Uint8Array | null;
+  format: object;
+  readonly pending?: { readonly schema: NamedSchema; readonly text: string };
+}
+
+interface Draft extends Omit<NewRecord, RecordPart> {
+  readonly key: Part | undefined;
+  readonly value: Part | undefined;
+  outcome?: Stored | ProxyError | undefined;
+}
+
+type Report = ReturnType<typeof toReport> | ProxyError;
+
+export const printReports = (reports: readonly Report[]): string =>
+  reports.map((report) => `${JSON.stringify(report instanceof ProxyError ? report : { error_code: 200, ...report })}\r\n`).join("");
+
+/** For a body with a length. Many clients look only at the status, so it is that of the first error if no record is stored. */
+export async function produceV3(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
+  const cutter = new ObjectCutter();
+  const objects = [...cutter.cut(body).take(MAX_RECORDS + 1)];
+  if (objects.length > MAX_RECORDS) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than ${MAX_RECORDS} records`);
+  cutter.expectEnd();
+  const reports = await produceObjects(call, target, objects);
+  const failure = reports.every((report) => report instanceof ProxyError) ? reports[0] : undefined;
+  return new Response(printReports(reports), { status: failure?.status ?? 200, headers: failure?.headers ?? {} });
+}
+
+export function produceObjects(call: ProxyCall, target: Target, objects: readonly Buffer[]): Promise<Report[]> {
+  return produce(call, target, objects, (json) => new Fields(parseJson(json, "the record"), "the record", RECORD_FIELDS));
+}
+
+export async function produceBatch(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
+  const turns = new Turns(call.services.clock, "an import");
+  const entries = new Map<string, Fields>();
+  for (const json of splitBody(body, "entries", []).items) {
+    if (turns.isOver) await turns.next();
+    const name = `entry ${entries.size + 1}`;
+    const fields = new Fields(parseJson(json, name), name, ["id", ...RECORD_FIELDS]);
+    const id = fields.getText("id");
+    if (!id || entries.has(id)) throw fields.reject("id", "must be a string that no other entry has");
+    entries.set(id, fields);
+  }
+  const reports = await produce(call, target, [...entries.values()], (fields) => fields);
+  const [successes, failures]: [object[], object[]] = [[], []];
+  for (const [at, id] of [...entries.keys()].entries()) {
+    const report = reports[at]!;
+    if (report instanceof ProxyError) failures.push({ id, ...report.toJSON() });
+    else successes.push({ id, ...report });
+  }
+  return Response.json({ successes, failures }, { status: 207 });
+}
+
+async function produce<Item>(call: ProxyCall, target: Target, items: readonly Item[], open: (item: Item) => Fields): Promise<Report[]> {
+  const turns = new Turns(call.services.clock, "an import");
+  const all: (Draft | ProxyError)[] = [];
+  for (const item of items) {
+    if (turns.isOver) await turns.next();
+    try {
+      all.push(readRecord(open(item)));
+    } catch (error) {
+      all.push(toProxyError(error, call.services));
+    }
+  }
+  const drafts = all.filter((draft): draft is Draft => !(draft instanceof ProxyError));
+  const listOpen = (): Draft[] => drafts.filter(({ outcome }) => outcome === undefined);
+  try {
+    if (drafts.length > 0) {
+      const topic = await openTopic(call, target.topic);
+      for (const draft of drafts) draft.outcome = findPartitionError(topic, draft.partition);
+      for (const part of ["key", "value"] as const) await encodeParts(call, topic.name, part, listOpen());
+      const valid = listOpen();
+      const records = valid.map((draft) => ({ ...draft, key: draft.key?.bytes ?? null, value: draft.value?.bytes ?? null }));
+      for (const [at, outcome] of (await writeRecords(call, topic, records)).entries()) valid[at]!.outcome = outcome;
+    }
+  } catch (error) {
+    const failure = toProxyError(error, call.services);
+    for (const draft of listOpen()) draft.outcome = failure;
+  }
+  return all.map((draft) =>
+    draft instanceof ProxyError ? draft : draft.outcome instanceof ProxyError ? draft.outcome : toReport(target, draft, draft.outcome!),
+  );
+}
+
+function toReport({ clusterId, topic }: Target, { key, value }: Draft, { partition, offset, timestampMs }: Stored) {
+  const describe = (part: Part | undefined) => part && { ...part.format, size: part.bytes?.length ?? 0 };
+  const timestamp = new Date(timestampMs).toISOString();
+  return {
+    cluster_id: clusterId,
+    topic_name: topic,
+    partition_id: partition,
+    offset,
+    timestamp,
+    key: describe(key),
+    value: describe(value),
+  };
+}
+
+async function encodeParts(call: ProxyCall, topic: string, part: RecordPart, drafts: readonly Draft[]): Promise<void> {
+  const pending = drafts.filter((draft) => draft[part]?.pending !== undefined);
+  for (const group of Map.groupBy(pending, (draft) => JSON.stringify(draft[part]!.pending!.schema)).values()) {
+    try {
+      const schemas = new ProxySchemas(call, topic);
+      const found = await schemas.find(group[0]![part]!.pending!.schema);
+      const [{ subject, encoder }, version] = [found, await schemas.findVersion(found)];
+      if (version === undefined) throw invalid(`${part}: the subject ${subject} does not have schema ${encoder.id}`);
+      const format = { type: toFormat(encoder.type), subject, schema_id: encoder.id, schema_version: version };
+      const inputs = group.map((draft) => ({ text: draft[part]!.pending!.text, name: `the ${part}` }));
+      for (const [at, result] of (await schemas.encode(found, inputs)).entries()) {
+        if (result instanceof ProxyError) group[at]!.outcome = result;
+        else Object.assign(group[at]![part]!, { bytes: result, format });
+      }
+    } catch (error) {
+      const failure = toProxyError(error, call.services);
+      for (const draft of group) draft.outcome = failure;
+    }
+  }
+}
+
+function readRecord(fields: Fields): Draft {
+  const time = fields.get("timestamp");
+  // Python's str() writes a space for the T, and Java's SimpleDateFormat writes +0200.
+  const iso = typeof time === "string" ? time.replace(" ", "T").replace(/([+-]\d\d)(\d\d)$/, "$1:$2") : "";
+  const timeMs = time === undefined ? undefined : Date.parse(Timestamp.safeParse(iso).data ?? "");
+  if (timeMs !== undefined && !(timeMs >= 0))
+    throw fields.reject("timestamp", "must be a time from 1970 on with a zone, such as 2024-05-31T12:30:00Z");
+  return {
+    partition: fields.getInt("partition_id"),
+    headers: readHeaders(fields),
+    key: readPart(fields.get("key"), "key"),
+    value: readPart(fields.get("value"), "value"),
+    timestamp: timeMs === undefined ? undefined : BigInt(timeMs),
+  };
+}
+
+function readHeaders(record: Fields): RecordHeader[] {
+  const list = record.get("headers") ?? [];
+  if (!Array.isArray(list) || list.length > MAX_RECORD_HEADERS)
+    throw record.reject("headers", `must be an array of at most ${MAX_RECORD_HEADERS} headers`);
+  return list.map((json, at) => {
+    const header = new Fields(json, `header ${at + 1}`, ["name", "value"]);
+    const key = header.getText("name");
+    if (key === undefined) throw header.reject("name", "is missing");
+    return { key, value: header.getBase64("value") };
+  });
+}
+
+function readPart(json: ExactJson | undefined, part: RecordPart): Part | undefined {
+  if (json === undefined) return undefined;
+  const fields = new Fields(json, part, ["type", "data", ...SCHEMA_FIELDS]);
+  const [format, data] = [fields.getChoice("type", FORMATS), fields.get("data")];
+  const type = format === undefined ? undefined : SCHEMA_FORMATS[format];
+  const given = SCHEMA_FIELDS.filter((field) => fields.get(field) !== undefined);
+  const isPlain = format !== undefined && type === undefined;
+  if (isPlain && given.length > 0) throw fields.reject(given[0]!, `has no use with the type ${format}`);
+  if (data === undefined) return { bytes: null, format: { type: format } };
+  if (format === "BINARY") return { bytes: fields.getBase64("data"), format: { type: format } };
+  if (isPlain) return { bytes: Buffer.from(format === "JSON" ? printExactJson(data) : fields.getText("data")!), format: { type: format } };
+
+  const choices = given.filter((field) => field.startsWith("schema"));
+  if (choices.length > 1) throw fields.reject(choices.join(" and "), "exclude each other");
+  const schema: NamedSchema = {
+    part,
+    type,
+    id: fields.getInt("schema_id"),
+    text: fields.getText("schema"),
+    version: fields.getInt("schema_version"),
+    subject: fields.getText("subject"),
+    strategy: fields.getChoice("subject_name_strategy", STRATEGIES),
+  };
+  if (schema.text !== undefined && type === undefined) throw fields.reject("schema", "needs the type AVRO, PROTOBUF or JSONSCHEMA");
+  if (schema.subject !== undefined && schema.strategy !== undefined)
+    throw fields.reject("subject and subject_name_strategy", "exclude each other");
+  return { bytes: null, format: {}, pending: { schema, text: printExactJson(data) } };
+}

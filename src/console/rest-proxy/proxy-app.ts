@@ -1,0 +1,150 @@
+/**
+ * The produce routes of Confluent's REST Proxy, by its public API reference. They are at the root of `http.listener`, because many clients
+ * take only a host and a port. `isForRestProxy` tells them from the console's pages.
+ *
+ * A fleet of producers shares one principal. So requests beyond the limit wait for their turn, as at the registry.
+ */
+import { type Context, Hono } from "hono";
+import { hostOf } from "../../base/ip-address.ts";
+import { ForeignPages } from "../access/foreign-pages.ts";
+import { type LoginParts, Logins } from "../access/logins.ts";
+import { Places } from "../access/places.ts";
+import { answerRefusal, protect, toProxyType } from "../access/refusal.ts";
+import { getRecordsBodyBytes, readBody } from "../access/request-body.ts";
+import { RecordLimits, throttled } from "../api/records/record-limits.ts";
+import type { ConsoleServices } from "../console-services.ts";
+import type { HttpCaller } from "../http-authenticator.ts";
+import type { HttpHandler } from "../http-listener.ts";
+import { Visits } from "../visits/visits.ts";
+import { addMetadataRoutes, type ProxyEnv, V3_ROOTS } from "./metadata-routes.ts";
+import { produceStream, type StreamBounds } from "./produce-stream.ts";
+import { produceV2 } from "./produce-v2.ts";
+import { produceBatch, produceV3 } from "./produce-v3.ts";
+import type { ProxyCall } from "./proxy-call.ts";
+import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
+
+const TURN_WITHIN_MS = 9000;
+const NO_CONSUMERS =
+  "Weir does not offer the consumer routes of the REST Proxy: use a Kafka client, or GET /api/v1/topics/TOPIC/records with its cursor";
+const NO_ROUTE =
+  "Weir serves only the REST Proxy's routes that produce, and those that list clusters, topics and partitions: /api/v1 has the rest";
+
+/** What a route takes of the limits. All is given back when its response ends. */
+interface Admission {
+  /** Waits for the request's turn too. */
+  readBody(): Promise<Buffer>;
+  openStream(): StreamBounds;
+}
+
+type Env = ProxyEnv & { readonly Bindings: Admission };
+
+/** `closed` aborts when the broker drains or is fenced. */
+export function makeProxyApp(services: ConsoleServices, parts: LoginParts, closed: AbortSignal): HttpHandler {
+  const { config, clock } = services;
+  const logins = new Logins(services, parts);
+  const foreignPages = new ForeignPages(config, parts.listener, "the REST Proxy API");
+  const visits = new Visits({ ...services, nodeId: config.nodeId });
+  const limits = new RecordLimits(clock, config.requestMemoryBytes);
+  const maxBytes = getRecordsBodyBytes(config);
+  const bodiesBytes = Math.max(maxBytes, config.requestMemoryBytes);
+  const open = new Places("open requests to the REST Proxy API", { each: 2048, all: 4096 });
+  const running = new Places("running requests to the REST Proxy API", { each: 128, all: 512 });
+  const streams = new Places("produce streams", { each: 128, all: 256 });
+  const bodies = new Places("bytes of request bodies", { each: bodiesBytes, all: 1.25 * bodiesBytes });
+  const routes = makeRoutes(services);
+
+  async function respond(request: Request, caller: HttpCaller): Promise<Response> {
+    const visitor = await logins.identify(request, caller);
+    if (!visitor.isValid()) throw logins.askForLogin(request, "the REST Proxy API needs");
+    const who = visitor.by === "nothing" ? hostOf(visitor.remoteAddress) : visitor.principal;
+    const [places, charges] = [[open.take(who)], [] as (() => void)[]];
+    const ended = new AbortController();
+    const release = (): void => {
+      for (const giveBack of charges.splice(0)) giveBack();
+    };
+    const onEnd = (): void => {
+      ended.abort();
+      release();
+      for (const giveBack of places.splice(0)) giveBack();
+    };
+    // A stream that was cancelled may still finish a write.
+    const charge = (bytes: number): void => void (ended.signal.aborted || charges.push(bodies.take(who, bytes)));
+    const takeTurn = async (): Promise<void> => void places.push(await running.wait(who, clock, TURN_WITHIN_MS));
+    let isStream = false;
+    const call: ProxyCall & Admission = {
+      services,
+      limits,
+      visitor,
+      kafka: visits.openClient(visitor, AbortSignal.any([ended.signal, request.signal])),
+      charge,
+      async readBody() {
+        const body = (await readBody(request, { clock, maxBytes, charge })) ?? new Uint8Array();
+        await takeTurn();
+        const throttleMs = limits.getThrottleMs(visitor.principal);
+        if (throttleMs > 0) throw throttled(throttleMs);
+        return Buffer.from(body.buffer, body.byteOffset, body.length);
+      },
+      openStream() {
+        places.push(streams.take(who));
+        isStream = true;
+        request.signal.addEventListener("abort", onEnd, { signal: ended.signal });
+        if (request.signal.aborted) onEnd();
+        return { maxRecordBytes: maxBytes, signal: AbortSignal.any([closed, ended.signal]), release, onEnd };
+      },
+    };
+    try {
+      if (request.method !== "POST") await takeTurn();
+      return await routes.fetch(request, call);
+    } finally {
+      if (!isStream) onEnd();
+    }
+  }
+
+  return async (request, caller) => {
+    const refusal = foreignPages.check(request);
+    if (refusal !== undefined) return answerRefusal(request, refusal);
+    const response = await respond(request, caller).catch((error: unknown) => toResponse(error, services));
+    response.headers.set("content-type", toProxyType(request));
+    return protect(response);
+  };
+}
+
+function toResponse(thrown: unknown, services: ConsoleServices): Response {
+  const error = toProxyError(thrown, services);
+  return Response.json(error.toJSON(), { status: error.status, headers: error.headers });
+}
+
+function readContentType({ req }: Context): string {
+  if ((req.header("content-encoding") ?? "identity") !== "identity")
+    throw new ProxyError(ProxyCodes.UNSUPPORTED_TYPE, "a body with a Content-Encoding is not accepted");
+  return req.header("content-type")?.split(";")[0]?.trim().toLowerCase() ?? "";
+}
+
+function makeRoutes(services: ConsoleServices): Hono<Env> {
+  const app = new Hono<Env>({ strict: false });
+  app.onError((error) => toResponse(error, services));
+  addMetadataRoutes(app as unknown as Hono<ProxyEnv>);
+  for (const path of ["/topics/:topic", "/topics/:topic/partitions/:partition{\\d+}"]) {
+    app.post(path, async (context) => {
+      const { topic, partition } = context.req.param() as { topic: string; partition?: string };
+      const request = { topic, partition: partition === undefined ? undefined : Number(partition), contentType: readContentType(context) };
+      return produceV2(context.env, { ...request, body: await context.env.readBody() });
+    });
+  }
+  for (const root of V3_ROOTS) {
+    app.post(`${root}/clusters/:clusterId/topics/:topic/:route`, async (context) => {
+      const { env, req } = context;
+      const { route, ...target } = req.param();
+      if (route !== "records" && route !== "records:batch") throw new ProxyError(404, NO_ROUTE);
+      if (readContentType(context) !== "application/json")
+        throw new ProxyError(ProxyCodes.UNSUPPORTED_TYPE, "the Content-Type must be application/json");
+      if (route === "records:batch") return produceBatch(env, target, await env.readBody());
+      if (req.header("content-length") !== undefined || req.raw.body === null) return produceV3(env, target, await env.readBody());
+      return produceStream(env, target, req.raw.body, env.openStream());
+    });
+  }
+  for (const path of ["/consumers/*", "/topics/:topic/partitions/:partition/messages"])
+    app.all(path, () => Promise.reject(new ProxyError(501, NO_CONSUMERS)));
+  app.all("*", () => Promise.reject(new ProxyError(404, NO_ROUTE)));
+  return app;
+}

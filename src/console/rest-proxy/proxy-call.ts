@@ -1,0 +1,78 @@
+/** What a route of the REST Proxy knows of its request, and how it writes records. */
+import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
+import { partitionOfKey } from "../../client/partitioner.ts";
+import { describeMissingPartition } from "../../client/records/record-lines.ts";
+import type { RecordHeader } from "../../protocol/records.ts";
+import type { RecordLimits } from "../api/records/record-limits.ts";
+import { RecordWriter } from "../api/records/write-records.ts";
+import type { ConsoleServices } from "../console-services.ts";
+import type { Visitor } from "../visits/visitor.ts";
+import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
+
+export interface ProxyCall {
+  readonly services: ConsoleServices;
+  readonly limits: RecordLimits;
+  readonly visitor: Visitor;
+  /** Acts as the user. */
+  readonly kafka: KafkaClient;
+  /** Counts memory until the request ends. Throws an ApiProblem beyond the limit. */
+  charge(bytes: number): void;
+}
+
+export interface NewRecord {
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly partition: number | undefined;
+  readonly headers?: readonly RecordHeader[];
+  readonly timestamp?: bigint | undefined;
+}
+
+export interface Stored {
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestampMs: number;
+}
+
+const NOT_SENT = new ProxyError(ProxyCodes.RETRIABLE, "the record was not sent, because an earlier record of its partition has failed");
+
+/** As for a Kafka producer, `auto.create.topics.enable` and the ACLs decide whether a missing topic is created. */
+export async function openTopic({ kafka }: ProxyCall, name: string): Promise<TopicInfo> {
+  return (await kafka.retrying(() => kafka.topics([name], true)))[0]!;
+}
+
+export function findPartitionError({ name, partitions }: TopicInfo, partition: number | undefined): ProxyError | undefined {
+  if (partition === undefined || partition < partitions.length) return undefined;
+  return new ProxyError(ProxyCodes.PARTITION_NOT_FOUND, describeMissingPartition(name, partitions.length, partition));
+}
+
+/** The records' partitions exist. Keys always follow Java's partitioner, because the REST Proxy is a Java producer. */
+export async function writeRecords(call: ProxyCall, topic: TopicInfo, records: readonly NewRecord[]): Promise<(Stored | ProxyError)[]> {
+  const { services, limits, kafka, visitor } = call;
+  const count = topic.partitions.length;
+  const anyPartition = services.random.nextInt(count);
+  const nowMs = BigInt(services.clock.latestWallMs());
+  const placed = records.map(({ key, value, partition, headers = [], timestamp = nowMs }, index) => ({
+    index,
+    partition: partition ?? (key === null ? anyPartition : partitionOfKey(key, count)),
+    key,
+    value,
+    headers,
+    timestamp,
+  }));
+  const writer = new RecordWriter({
+    services,
+    limits,
+    kafka,
+    principal: visitor.principal,
+    topic,
+    sequence: undefined,
+    skipsTooLarge: true,
+  });
+  await writer.write(placed);
+  const errors = new Map([...new Set(writer.failures.values())].map((failure) => [failure, toProxyError(failure, services)]));
+  return placed.map(({ index, partition, timestamp }) => {
+    const [{ offset }, failure] = [writer.outcomes[index]!, writer.failures.get(index)];
+    if (offset === undefined) return failure === undefined ? NOT_SENT : errors.get(failure)!;
+    return { partition, offset: Number(offset), timestampMs: Number(writer.logAppendTimes.get(index) ?? timestamp) };
+  });
+}

@@ -1,0 +1,51 @@
+/** The errors of Confluent's REST Proxy. A code is an HTTP status, or a status with two more digits. */
+import { Trouble } from "../../base/trouble.ts";
+import { toProxyCode } from "../access/refusal.ts";
+import { ApiProblem, toProblem } from "../api/problems.ts";
+import type { ConsoleServices } from "../console-services.ts";
+
+export const ProxyCodes = {
+  MALFORMED: 400,
+  TOPIC_NOT_FOUND: 40401,
+  PARTITION_NOT_FOUND: 40402,
+  SCHEMA_LOOKUP_FAILED: 40801,
+  TOO_LARGE: 413,
+  UNSUPPORTED_TYPE: 415,
+  INVALID: 422,
+  KEY_SCHEMA_MISSING: 42201,
+  VALUE_SCHEMA_MISSING: 42202,
+  CONVERSION_FAILED: 42203,
+  INVALID_SCHEMA: 42205,
+  RETRIABLE: 50003,
+} as const;
+
+export class ProxyError extends ApiProblem {
+  readonly errorCode: number;
+
+  constructor(errorCode: number, message: string, headers: Record<string, string> = {}) {
+    super(errorCode < 1000 ? errorCode : Math.floor(errorCode / 100), "rest-proxy", message, { headers });
+    this.errorCode = errorCode;
+  }
+
+  get isRetriable(): boolean {
+    return this.status === 429 || this.status >= 500;
+  }
+
+  toJSON() {
+    return { error_code: this.errorCode, message: this.message };
+  }
+}
+
+export const invalid = (message: string): ProxyError => new ProxyError(ProxyCodes.INVALID, message);
+
+export function toProxyError(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">): ProxyError {
+  if (error instanceof ProxyError) return error;
+  const { status, code, message, remedy, headers } = toProblem(error, services);
+  const isRetriable = error instanceof Trouble && (status === 503 || code === "outcome-unknown");
+  const errorCode = code.startsWith("unknown-topic")
+    ? ProxyCodes.TOPIC_NOT_FOUND
+    : isRetriable
+      ? ProxyCodes.RETRIABLE
+      : toProxyCode(status);
+  return new ProxyError(errorCode, remedy === undefined ? message : `${message}: ${remedy}`, headers);
+}

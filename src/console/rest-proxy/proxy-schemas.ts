@@ -1,0 +1,110 @@
+/** Finds or registers the schemas that a request names, with the permissions of its user, and encodes JSON by them. */
+import { Trouble } from "../../base/trouble.ts";
+import { RegistryRefusal } from "../../client/registry/answers.ts";
+import type { RecordCodec, RecordEncoder } from "../../client/registry/record-codec.ts";
+import { RegistryClient } from "../../client/registry/registry-client.ts";
+import { SchemaCache } from "../../client/registry/schema-cache.ts";
+import type { SchemaType } from "../../schema/schema.ts";
+import type { RecordPart } from "../../schema/wire-format.ts";
+import { RECORDS_AT_ONCE } from "../api/records/decode-records.ts";
+import { openCodec } from "../api/records/encode-records.ts";
+import { askAsVisitor } from "../api/schemas/visit-registry.ts";
+import type { ProxyCall } from "./proxy-call.ts";
+import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
+
+/** The registry's type for each format that has schemas. */
+export const SCHEMA_FORMATS: Readonly<Record<string, SchemaType>> = { AVRO: "AVRO", PROTOBUF: "PROTOBUF", JSONSCHEMA: "JSON" };
+export const STRATEGIES = ["TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"] as const;
+
+/** The first of `id`, `text` and `version` counts. Without them, it is the subject's latest version. */
+export interface NamedSchema {
+  readonly part: RecordPart;
+  /** `text` needs it. */
+  readonly type: SchemaType | undefined;
+  readonly id: number | undefined;
+  readonly text: string | undefined;
+  readonly version?: number | undefined;
+  readonly subject?: string | undefined;
+  readonly strategy?: (typeof STRATEGIES)[number] | undefined;
+}
+
+export interface FoundSchema {
+  readonly subject: string;
+  /** Undefined: the request has named an id. */
+  readonly version: number | undefined;
+  readonly encoder: RecordEncoder;
+}
+
+export const toFormat = (type: SchemaType): string => (type === "JSON" ? "JSONSCHEMA" : type);
+
+export class ProxySchemas {
+  readonly #call: ProxyCall;
+  readonly #topic: string;
+  readonly #registry: RegistryClient;
+  readonly #codec: RecordCodec;
+
+  constructor(call: ProxyCall, topic: string) {
+    this.#call = call;
+    this.#topic = topic;
+    this.#registry = new RegistryClient(askAsVisitor(call));
+    this.#codec = openCodec(call);
+  }
+
+  async find(named: NamedSchema): Promise<FoundSchema> {
+    try {
+      const subject = named.subject ?? (await this.#nameSubject(named));
+      const { id, version } = await this.#findId(named, subject);
+      const encoder = await this.#codec.openEncoder({ subject, id });
+      if ((named.type ?? encoder.type) === encoder.type) return { subject, version, encoder };
+      throw new ProxyError(ProxyCodes.INVALID_SCHEMA, `schema ${id} is ${toFormat(encoder.type)}, and not ${toFormat(named.type!)}`);
+    } catch (error) {
+      const status = error instanceof RegistryRefusal ? error.status : undefined;
+      if (!(error instanceof Trouble) || status === 403) throw error;
+      const code = status === 422 || error.code === "schema-invalid" ? ProxyCodes.INVALID_SCHEMA : ProxyCodes.SCHEMA_LOOKUP_FAILED;
+      throw new ProxyError(code, `the schema of the ${named.part} cannot be registered or found: ${error.message}`);
+    }
+  }
+
+  /** Undefined: the subject does not have the schema. */
+  async findVersion({ subject, version, encoder }: FoundSchema): Promise<number | undefined> {
+    return version ?? (await this.#registry.lookUp(subject, await this.#registry.readSchema(encoder.id, subject)))?.version;
+  }
+
+  /** `name` begins the error of a text that does not fit. */
+  async encode({ encoder }: FoundSchema, inputs: readonly { text: string; name: string }[]): Promise<(Uint8Array | ProxyError)[]> {
+    const outputs: (Uint8Array | ProxyError)[] = [];
+    while (outputs.length < inputs.length) {
+      const some = inputs.slice(outputs.length, outputs.length + RECORDS_AT_ONCE);
+      let growthBytes = 0;
+      for (const [at, result] of (await encoder.encode(some.map(({ text }) => text))).entries()) {
+        const { text, name } = some[at]!;
+        if ("value" in result) growthBytes += result.value.length - text.length;
+        outputs.push(
+          "value" in result
+            ? result.value
+            : new ProxyError(ProxyCodes.CONVERSION_FAILED, `${name} does not fit schema ${encoder.id}: ${result.problem}`),
+        );
+      }
+      // A schema's defaults can make a record far larger than its text.
+      if (growthBytes > 0) this.#call.charge(growthBytes);
+    }
+    return outputs;
+  }
+
+  async #findId({ id, text, type, version }: NamedSchema, subject: string): Promise<{ readonly id: number; readonly version?: number }> {
+    if (id !== undefined) return { id };
+    if (text !== undefined) return this.#registry.register(subject, { schemaType: type!, schema: text, references: [] });
+    return this.#registry.readVersion(subject, version ?? "latest");
+  }
+
+  async #nameSubject({ part, strategy = "TOPIC_NAME", id, text, type }: NamedSchema): Promise<string> {
+    const ofTopic = `${this.#topic}-${part}`;
+    if (strategy === "TOPIC_NAME") return ofTopic;
+    if ((id ?? text) === undefined) throw invalid(`${part}: the strategy ${strategy} needs schema or schema_id`);
+    const source =
+      id === undefined ? { type: type!, text: text!, references: [] } : (await new SchemaCache(this.#registry).read(id, ofTopic)).source;
+    const [name] = await this.#call.services.getSchemaDecoder().listNames(source);
+    if (name === undefined) throw invalid(`${part}: the strategy ${strategy} needs a schema with a name or a title`);
+    return strategy === "RECORD_NAME" ? name : `${this.#topic}-${name}`;
+  }
+}

@@ -1,0 +1,274 @@
+/** The routes of Confluent's REST Proxy. nightly/registry/registry-clients.test.ts has its client libraries and Confluent's deserializers. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { once } from "node:events";
+import { type IncomingMessage, request } from "node:http";
+import { createInterface } from "node:readline";
+import { partitionOfKey } from "../../../../src/client/partitioner.ts";
+import { HttpRecords, valuesOf } from "../../../support/http-records.ts";
+import { basicLogin, passwordOf, ROOT, SecuredBroker } from "../../../support/secured-broker.ts";
+import { testIf } from "../../../support/tools.ts";
+import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
+
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, 60_000);
+const MEMBER = "shop.bob";
+const AVRO = JSON.stringify({ type: "record", name: "Order", namespace: "sales", fields: [{ name: "id", type: "long" }] });
+const SCHEMAS = {
+  avro: AVRO,
+  protobuf: 'syntax = "proto3"; message Order { int64 id = 1; }',
+  jsonschema: '{"type": "object", "properties": {"id": {"type": "integer"}}}',
+};
+let broker: SecuredBroker;
+let http: HttpRecords;
+
+beforeAll(async () => {
+  if (!hasWeir) return;
+  broker = await SecuredBroker.start(["nobody", "slow", "gone"]);
+  http = new HttpRecords(broker.weir, basicLogin(ROOT));
+}, 60_000);
+afterAll(() => broker?.[Symbol.asyncDispose]());
+
+const as = (user: string) => ({ authorization: basicLogin(user) });
+const create = (name: string, partitions = 1, settings = {}) => broker.must("POST", "/topics", { name, partitions, settings });
+const v3Path = (topic: string): string => `/v3/clusters/former/topics/${topic}/records`;
+
+/** Without a body it is a GET. A string is the body as it is. */
+async function send(path: string, body?: unknown, headers: Record<string, string> = {}) {
+  const init = body === undefined ? {} : { method: "POST", body: typeof body === "string" ? body : JSON.stringify(body) };
+  const response = await fetch(broker.url + path, { ...init, headers: { ...as(ROOT), "content-type": "application/json", ...headers } });
+  const lines = (await response.text()).trim().split("\r\n");
+  return { status: response.status, body: JSON.parse(lines[0]!), all: lines.map((line) => JSON.parse(line)) };
+}
+
+const v2 = (path: string, format: string, body: unknown, headers = {}) =>
+  send(`/topics/${path}`, body, { "content-type": `application/vnd.kafka.${format}.v2+json`, ...headers });
+const failure = (status: number, code: number, words = "") => ({
+  status,
+  body: { error_code: code, message: expect.stringContaining(words) },
+});
+const readDecoded = async (topic: string) => (await http.read(topic, "decode=true")).records.map(({ decodedValue }) => decodedValue?.json);
+
+function openStream(topic: string, user = ROOT) {
+  const sent = request(broker.url + v3Path(topic), { method: "POST", headers: { ...as(user), "content-type": "application/json" } });
+  const lines = once(sent, "response").then(([input]) => createInterface({ input: input as IncomingMessage })[Symbol.asyncIterator]());
+  return { sent, next: async () => JSON.parse((await (await lines).next()).value ?? "null") };
+}
+
+check("v2 stores binary and compact, exact JSON in the partitions of Java's partitioner", async () => {
+  await create("plain", 7);
+  const partition = partitionOfKey(Buffer.from('{"k":"é"}'), 7);
+  const body = '{"records": [{"key": {"k": "\\u00e9"}, "value": [9007199254740993, 1.10, "text"]}]}';
+  expect((await v2("plain", "json", body)).body).toEqual({
+    offsets: [{ partition, offset: 0, error_code: null, error: null }],
+    key_schema_id: null,
+    value_schema_id: null,
+  });
+  await v2(`plain/partitions/${partition}`, "binary", { records: [{ value: "/wA=" }, { key: "aw==", value: null }] });
+  expect(valuesOf(await http.read("plain", `partitions=${partition}`))).toEqual(['[9007199254740993,1.10,"text"]', "/wA=", undefined]);
+});
+
+check("v2 registers a schema by its text, and takes it by its id", async () => {
+  for (const [format, schema] of Object.entries(SCHEMAS)) {
+    const first = await v2(format, format, `{"value_schema": ${JSON.stringify(schema)}, "records": [{"value": {"id": 9007199254740993}}]}`);
+    const named = { value_schema_id: first.body.value_schema_id };
+    expect((await v2(format, format, { ...named, records: [{ value: { id: 2 } }, { value: null }] })).body).toMatchObject(named);
+    const wrong = { ...named, records: [{ value: { id: 3 } }, { value: { id: "x" } }] };
+    expect(await v2(format, format, wrong)).toMatchObject(failure(422, 42203, "the value of record 2"));
+    expect(await v2(format, format === "avro" ? "protobuf" : "avro", wrong)).toMatchObject(failure(422, 42205));
+    expect(await readDecoded(format)).toEqual([expect.stringContaining("9007199254740993"), expect.stringContaining("2"), undefined]);
+  }
+});
+
+check("v2 stores nothing of a wrong request, and has the REST Proxy's codes", async () => {
+  await create("wrong");
+  const records = [{ value: "dg==" }];
+  for (const [path, format, body, expected] of [
+    ["wrong/partitions/1", "json", { records }, failure(404, 40402)],
+    ["wrong", "json", { records: [...records, { partition: 1 }] }, failure(404, 40402)],
+    ["wrong/partitions/0", "json", { records: [{ partition: 1 }] }, failure(422, 422, "differs")],
+    ["wrong", "avro", { value_schema: '"string"', records: [{ key: "k" }] }, failure(422, 42201)],
+    ["wrong", "avro", { records }, failure(422, 42202)],
+    ["wrong", "avro", { value_schema: "{", records }, failure(422, 42205)],
+    ["wrong", "avro", { value_schema_id: 999, records }, failure(408, 40801)],
+    ["wrong", "json", { value_schema: '"string"', records }, failure(422, 422, "Content-Type")],
+    ["wrong", "binary", { records: [...records, { value: "a b" }] }, failure(422, 422, "record 2: value must be a string in base64")],
+    ["wrong", "json", { records: [{ vaule: 1 }] }, failure(422, 422, "vaule")],
+    ["wrong", "json", { records: [] }, failure(422, 422, "empty")],
+    ["wrong", "json", '{"records": [{"value": 1}], "records": [{"value": 2}]}', failure(422, 422, "once")],
+    ["wrong", "json", '{"records": [{"value": 1},]}', failure(400, 400)],
+    ["wrong", "json", '{"records": [{"value": 1}]} {}', failure(400, 400)],
+    ["wrong", "xml", { records }, failure(415, 415)],
+  ] as const) {
+    expect(await v2(path, format, body)).toMatchObject(expected);
+  }
+  expect((await http.read("wrong")).records).toEqual([]);
+});
+
+check("a record that is too large fails alone, and sets the status only if no other is stored", async () => {
+  await create("small", 1, { "max.message.bytes": "1000" });
+  const large = { value: "x".repeat(2000) };
+  const { status, body } = await v2("small", "json", { records: [{ value: 1 }, large, { value: 2 }] });
+  expect([status, body.offsets]).toMatchObject([200, [{ offset: 0 }, { offset: null, error_code: 1 }, { offset: 1 }]]);
+  expect(await v2("small", "json", { records: [large] })).toMatchObject(failure(413, 413));
+});
+
+check("v3 stores the partition, the headers and the time of a record", async () => {
+  await Promise.all([create("full", 3), create("stamped", 1, { "message.timestamp.type": "LogAppendTime" })]);
+  const record = {
+    headers: [{ name: "Trace", value: "dA==" }, { name: "none" }],
+    key: { type: "BINARY", data: "aw==" },
+    value: { type: "STRING", data: "é" },
+    timestamp: "2024-05-31T14:30:00.5+02:00",
+  };
+  expect((await send(`/kafka${v3Path("full")}`, { ...record, partition_id: 2 })).body).toEqual({
+    error_code: 200,
+    cluster_id: "former",
+    topic_name: "full",
+    partition_id: 2,
+    offset: 0,
+    timestamp: "2024-05-31T12:30:00.500Z",
+    key: { type: "BINARY", size: 1 },
+    value: { type: "STRING", size: 2 },
+  });
+  const headers = [
+    { key: "Trace", value: { data: "t" } },
+    { key: "none", value: null },
+  ];
+  expect((await http.read("full")).records).toMatchObject([
+    { partition: 2, timestamp: "1717158600500", key: { data: "k" }, value: { data: "é" }, headers },
+  ]);
+  const reported = Date.parse((await send(v3Path("stamped"), record)).body.timestamp);
+  expect((await http.read("stamped")).records).toMatchObject([{ timestamp: `${reported}` }]);
+  expect((await send(v3Path("full"), { timestamp: "2024-05-31 14:30:00+0200" })).body.timestamp).toBe("2024-05-31T12:30:00.000Z");
+  for (const timestamp of ["2024-02-30T00:00:00Z", "2024-05-31T12:30:00", 1717158600])
+    expect(await send(v3Path("full"), { timestamp })).toMatchObject(failure(422, 422, "timestamp"));
+});
+
+check("v3 finds a schema by text, id, version, subject and strategy", async () => {
+  const post = (fields: object) => send(v3Path("named"), { value: { ...fields, data: { id: 1 } } });
+  const { schema_id } = (await post({ type: "AVRO", schema: AVRO })).body.value;
+  for (const [fields, subject] of [
+    [{}, "named-value"],
+    [{ schema_id }, "named-value"],
+    [{ schema_version: 1 }, "named-value"],
+    [{ type: "AVRO", schema: AVRO, subject_name_strategy: "RECORD_NAME" }, "sales.Order"],
+    [{ type: "AVRO", schema: AVRO, subject_name_strategy: "TOPIC_RECORD_NAME" }, "named-sales.Order"],
+    [{ schema_id, subject_name_strategy: "RECORD_NAME" }, "sales.Order"],
+    [{ subject: "sales.Order" }, "sales.Order"],
+  ] as const) {
+    expect((await post(fields)).body.value).toEqual({ type: "AVRO", subject, schema_id, schema_version: 1, size: 6 });
+  }
+  for (const fields of [{ schema_id, subject: "other" }, { schema: AVRO }, { schema_id, schema_version: 1 }, { type: "JSON", schema_id }])
+    expect(await post(fields)).toMatchObject(failure(422, 422));
+  expect(await readDecoded("named")).toEqual(Array(8).fill('{"id":1}'));
+});
+
+check("a stream reports each record before the next is sent, and goes on after a wrong one", async () => {
+  const { sent, next } = openStream("streamed");
+  sent.write('{"value": {"type": "STRING", "data": "a\\"}"}}\n{"value": {"type": "STRING", "data": "\\');
+  expect(await next()).toMatchObject({ error_code: 200, offset: 0 });
+  sent.write('\\"}}{"partition_id": 9}');
+  expect([await next(), await next()]).toMatchObject([{ offset: 1 }, { error_code: 40402 }]);
+  sent.end('{"value": {"type": "JSON", "data": 9007199254740993}} {"value"');
+  expect([await next(), await next(), await next()]).toMatchObject([{ offset: 2 }, { error_code: 400 }, null]);
+  expect(valuesOf(await http.read("streamed"))).toEqual(['a"}', "\\", "9007199254740993"]);
+});
+
+check("streams whose clients have gone do not count against the limit, and an empty one is an error", async () => {
+  for (let round = 0; round < 3; round++) {
+    const streams = Array.from({ length: 50 }, () => openStream("any", "gone"));
+    for (const { sent } of streams) sent.write('{"unknown": 1}');
+    for (const { next } of streams) expect(await next()).toMatchObject({ error_code: 422 });
+    for (const { sent } of streams) sent.destroy();
+  }
+  const { sent, next } = openStream("any");
+  sent.write("\n");
+  sent.end();
+  expect(await next()).toEqual({ error_code: 422, message: "the body has no record" });
+});
+
+check("a stream ends when its user is deleted", async () => {
+  await broker.must("POST", "/access/users", { name: "brief", password: passwordOf("brief") });
+  const { sent, next } = openStream("brief", "brief");
+  sent.write("{}");
+  expect(await next()).toHaveProperty("error_code");
+  await broker.must("POST", "/access/users/remove", { name: "brief" });
+  sent.write("{}");
+  expect([await next(), await next()]).toMatchObject([{ error_code: 40101 }, null]);
+  sent.destroy();
+});
+
+check("records:batch and a body of several records report each one", async () => {
+  const [good, bad] = [{ value: { type: "JSON", data: 1 } }, { value: { type: "STRING", data: 1 } }];
+  const entries = [good, bad].map((entry, id) => ({ id: `${id}`, ...entry }));
+  expect(await send(`${v3Path("batch")}:batch`, { entries })).toMatchObject({
+    status: 207,
+    body: { successes: [{ id: "0", offset: 0 }], failures: [{ id: "1", error_code: 422 }] },
+  });
+  const both = JSON.stringify(bad) + JSON.stringify(good);
+  expect(await send(v3Path("batch"), both)).toMatchObject({ status: 200, all: [{ error_code: 422 }, { offset: 1 }] });
+  expect(await send(v3Path("batch"), `${both},`)).toMatchObject(failure(400, 400));
+  expect(valuesOf(await http.read("batch"))).toEqual(["1", "1"]);
+});
+
+check("programs read topics where browsers get pages, and consumers learn the alternative", async () => {
+  await create("listed", 2);
+  expect((await send("/topics")).body).toContain("listed");
+  expect((await send("/topics/listed")).body).toMatchObject({
+    configs: { "cleanup.policy": "delete" },
+    partitions: [{}, { partition: 1 }],
+  });
+  expect((await send("/topics/listed/partitions/1")).body).toMatchObject({ partition: 1, replicas: [{ leader: true, in_sync: true }] });
+  expect(await send("/topics/absent")).toMatchObject(failure(404, 40401));
+  const [cluster] = (await send("/v3/clusters")).body.data;
+  expect((await send(new URL(cluster.topics.related).pathname)).body.data).toContainEqual(
+    (await send(`/v3/clusters/${cluster.cluster_id}/topics/listed`)).body,
+  );
+  expect(await send("/consumers/group", {})).toMatchObject(failure(501, 501, "/api/v1/topics/TOPIC/records"));
+  expect(await (await fetch(`${broker.url}/topics/listed`, { headers: { accept: "text/html" } })).text()).toContain("<html");
+});
+
+check("logins, ACLs, quotas and the check of origins apply", async () => {
+  await create("guarded");
+  const post = (headers: object, value = "v") => v2("guarded", "json", { records: [{ value }] }, headers);
+  expect(await post({ authorization: basicLogin(ROOT, "wrong") })).toMatchObject(failure(401, 40101));
+  expect((await fetch(`${broker.url}/topics`)).status).toBe(401);
+  expect(await post({ origin: "https://other.example" })).toMatchObject(failure(403, 40301, "other web pages"));
+  const allow = (user: string, operation: string) =>
+    broker.must("POST", "/access/acls", { resource: "TOPIC", name: "guarded", principal: `User:${user}`, operation });
+  await Promise.all([allow("nobody", "DESCRIBE"), allow("slow", "WRITE")]);
+  expect(await post(as("nobody"))).toMatchObject(failure(403, 40301));
+  expect(await v2("guarded", "avro", { value_schema: AVRO, records: [{}] }, as("nobody"))).toMatchObject(failure(403, 40301));
+  expect((await send("/topics", undefined, as("nobody"))).body).toEqual(["guarded"]);
+  expect((await send("/topics/guarded", undefined, as("slow"))).body.configs).toEqual({});
+  expect((await http.read("guarded")).records).toEqual([]);
+  await broker.must("PUT", "/access/quotas", { entity: { user: "slow" }, values: { producer_byte_rate: 100 } });
+  expect((await post(as("slow"), "x".repeat(500_000))).status).toBe(200);
+  expect(await post(as("slow"))).toMatchObject(failure(429, 429, "quota"));
+});
+
+// It runs after the others, because ACLs then allow everything, so that only the tenant's boundary rejects.
+testIf(hasWeir, weirMissing)(
+  "a member of a tenant reaches no topic and no schema outside it",
+  async () => {
+    await broker.must("POST", "/tenants", { name: "shop" });
+    await broker.must("POST", "/access/users", { name: MEMBER, password: passwordOf(MEMBER) });
+    await broker.must("POST", "/access/roles/grant", { role: "admin", principal: "User:*" });
+    const outside = (await v2("secret", "avro", { value_schema: '"string"', records: [{ value: "s" }] })).body.value_schema_id;
+    const own = { value_schema: AVRO, records: [{ value: { id: 1 } }] };
+    const { value_schema_id: schema_id } = (await v2("shop.orders", "avro", own, as(MEMBER))).body;
+    const post = (topic: string, value: object) => send(v3Path(topic), { value }, as(MEMBER));
+    expect((await post("shop.orders", { schema_id, data: { id: 2 } })).status).toBe(200);
+    expect(await readDecoded("shop.orders")).toEqual(['{"id":1}', '{"id":2}']);
+    for (const topic of ["secret", "not-there"]) {
+      expect(await v2(topic, "avro", own, as(MEMBER))).toMatchObject(failure(403, 40301));
+      expect(await post(topic, { type: "JSON", data: 1 })).toMatchObject(failure(403, 40301));
+      expect(await send(`/topics/${topic}`, undefined, as(MEMBER))).toMatchObject(failure(403, 40301));
+    }
+    expect((await v2("shop.orders", "avro", { value_schema_id: outside, records: [{ value: "s" }] }, as(MEMBER))).status).not.toBe(200);
+    for (const subject of ["secret-value", ":.:secret-value"])
+      expect((await post("shop.orders", { subject, data: "s" })).status).not.toBe(200);
+    expect((await send("/topics", undefined, as(MEMBER))).body).toEqual(["shop.orders"]);
+    expect((await send("/v3/clusters/any/topics", undefined, as(MEMBER))).body.data).toMatchObject([{ topic_name: "shop.orders" }]);
+  },
+  60_000,
+);
