@@ -208,7 +208,7 @@ function log(logger: Logger, { connection, apiName }: RequestContext, changes: r
 /** One line. `subject` names what was to be changed. The result "NONE" means that it was. */
 export function logAction(
   logger: Logger,
-  { principal, host }: RequestContext["connection"],
+  { principal, host }: Pick<RequestContext["connection"], "principal" | "host">,
   subject: string,
   action: { readonly api: string; readonly count: number; readonly result: string },
 ): void {

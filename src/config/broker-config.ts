@@ -20,6 +20,7 @@ import type {
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
 import { parseObjectStore, parseWal, parseWalSides, splitWal } from "./places.ts";
+import { readConnectSettings } from "./security/connect-settings.ts";
 import { checkConsoleHosts } from "./security/console-access.ts";
 import { readConsoleUrl } from "./security/console-url.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "./security/http-listeners.ts";
@@ -92,6 +93,7 @@ export class BrokerConfig implements Config {
     this.registryListener = this.readHttpListener("registry");
     checkConsoleHosts(this.getList("console.hosts"), this.sourceOf("console.hosts"));
     readConsoleUrl(this, this.sourceOf("console.url"));
+    readConnectSettings(this, this.sourceOf("console.connect.urls"));
     readOidcSettings(this, this.sourceOf("console.oidc.issuer"));
     this.peerListener = parsePeerListener(this.find("peer.listener"), this.sourceOf("peer.listener"), this.listeners);
     const isSingle = parseBrokerCount(this.get("brokers"), this.sourceOf("brokers")) === 1;

@@ -113,6 +113,23 @@ export const WEIR_SETTINGS = [
     "low",
   ),
   ours(
+    "console.connect.urls",
+    "list",
+    "",
+    "The REST addresses of the workers of one Kafka Connect cluster, such as http://connect-1:8083. The console then shows its connectors.",
+  ),
+  ours("console.connect.username", "string", "", "The user for basic authentication at Kafka Connect.", {}, "low"),
+  ours("console.connect.password", "password", null, "The password of `console.connect.username`.", {}, "low"),
+  ours(
+    "console.connect.truststore.location",
+    "string",
+    "",
+    "PEM, PKCS12 or JKS file with the certificate authorities of Kafka Connect. Empty: the public ones.",
+    {},
+    "low",
+  ),
+  ours("console.connect.truststore.password", "password", null, "The password of that file, unless it is PEM.", {}, "low"),
+  ours(
     "console.oidc.issuer",
     "string",
     "",

@@ -27,6 +27,7 @@ import { renderEnd, writeLine } from "../terminal.ts";
 import { checkAdvertised, checkDevice, checkFileSystem, checkStore } from "./doctor-checks.ts";
 import { checkCloud } from "./doctor-cloud.ts";
 import { asksForRelaying, checkAskedId, checkBucketFormat, checkFormat, checkRack } from "./doctor-cluster.ts";
+import { checkConnect } from "./doctor-connect.ts";
 import { checkConsole } from "./doctor-console.ts";
 import { checkFindings } from "./doctor-findings.ts";
 import { checkKerberos } from "./doctor-kerberos.ts";
@@ -129,6 +130,7 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl }: StoreFind
     ...(await checkKerberos(reached, world)),
     ...checkConsole(config),
     ...(await checkSingleSignOn(config, world)),
+    ...(await checkConnect(config, world)),
     ...(spansMachines(config, image, world) ? await checkAdvertisedHosts(reached, world.routes) : []),
     ...checkRack(config, image, nodeId),
   ];

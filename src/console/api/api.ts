@@ -8,6 +8,7 @@ import { type ApiEnv, type ApiRouter, makeRouter } from "./api-router.ts";
 import { addBrokerRoutes } from "./cluster/broker-routes.ts";
 import { addClusterRoutes } from "./cluster/cluster-routes.ts";
 import { addEventRoutes } from "./cluster/event-routes.ts";
+import { addConnectRoutes } from "./connect/connect-routes.ts";
 import { addGroupRoutes } from "./groups/group-routes.ts";
 import { addLinkRoutes } from "./links/link-routes.ts";
 import { ApiProblem } from "./problems.ts";
@@ -36,6 +37,7 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   addBrokerRoutes,
   addEventRoutes,
   addLinkRoutes,
+  addConnectRoutes,
   addAccessRoutes,
   addUserRoutes,
   addRoleRoutes,
@@ -55,7 +57,7 @@ export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<A
     info: {
       title: "Weir",
       version: services.version,
-      description: "Topics, records, tables, schemas, groups, brokers, links, rights and tenants of a Weir cluster.",
+      description: "Topics, records, tables, schemas, groups, brokers, links, connectors, rights and tenants of a Weir cluster.",
     },
     servers: [{ url: (readConsoleUrl(services.config)?.prefix ?? "") + API_PATH }],
     security: addSecuritySchemes(api, logins),

@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CLIENT_ID } from "../../../src/console/visits/visits.ts";
 import { listOperations } from "../../support/api-operations.ts";
+import { FakeConnect } from "../../support/fake-connect.ts";
 import { schemathesis, whyNoSchemathesis } from "../../support/installed-tools.ts";
 import { LinkSource } from "../../support/link-source.ts";
 import { passwordOf, ROOT, SecuredBroker } from "../../support/secured-broker.ts";
@@ -44,7 +45,9 @@ async function logIn(broker: SecuredBroker): Promise<string> {
 testIf(whyNot === undefined, whyNot ?? "")(
   "Schemathesis finds no fault in the API",
   async () => {
-    await using broker = await SecuredBroker.start([], { "offsets.topic.num.partitions": "1" });
+    await using connect = new FakeConnect();
+    connect.add("orders-sink");
+    await using broker = await SecuredBroker.start([], { "offsets.topic.num.partitions": "1", "console.connect.urls": connect.url });
     await using source = await LinkSource.start(["copied"]);
     await prepare(broker);
     await broker.must("POST", "/links", { name: "old", from: source.weir.bootstrap });

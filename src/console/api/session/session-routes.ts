@@ -9,12 +9,13 @@ import { Credentials, ProviderAnswer, ProviderPage, Session } from "./session-sc
 
 const COMMON = { path: "/session" as const, tags: ["Session"], security: [] };
 
-function describe(logins: Logins, { services: { authorizer } }: ApiEnv["Variables"], login: Login): Session {
+function describe(logins: Logins, { services: { authorizer, config } }: ApiEnv["Variables"], login: Login): Session {
   const { by, principal, groups = [], session } = login;
   const who = toWho(login);
   const isAdmitted = by !== "nothing" || logins.access.mode === "open";
   const onAnyTopic = (operation: Operation): boolean => authorizer.isAllowedOnAny(who, operation, AclResource.TOPIC, true);
   const mayCreate = onAnyTopic(Operation.CREATE) || authorizer.isAllowed(who, Operation.CREATE, AclResource.CLUSTER, CLUSTER_NAME, true);
+  const hasConnect = config.getList("console.connect.urls").length > 0;
   return {
     access: logins.access.mode === "open" ? "open" : "login",
     reason: logins.access.reason,
@@ -24,6 +25,7 @@ function describe(logins: Logins, { services: { authorizer } }: ApiEnv["Variable
     tenant: authorizer.findTenant(login)?.name ?? null,
     administers: authorizer.listAdministered(who).map(({ name }) => name),
     allowed: { createTopics: isAdmitted && mayCreate, writeTopics: isAdmitted && onAnyTopic(Operation.WRITE) },
+    showsConnectors: isAdmitted && hasConnect && authorizer.isAllowed(who, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME, true),
     by,
     endsAtMs: session?.endsAtMs ?? null,
     takesLogins: logins.takesLogins,

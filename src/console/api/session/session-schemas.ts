@@ -18,6 +18,7 @@ export const Session = z
     allowed: z
       .object({ createTopics: z.boolean(), writeTopics: z.boolean() })
       .openapi({ description: "What the ACLs allow this user for at least one topic name." }),
+    showsConnectors: z.boolean().openapi({ description: "Whether `console.connect.urls` is set, and the user may list connectors." }),
     by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).openapi({ description: "How this request has logged in." }),
     endsAtMs: z.number().nullable().openapi({ description: "When the cookie expires." }),
     takesLogins: z.boolean().openapi({ description: "False: everybody may do everything without one." }),

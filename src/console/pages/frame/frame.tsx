@@ -12,6 +12,7 @@ const SECTIONS = [
   { href: "/topics", label: "Topics", icon: "topics" },
   { href: "/schemas", label: "Schemas", icon: "schemas" },
   { href: "/groups", label: "Groups", icon: "groups" },
+  { href: "/connectors", label: "Connectors", icon: "connectors" },
   { href: "/brokers", label: "Brokers", icon: "brokers" },
   { href: "/links", label: "Links", icon: "links" },
   { href: "/access", label: "Access", icon: "access" },
@@ -27,7 +28,9 @@ function Sidebar({ path }: { path: string }) {
   useEffect(() => {
     session.value = data;
   }, [data]);
-  const sections = SECTIONS.filter(({ href }) => data === undefined || !isRefused(href, data));
+  const sections = SECTIONS.filter(({ href }) =>
+    href === "/connectors" ? data?.showsConnectors : data === undefined || !isRefused(href, data),
+  );
   return (
     <header class="sidebar">
       <a class="brand" href="/">

@@ -26,7 +26,15 @@ export function schemaIdUrl(id: number, subject: string): string {
   return withQuery(`/schemas/ids/${id}`, { subject });
 }
 
-/** Also the group's path in the API. A browser would drop an id that is empty or only dots, so such an id gets a "~" before it. */
+/** A browser would drop a segment that is empty or only dots, so such a name gets a "~" before it. */
+const toSegment = (name: string): string => (/^(?:~|\.*$)/.test(name) ? "~" : "") + encodeURIComponent(name.toWellFormed());
+
+/** Also the group's path in the API. */
 export function groupUrl(group: string): string {
-  return `/groups/${/^(?:~|\.*$)/.test(group) ? "~" : ""}${encodeURIComponent(group)}`;
+  return `/groups/${toSegment(group)}`;
+}
+
+/** Also the connector's path in the API. */
+export function connectorUrl(connector: string): string {
+  return `/connectors/${toSegment(connector)}`;
 }

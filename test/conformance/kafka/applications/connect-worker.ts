@@ -21,7 +21,8 @@ export class ConnectWorker {
   #program: ReturnType<typeof startConnect> | undefined;
   #lastLines: string[] = [];
 
-  constructor(folder: string, bootstrap: string, login: Settings = {}) {
+  /** `more`: further lines of the worker's settings. */
+  constructor(folder: string, bootstrap: string, login: Settings = {}, more: readonly string[] = []) {
     this.#login = login;
     const [port = 0] = getFreePorts(1);
     this.#url = `http://127.0.0.1:${port}/connectors`;
@@ -40,8 +41,13 @@ export class ConnectWorker {
         `${name}.storage.min.cleanable.dirty.ratio=0.01`,
         `${name}.storage.delete.retention.ms=0`,
       ]),
+      ...more,
     ];
     writeFileSync(this.#settingsFile, settings.join("\n"));
+  }
+
+  get origin(): string {
+    return new URL(this.#url).origin;
   }
 
   async start(): Promise<void> {
@@ -79,8 +85,13 @@ export class ConnectWorker {
       topics: topic,
       "tasks.max": "2",
     };
+    await this.putConnector(name, settings);
+  }
+
+  async putConnector(name: string, settings: Settings): Promise<void> {
     const body = JSON.stringify(settings);
-    const put = () => fetch(`${this.#url}/${name}/config`, { method: "PUT", headers: { "content-type": "application/json" }, body });
+    const put = () =>
+      fetch(`${this.#url}/${encodeURIComponent(name)}/config`, { method: "PUT", headers: { "content-type": "application/json" }, body });
     // Refused while the worker joins its group.
     await this.until(`it takes connector ${name}`, async () => (await put()).ok);
   }

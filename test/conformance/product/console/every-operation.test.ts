@@ -1,6 +1,7 @@
 /** Rules for all operations of the OpenAPI document. A new route is tested here without a change of this file. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { type ApiDocument, listOperations, makeRequest, type Operation } from "../../../support/api-operations.ts";
+import { FakeConnect } from "../../../support/fake-connect.ts";
 import { LinkSource } from "../../../support/link-source.ts";
 import { askUntil } from "../../../support/local-brokers.ts";
 import { basicLogin, ROOT, SecuredBroker } from "../../../support/secured-broker.ts";
@@ -8,8 +9,20 @@ import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
 const NOBODY = basicLogin("nobody");
-const SECRETS = { topic: "secret-topic", group: "secret-group", subject: "secret-topic-value", link: "secret-link" };
-const ABSENT = { topic: "absent-topic", group: "absent-group", subject: "absent-topic-value", link: "absent-link" };
+const SECRETS = {
+  topic: "secret-topic",
+  group: "secret-group",
+  subject: "secret-topic-value",
+  link: "secret-link",
+  connector: "secret-sink",
+};
+const ABSENT = {
+  topic: "absent-topic",
+  group: "absent-group",
+  subject: "absent-topic-value",
+  link: "absent-link",
+  connector: "absent-sink",
+};
 /** They begin and end a login, and are about no resource. */
 const OF_LOGINS = ["getSession", "logIn", "logOut", "beginSingleSignOn", "finishSingleSignOn"];
 /** Where the schema alone gives no request that would change something. */
@@ -30,12 +43,18 @@ const NO_TOTALS = /^(?:atMs|stepMs|timesMs|undeleteMs)$/;
 const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
 let broker: SecuredBroker;
 let source: LinkSource;
+let connect: FakeConnect;
 let document: ApiDocument;
 let operations: readonly Operation[];
 
 beforeAll(async () => {
   if (!hasWeir) return;
-  broker = await SecuredBroker.start(["nobody", "secret-user"], { "offsets.topic.num.partitions": "1" });
+  connect = new FakeConnect();
+  connect.add(SECRETS.connector);
+  broker = await SecuredBroker.start(["nobody", "secret-user"], {
+    "offsets.topic.num.partitions": "1",
+    "console.connect.urls": connect.url,
+  });
   await broker.run(["topic", "create", SECRETS.topic, "--partitions", "1"]);
   await broker.run(["produce", SECRETS.topic], { stdin: "secret-record\n".repeat(7) });
   await broker.must("PUT", `/groups/${SECRETS.group}/offsets`, { offsets: [{ topic: SECRETS.topic, partition: 0, offset: "2" }] });
@@ -51,7 +70,7 @@ beforeAll(async () => {
   document = await broker.must("GET", "/openapi.json");
   operations = listOperations(document);
 }, 60_000);
-afterAll(() => Promise.all([broker?.[Symbol.asyncDispose](), source?.[Symbol.asyncDispose]()]));
+afterAll(() => Promise.all([broker?.[Symbol.asyncDispose](), source?.[Symbol.asyncDispose](), connect?.[Symbol.asyncDispose]()]));
 
 /** Of a stream, only the first event with data. */
 async function call(operation: Operation, known: Readonly<Record<string, unknown>>, login: string | null) {

@@ -25,7 +25,7 @@ const RULES = {
   /** It needs a right on the cluster, which no member has. */
   refused: `getTopicPrice listClusterEvents listBrokers drainBroker undrainBroker forgetBroker listLinks getLink listLinkedTopics
     listLinkedGroups listLinkProblems createLink promoteLink failOverLink deleteLink listQuotas setQuota removeQuota createTenant
-    changeTenant closeTenant reopenTenant`,
+    changeTenant closeTenant reopenTenant listConnectors getConnector pauseConnector resumeConnector restartConnector restartConnectorTask`,
 };
 type Rule = keyof typeof RULES;
 const RULE_OF = new Map(Object.entries(RULES).flatMap(([rule, ids]) => ids.split(/\s+/).map((id) => [id, rule as Rule] as const)));

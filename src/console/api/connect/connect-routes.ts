@@ -1,0 +1,169 @@
+/** The routes for Kafka Connect. Connect knows only the broker's credentials, so the user's permissions are checked here. */
+import { createRoute } from "@hono/zod-openapi";
+import { logAction } from "../../../api/audit.ts";
+import { Trouble } from "../../../base/trouble.ts";
+import { readConnectSettings } from "../../../config/security/connect-settings.ts";
+import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import type { ConsoleServices } from "../../console-services.ts";
+import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
+import { toGroupVisit } from "../groups/group-visit.ts";
+import { matches, sortBy, takePage } from "../paging.ts";
+import { ApiProblem } from "../problems.ts";
+import { mayOnCluster, type Visit, whoIs } from "../rights/access-routes.ts";
+import { ConnectClient, type RawConnector, WorkerTrouble } from "./connect-client.ts";
+import { ConnectorDetail, ConnectorList, ConnectorPath, RestartQuery, TaskPath } from "./connect-schemas.ts";
+import { describeInstances, hasFailure, readRows } from "./connector-views.ts";
+
+const TAGS = ["Kafka Connect"];
+const STATUSES: Readonly<Record<string, number>> = { "connector-not-found": 404, "connect-rejected": 409, "connect-rebalancing": 409 };
+
+/** Returns the client if the user has the permission. `api` names the request in the audit log. */
+type Authorize = (visit: Visit, operation: Operation, api: string) => ConnectClient;
+
+/** URLs drop the segments "." and "..", so such names arrive with a leading "~". */
+const nameOf = ({ connector }: { connector: string }): string => connector.replace(/^~/, "");
+
+export function addConnectRoutes(api: ApiRouter, services: ConsoleServices): void {
+  const settings = readConnectSettings(services.config);
+  const client = settings && new ConnectClient(settings, services);
+  const authorize: Authorize = (visit, operation, request) => {
+    if (!services.authorizer.isAllowed(whoIs(visit), operation, AclResource.CLUSTER, CLUSTER_NAME, false, request)) {
+      const message = "connectors are shown only with DESCRIBE on the cluster, and changed only with ALTER";
+      throw new ApiProblem(403, "cluster-authorization-failed", message);
+    }
+    if (client !== undefined) return client;
+    throw new ApiProblem(404, "connect-not-configured", "this broker knows no Kafka Connect cluster", {
+      remedy: "set console.connect.urls to the addresses of its workers",
+    });
+  };
+  addReads(api, authorize);
+  addChanges(api, authorize);
+}
+
+function toConnectProblem(error: unknown, isChange: boolean): unknown {
+  if (!(error instanceof Trouble)) return error;
+  const status = (isChange ? STATUSES[error.code] : undefined) ?? 503;
+  const mayTakeEffect = isChange && status === 503 && error instanceof WorkerTrouble && !error.isUnsent;
+  const remedy = mayTakeEffect ? `${error.remedy}. The change can still take effect` : error.remedy;
+  return new ApiProblem(status, error.code, error.message, remedy === undefined ? {} : { remedy });
+}
+
+function addReads(api: ApiRouter, authorize: Authorize): void {
+  const readConnectors = (visit: Visit): Promise<readonly RawConnector[]> =>
+    authorize(visit, Operation.DESCRIBE, "connector list")
+      .readConnectors()
+      .catch((error: unknown) => Promise.reject(toConnectProblem(error, false)));
+
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/connectors",
+      operationId: "listConnectors",
+      summary: "List the connectors of Kafka Connect with their states and lag",
+      description: "It needs `console.connect.urls`, and DESCRIBE on the cluster.",
+      tags: TAGS,
+      request: { query: PageQuery },
+      responses: { 200: answers(ConnectorList, "Connectors with a failure come first. The others follow by name."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const query = context.req.valid("query");
+      const isFound = matches(query.search);
+      const found = (await readConnectors(context.var)).filter(({ name }) => isFound(name));
+      const byName = sortBy(found, ({ name }) => name, "asc");
+      const sorted = sortBy(byName, (each) => Number(hasFailure(each)), "desc");
+      return context.json({ items: await readRows(toGroupVisit(context.var), takePage(sorted, query)), total: found.length }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/connectors/{connector}",
+      operationId: "getConnector",
+      summary: "Describe a connector with its tasks, errors and settings",
+      description: "It needs DESCRIBE on the cluster. Settings and errors show only what is known to be harmless.",
+      tags: TAGS,
+      request: { params: ConnectorPath },
+      responses: { 200: answers(ConnectorDetail, "The connector."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const name = nameOf(context.req.valid("param"));
+      const connector = (await readConnectors(context.var)).find((each) => each.name === name);
+      if (connector === undefined) throw new ApiProblem(404, "connector-not-found", "Kafka Connect has no such connector");
+      const [row] = await readRows(toGroupVisit(context.var), [connector]);
+      const instances = describeInstances(connector, mayOnCluster(context.var, Operation.DESCRIBE_CONFIGS));
+      return context.json({ ...row!, ...instances, allowed: { change: mayOnCluster(context.var, Operation.ALTER) } }, 200);
+    },
+  );
+}
+
+const CHANGE = {
+  method: "post",
+  description: "It needs ALTER on the cluster. During a rebalance of Kafka Connect, the status can be 409.",
+  tags: TAGS,
+  responses: { 202: { description: "Kafka Connect has accepted the request. The states change a moment later." }, ...PROBLEMS },
+} as const;
+
+function addChanges(api: ApiRouter, authorize: Authorize): void {
+  const change = async (visit: Visit, verb: string, name: string, method: "PUT" | "POST", action: string, detail = ""): Promise<void> => {
+    const { authorizer, config, logger } = visit.services;
+    const request = `connector ${verb}`;
+    const client = authorize(visit, Operation.ALTER, request);
+    const audit = (result: string): void => {
+      if (authorizer.isEnabled || config.get("audit.log") !== "")
+        logAction(logger, whoIs(visit), JSON.stringify(name) + detail, { api: request, count: 1, result });
+    };
+    try {
+      await client.change(name, method, action);
+    } catch (error) {
+      if (error instanceof Trouble) audit(error.code);
+      throw toConnectProblem(error, true);
+    }
+    audit("NONE");
+  };
+
+  for (const [verb, summary] of [
+    ["pause", "Pause a connector and its tasks"],
+    ["resume", "Resume a paused or stopped connector"],
+  ] as const) {
+    const path = `/connectors/{connector}/${verb}` as const;
+    api.openapi(
+      createRoute({ ...CHANGE, path, operationId: `${verb}Connector`, summary, request: { params: ConnectorPath } }),
+      async (context) => {
+        await change(context.var, verb, nameOf(context.req.valid("param")), "PUT", verb);
+        return context.body(null, 202);
+      },
+    );
+  }
+
+  api.openapi(
+    createRoute({
+      ...CHANGE,
+      path: "/connectors/{connector}/restart",
+      operationId: "restartConnector",
+      summary: "Restart a connector and its tasks",
+      request: { params: ConnectorPath, query: RestartQuery },
+    }),
+    async (context) => {
+      const { onlyFailed } = context.req.valid("query");
+      const [action, detail] = [`restart?includeTasks=true&onlyFailed=${onlyFailed}`, onlyFailed === "true" ? ", only failed" : ""];
+      await change(context.var, "restart", nameOf(context.req.valid("param")), "POST", action, detail);
+      return context.body(null, 202);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      ...CHANGE,
+      path: "/connectors/{connector}/tasks/{task}/restart",
+      operationId: "restartConnectorTask",
+      summary: "Restart one task of a connector",
+      request: { params: TaskPath },
+    }),
+    async (context) => {
+      const path = context.req.valid("param");
+      await change(context.var, "restart", nameOf(path), "POST", `tasks/${path.task}/restart`, `, task ${path.task}`);
+      return context.body(null, 202);
+    },
+  );
+}

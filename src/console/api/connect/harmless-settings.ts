@@ -1,0 +1,52 @@
+/** The settings of a connector whose values may be shown. Any plugin can put a secret under any name, so all others are hidden. */
+
+export type RawSettings = Readonly<Record<string, string | null>>;
+
+export interface ShownSetting {
+  readonly name: string;
+  /** Null: hidden. */
+  readonly value: string | null;
+}
+
+const CLASS = /^[\w$.]+$/;
+const NAMES = /^[\w., -]*$/;
+const NUMBER = /^-?\d+$/;
+const BOOLEAN = /^(?:true|false)$/i;
+
+/** Settings of Connect itself and of Kafka's clients: the name, and the form that its value must have too. */
+const HARMLESS: readonly (readonly [RegExp, RegExp])[] = [
+  [/^(?:connector\.class|(?:key|value|header)\.converter|(?:transforms|predicates)\.[\w-]+\.type)$/, CLASS],
+  [/^(?:topics?|transforms|predicates|transforms\.[\w-]+\.predicate|errors\.deadletterqueue\.topic\.name)$/, NAMES],
+  [/^topics\.regex$/, /^[\w.*+?|()[\]\\^$-]*$/],
+  [/^consumer\.override\.group\.id$/, NAMES],
+  [/^(?:tasks\.max|errors\.retry\.(?:timeout|delay\.max\.ms)|errors\.deadletterqueue\.topic\.replication\.factor)$/, NUMBER],
+  [/^topic\.creation\.[\w-]+\.(?:partitions|replication\.factor)$/, NUMBER],
+  [/^(?:consumer|producer)\.override\.(?:max\.poll\.(?:records|interval\.ms)|batch\.size|linger\.ms|max\.request\.size)$/, NUMBER],
+  [/^(?:(?:key|value)\.converter\.schemas\.enable|tasks\.max\.enforce|transforms\.[\w-]+\.negate)$/, BOOLEAN],
+  [/^errors\.(?:log\.enable|log\.include\.messages|deadletterqueue\.context\.headers\.enable)$/, BOOLEAN],
+  [
+    /^(?:errors\.tolerance|exactly\.once\.support|transaction\.boundary|config\.action\.reload|consumer\.override\.auto\.offset\.reset)$/,
+    /^(?:none|all|requested|required|poll|interval|connector|restart|earliest|latest)$/i,
+  ],
+];
+
+export function tryShowValue(name: string, value: string | null | undefined): string | undefined {
+  const text = value?.trim();
+  return text !== undefined && HARMLESS.some(([names, form]) => names.test(name) && form.test(text)) ? text : undefined;
+}
+
+/** A broken line of a properties file turns a piece of a secret into a name, which then has no value or an unusual form. */
+function isPlainName(name: string, value: string | null | undefined): boolean {
+  return /^[a-z][\w.-]{0,199}$/i.test(name) && (name.includes(".") || /\w/.test(value ?? ""));
+}
+
+/** By name. */
+export function showSettings(settings: RawSettings): ShownSetting[] {
+  return Object.keys(settings)
+    .filter((name) => name !== "name")
+    .sort()
+    .map((name) => {
+      const value = tryShowValue(name, settings[name]) ?? null;
+      return { name: value !== null || isPlainName(name, settings[name]) ? name : "…", value };
+    });
+}

@@ -1,0 +1,65 @@
+/** The page "Connectors". */
+import type { ConnectorList, ConnectorRow } from "../../api/connect/connect-schemas.ts";
+import { LagTime } from "../groups/group-parts.tsx";
+import {
+  Await,
+  Card,
+  type Column,
+  connectorUrl,
+  Empty,
+  formatInteger,
+  PageHeader,
+  Pager,
+  SearchField,
+  Table,
+  UNKNOWN,
+  UserText,
+  useApi,
+  useList,
+} from "../kit/kit.ts";
+import { ConnectorBadges, REFRESH_MS, TYPE_NAMES } from "./connector-parts.tsx";
+
+const COLUMNS: readonly Column<ConnectorRow>[] = [
+  {
+    title: "Connector",
+    cell: ({ name }) => (
+      <a href={connectorUrl(name)}>
+        <UserText text={name} truncate />
+      </a>
+    ),
+  },
+  { title: "State", cell: (row) => <ConnectorBadges connector={row} /> },
+  { title: "Type", wide: true, cell: ({ type }) => TYPE_NAMES[type] },
+  { title: "Class", wide: true, cell: (row) => <UserText text={row.class?.split(".").at(-1) ?? UNKNOWN} truncate /> },
+  { title: "Running tasks", numeric: true, wide: true, cell: (row) => `${row.runningTasks} of ${row.taskCount}` },
+  { title: "Lag", numeric: true, cell: ({ lag }) => formatInteger(lag) },
+  { title: "Lag in time", numeric: true, wide: true, cell: ({ lagMs }) => <LagTime lagMs={lagMs} /> },
+];
+
+export function ConnectorsPage() {
+  const list = useList();
+  const { search, skip, limit } = list;
+  const connectors = useApi<ConnectorList>("/connectors", { query: { search, skip, limit }, refreshMs: REFRESH_MS });
+  const empty = <Empty icon="connectors" title={search === "" ? "Kafka Connect has no connectors" : "No connector matches"} />;
+  return (
+    <>
+      <PageHeader title="Connectors" description="The connectors of Kafka Connect. Those with a failure come first." />
+      <Card flush actions={<SearchField label="Search connectors" value={search} onChange={list.setSearch} />}>
+        <Await loaded={connectors}>
+          {({ items, total }) => (
+            <>
+              <Table
+                label="Connectors"
+                columns={COLUMNS}
+                rows={items}
+                rowKey={({ name }) => name}
+                empty={total === 0 ? empty : undefined}
+              />
+              <Pager paging={list} total={total} />
+            </>
+          )}
+        </Await>
+      </Card>
+    </>
+  );
+}
