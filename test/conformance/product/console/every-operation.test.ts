@@ -136,7 +136,8 @@ check("a user without rights reads no name and no total, and cannot tell what ex
   expect(shown.filter(({ status }) => status !== 200)).toEqual([]);
   for (const name of [...Object.values(SECRETS), "secret-user"]) expect(JSON.stringify(shown)).toContain(name);
 
-  const [unnamed, named, absent] = await Promise.all([readAll({}, NOBODY), readAll(SECRETS, NOBODY), readAll(ABSENT, NOBODY)]);
+  // Together, these would exceed the limit of open requests for one user.
+  const [unnamed, named, absent] = [await readAll({}, NOBODY), await readAll(SECRETS, NOBODY), await readAll(ABSENT, NOBODY)];
   expect([...unnamed, ...absent].filter(({ text }) => text.includes("secret-"))).toEqual([]);
   const successes = [...unnamed, ...named].filter(({ status }) => status === 200);
   expect(successes.flatMap(({ id, text }) => listTotals(JSON.parse(text)).map((total) => `${id}: ${total}`))).toEqual([]);
