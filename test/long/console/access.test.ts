@@ -128,6 +128,8 @@ check("no page offers a viewer who may read records a change, and an admin is of
     "/topics/orders": "Broker 1",
     "/topics/orders/messages?view=record&partition=0&offset=0": "Record as JSON",
     "/topics/orders/settings": "cleanup.policy",
+    "/groups": "billing",
+    "/groups/billing": "orders",
     "/schemas": "orders-value",
     "/schemas/orders-value": "Compatibility",
     "/access": "vera",
