@@ -38,6 +38,7 @@ const ENVIRONMENT = { MIMALLOC_ARENA_RESERVE: "32MiB" };
 export const CRASHES = ["SIGABRT", "SIGSEGV", "SIGILL", "SIGTRAP", "SIGBUS"];
 /** USER_HZ is 100 on x64 and arm64. */
 const TICK_MS = 10;
+const MAX_REUSED_BYTES = 2 * 1024 ** 2;
 
 /** Throws if the process cannot be started. */
 export function startConfinedProcess(command: readonly string[], listener: ProcessListener): ConfinedProcess & StreamingProcess {
@@ -64,13 +65,26 @@ export function startConfinedProcess(command: readonly string[], listener: Proce
       kill();
     }
   };
+  // The pipe copies what it cannot take at once. A new buffer for each request would keep the garbage collector busy.
+  let reused = Buffer.alloc(0);
+  const join = (chunks: readonly Uint8Array[]): Uint8Array => {
+    const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    if (length > MAX_REUSED_BYTES) return Buffer.concat(chunks);
+    if (length > reused.length) reused = Buffer.alloc(Math.min(2 * length, MAX_REUSED_BYTES));
+    let at = 0;
+    for (const chunk of chunks) {
+      reused.set(chunk, at);
+      at += chunk.length;
+    }
+    return reused.subarray(0, length);
+  };
   return {
     send,
     useIdleCores: () => {
       const { moveToIdleClass }: typeof import("./idle-class.ts") = require("./idle-class.ts");
       if (child.exitCode === null && child.signalCode === null) moveToIdleClass(child.pid);
     },
-    write: (chunks) => void send(Buffer.concat(chunks)),
+    write: (chunks) => void send(join(chunks)),
     readProcessorMs: () => {
       const text = tryReadFile(`/proc/${child.pid}/task/${child.pid}/stat`);
       const fields = text?.slice(text.lastIndexOf(")") + 2).split(" ");

@@ -114,12 +114,16 @@ export class ProduceWaits {
   /** Waits for room as long as the client waits for its answer. */
   async #reserve(produce: Produce, ready: readonly PendingAppend[], timeoutMs: number): Promise<Reservation | undefined> {
     const { storage, clock } = this.#services;
+    const sizeBytes = ready.reduce(addBytes, 0);
+    // Each batch of a topic that checks values comes this way, and mostly finds room.
+    const atOnce = ready.some(hasValueCheck) ? storage.tryReserve(sizeBytes, ready.length, produce.context.connection) : undefined;
+    if (atOnce !== undefined) return atOnce;
     // A relay gives up by itself, and its client would not close this connection.
     const line = produce.context.relayed === undefined ? storage.admission : undefined;
     const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, line);
     const beganMs = clock.monotonicMs();
     try {
-      return await storage.reserve(ready.reduce(addBytes, 0), ready.length, timeout.signal, produce.context.connection);
+      return await storage.reserve(sizeBytes, ready.length, timeout.signal, produce.context.connection);
     } catch (error) {
       const code = codeOfReserveFailure(error, timeout.signal.aborted);
       for (const { answer } of ready) answer.errorCode = code;
@@ -136,6 +140,7 @@ export const hasLease = ({ fencing }: ApiServices): boolean => fencing?.hasLease
 export const hasDoubtedIds = ({ batch }: PendingAppend): boolean => batch.doubted !== undefined;
 const isAppendable = ({ log, answer }: PendingAppend): boolean => log !== undefined && answer.errorCode === ErrorCodes.NONE;
 const isFrozen = (append: PendingAppend): boolean => isAppendable(append) && append.log?.isFrozen === true;
+const hasValueCheck = ({ batch }: PendingAppend): boolean => batch.valueCheck !== undefined;
 const isWatched = ({ batch, log }: PendingAppend): boolean => batch.valueCheck?.mode === "warn" && log?.isDuplicate(batch) === false;
 const addBytes = (sum: number, { batch }: PendingAppend): number => sum + batch.bytes.length;
 

@@ -56,6 +56,7 @@ testIf(missing === undefined, missing ?? "")(
       await cluster.createTopic(topic, [at], "all");
       using connection = await cluster.connect(at);
       await setConfigs(connection, TOPIC, topic, { "confluent.value.schema.validation": "true" });
+      if (topic === "relayed") await setConfigs(connection, TOPIC, topic, { "weir.schema.check": "refuse" });
       const { id, guid } = await register(`${topic}-value`, "bytes");
       const clientId = `zone=${ZONES[through - 1]},${topic}`;
       const printed = await mustRunTool([
@@ -81,6 +82,13 @@ testIf(missing === undefined, missing ?? "")(
     const refusals = (nodeId: number) => cluster.sum([nodeId], "weir_schema_validation_refusals_total", { reason: "not-registered" });
     expect([await refusals(owner), await refusals(other)]).toEqual([9, 18]);
     expect(await cluster.sum([owner], "weir_relay_bytes_total")).toBeGreaterThan(0);
+
+    // The leader checks the content of what a relay forwards.
+    using leader = await cluster.connect(other);
+    await setConfigs(leader, TOPIC, "relayed", { "confluent.value.schema.validation": "false", "weir.schema.check": "refuse" });
+    using zoned = await cluster.connect(owner, { clientId: `zone=${ZONES[owner - 1]}` });
+    expect((await produceBatch(zoned, "relayed", 0, batchOf(Buffer.from("text")))).errorCode).toBe(ErrorCodes.INVALID_RECORD);
+    expect(await cluster.sum([other], "weir_schema_validation_refusals_total", { reason: "content" })).toBe(1);
 
     using relay = await cluster.connect(other, { clientId: `zone=${ZONES[other - 1]}` });
     await setConfigs(relay, TOPIC, "_schemas", { "weir.zone.relay": "all" });

@@ -14,7 +14,7 @@ import { findChecker, makeEncoder, makeOrder, ORDER_SCHEMAS } from "../../suppor
 import { whyNoPythonClient } from "../../support/installed-tools.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { askUntil, LocalBrokers } from "../../support/local-brokers.ts";
-import { createTopicRaw, fetchAll, initProducerId, produceRequest } from "../../support/raw-client.ts";
+import { createTopicRaw, fetchAll, initProducerId, listOffset, produceRequest } from "../../support/raw-client.ts";
 import { mustAskRest, registryOf } from "../../support/registry-rig.ts";
 import { mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
 import { hasWeir, type WeirProcess, weirMissing } from "../../support/weir-process.ts";
@@ -100,6 +100,22 @@ test("a rejection names the record, the field and the reason, with each codec", 
   expect(await count('weir_schema_validation_refusals_total{reason="content"')).toBe(7);
   expect(getPriority(findChecker(weir.pid)!)).toBe(getPriority(weir.pid));
   expect(weir.log()).not.toContain("decoder.unconfined");
+});
+
+test("while the registry is unavailable, producers retry, and warn stores and skips", async () => {
+  await using alone = await LocalBrokers.start([1], { "schema.registry.enable": "false" });
+  using over = await KafkaConnection.open(alone.get(1).kafkaPort);
+  for (const mode of ["refuse", "warn"]) await createTopicRaw(over, mode, { configs: { "weir.schema.check": mode } });
+  const response = await askUntil(
+    () => send("refuse", ["1"], {}, over),
+    ({ errorMessage }) => errorMessage?.includes("in time") !== true,
+  );
+  expect(response).toMatchObject({ errorCode: NOT_ENOUGH_REPLICAS, errorMessage: expect.stringContaining("schema.registry.enable") });
+  expect((await send("warn", ["1"], {}, over)).errorCode).toBe(NONE);
+  await askUntil(
+    () => alone.get(1).metrics(),
+    (text) => /^weir_schema_check_batches_total\{result="skipped".* 1$/m.test(text),
+  );
 });
 
 test("while the checker is stopped, producers retry, other connections go on, and warn stores and skips", async () => {
@@ -217,15 +233,13 @@ test("with 30 kills of the checker, an idempotent producer loses, doubles and re
   const retriesBefore = await retries();
   const command = [python, join(import.meta.dir, "numbered_producer.py"), weir.bootstrap, "kills", `${partitions}`];
   await using producer = Bun.spawn(command, { stdin: "pipe" });
+  const readEnd = async () => (await listOffset(connection, "kills", 0, -1n)).offset;
   let killed: number | undefined;
-  for (let kill = 0, offset = 0; kill < 30; kill++) {
+  for (let kill = 0; kill < 30; kill++) {
     // Most kills meet a checker at work. Some follow at once, so that the producer must retry.
     if (kill % 6 !== 5) {
-      offset += (await fetchAll(connection, "kills", 0, offset)).length;
-      await askUntil(
-        () => fetchAll(connection, "kills", 0, offset),
-        ({ length }) => length > 0,
-      );
+      const before = await readEnd();
+      await askUntil(readEnd, (end) => end > before);
     }
     let pid = findChecker(weir.pid);
     for (; pid === undefined || pid === killed; pid = findChecker(weir.pid)) await Bun.sleep(1);

@@ -61,10 +61,10 @@ class Topic {
     this.#type = type;
   }
 
-  static async create(name: string, type: SchemaType): Promise<Topic> {
+  /** Whatever a serializer writes must pass the check. */
+  static async create(name: string, type: SchemaType, check = "refuse"): Promise<Topic> {
     using connection = await KafkaConnection.open(cluster.get(1).kafkaPort);
-    // Whatever a serializer writes must pass the check.
-    expect((await createTopicRaw(connection, `${name}-${type}`, { configs: { "weir.schema.check": "refuse" } })).errorCode).toBe(0);
+    expect((await createTopicRaw(connection, `${name}-${type}`, { configs: { "weir.schema.check": check } })).errorCode).toBe(0);
     return new Topic(`${name}-${type}`, type);
   }
 
@@ -177,7 +177,8 @@ withClients("each client logs in with HTTP Basic, at /registry and at the regist
   const registries = [`http://${listener}`, `${secured.url}/registry`];
   const as = (user: string, turn: number) => ({ registry: registries[turn % 2]!, login: `${user}:${passwordOf(user)}` });
   // Python is first, and registers the imports by itself, as descriptors.
-  const topic = await Topic.create("login", "PROTOBUF");
+  // The topic's cluster does not have the schemas of this registry.
+  const topic = await Topic.create("login", "PROTOBUF", "off");
   for (const client of CLIENT_NAMES) {
     for (const turn of [0, 1]) {
       expect(await topic.write(client, as(ROOT, turn), "first")).toBe("written");
