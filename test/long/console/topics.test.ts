@@ -3,6 +3,8 @@ import { afterAll, beforeAll, expect } from "bun:test";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { browserMissing, canBrowse, launchBrowser, Tab, type TabOptions } from "../../support/browser.ts";
+import { LinkSource } from "../../support/link-source.ts";
+import { askUntil } from "../../support/local-brokers.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";
 import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
@@ -281,4 +283,16 @@ check("a topic with a table is emptied only if the loss is accepted", async () =
   await weir("produce lake", "one\n");
   await expect(weir("topic empty lake")).rejects.toThrow(/keeps its rows[\s\S]*--accept-data-loss/);
   expect(await weir("topic empty lake --accept-data-loss")).toBe("deleted 1 record of topic lake\n");
+});
+
+check("the copy of a link is not emptied", async () => {
+  await using source = await LinkSource.start(["copied"]);
+  const url = `http://127.0.0.1:${broker.httpPort}/api/v1`;
+  const body = JSON.stringify({ name: "old", from: source.weir.bootstrap });
+  await fetch(`${url}/links`, { method: "POST", headers: { "content-type": "application/json" }, body });
+  await askUntil(
+    async () => (await (await fetch(`${url}/links/old`)).json()) as { state: string },
+    ({ state }) => state === "following",
+  );
+  await expect(weir("topic empty copied")).rejects.toThrow("the topic is the copy of a link");
 });

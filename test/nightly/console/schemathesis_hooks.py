@@ -62,7 +62,10 @@ def before_call(context, case, kwargs):
     wait = str((case.query or {}).get("waitMs", "")) if isinstance(case.query, dict) else ""
     if wait.isascii() and wait.isdigit() and 20 < int(wait) <= 30_000:
         case.query["waitMs"] = 20
-    if case.method.upper() == "DELETE" and case.operation.definition.raw["operationId"] in ("deleteTopic", "deleteGroup", "deleteLink"):
+    operation = (case.method.upper(), case.operation.definition.raw["operationId"])
+    is_dry_run = isinstance(case.body, dict) and case.body.get("dryRun") is True
+    is_emptying = operation == ("POST", "emptyTopic") and not is_dry_run
+    if is_emptying or operation in (("DELETE", "deleteTopic"), ("DELETE", "deleteGroup"), ("DELETE", "deleteLink")):
         for name, value in KEPT.items():
             if (case.path_parameters or {}).get(name) == value:
                 case.path_parameters[name] = "spare"

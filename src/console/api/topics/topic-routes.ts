@@ -87,10 +87,10 @@ function addReads(api: ApiRouter): void {
       const allowed = {
         read: onTopic(Operation.READ),
         write: !isInternal && !isOfRegistry && onTopic(Operation.WRITE),
-        delete: onTopic(Operation.DELETE) || onCluster(Operation.DELETE),
+        delete: !isOfRegistry && (onTopic(Operation.DELETE) || onCluster(Operation.DELETE)),
         deleteRecords: onTopic(Operation.DELETE),
         empty: onTopic(Operation.DELETE) && !isInternal && !isOfRegistry,
-        addPartitions: onTopic(Operation.ALTER),
+        addPartitions: !isOfRegistry && onTopic(Operation.ALTER),
         describeSettings: onTopic(Operation.DESCRIBE_CONFIGS),
         changeSettings: onTopic(Operation.ALTER_CONFIGS),
         price: onCluster(Operation.DESCRIBE),

@@ -218,7 +218,7 @@ check("dead letters go back once and with their headers, also if requests are re
   ];
   await produceBatch(kafka, "dlq.jobs", 0, encodeRecords(more));
   await deleteRecordsRaw(kafka, "jobs", 2);
-  expect(await get<DeadLetters>(path)).toMatchObject({ topic: "dlq.jobs", waiting: String(LETTERS + 4) });
+  expect(await get<DeadLetters>(path)).toMatchObject({ topic: "dlq.jobs", waiting: String(LETTERS + 4), allowed: { sendBack: true } });
   const plan = await broker.must<LetterStep>("POST", `${path}/return`, { dryRun: true });
   expect(plan).toMatchObject({ sent: [{ topic: "jobs", letters: 498 }], skipped: { gone: 2 }, remaining: "124" });
   await produceBatch(kafka, "dlq.jobs", 0, encodeRecords([letter("workers", "jobs", 7)]));
@@ -301,6 +301,7 @@ check("a step sends nothing that it cannot record, keeps its progress after a re
   await kafka.request(createAclsApi, 3, { creations });
   expect(await call("POST", `${path}/return`, { dryRun: true }, "olga")).toBe("200");
   expect(await send("olga")).toEqual(["403 group-authorization-failed", 0]);
+  expect((await get<DeadLetters>(path, "olga")).allowed).toEqual({ read: true, sendBack: false });
   await verb("config", "set", "topic", "jobs", "max.message.bytes=1000");
   expect([await send(), await send()]).toEqual([
     ["413 message-too-large", 1],

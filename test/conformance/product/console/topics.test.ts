@@ -369,4 +369,5 @@ check("emptying needs DELETE and spares internal topics and schemas, and the pol
   });
   expect(registered.status).toBe(200);
   expect((await call("POST /topics/_schemas/empty", {})).body.code).toBe("policy-violation");
+  expect((await must<TopicDetail>("GET /topics/_schemas")).allowed).toMatchObject({ empty: false, delete: false, write: false });
 });
