@@ -3,7 +3,7 @@
  * Each format is sent to a topic with the check and to one without, in turns. Latency runs from a batch's planned time to its response.
  * With several batches in flight, the extra CPU time includes that unchecked batches share more writes of the WAL.
  *
- *   bun test/bench/schema-check.ts [--batch-bytes 65536] [--megabytes 200] [--seconds 6] [--in-flight 1]
+ *   bun test/bench/schema-check.ts [--batch-bytes 65536] [--megabytes 150] [--seconds 6] [--in-flight 1]
  */
 import { parseArgs } from "node:util";
 import { loadAddon } from "../../src/native/load-addon.ts";
@@ -23,7 +23,7 @@ const TURNS = 8;
 
 const option = (fallback: string) => ({ type: "string", default: fallback }) as const;
 const { values } = parseArgs({
-  options: { "batch-bytes": option("65536"), megabytes: option("200"), seconds: option("6"), "in-flight": option("1") },
+  options: { "batch-bytes": option("65536"), megabytes: option("150"), seconds: option("6"), "in-flight": option("1") },
 });
 const [batchBytes, megabytes, seconds] = [Number(values["batch-bytes"]), Number(values.megabytes), Number(values.seconds)];
 const inFlight = Number(values["in-flight"]);
