@@ -151,6 +151,13 @@ check("consume commits the records that it has printed, and a client continues a
   expect([lines.split("\n").length, new Set(lines.split("\n")).size, await offsetsOf("both")]).toEqual([21, 21, "orders-0=10 orders-1=10"]);
 });
 
+check("consume skips neither the records before its first run nor those of an added partition", async () => {
+  await fillTopic(connection, "grown", 1, 2);
+  expect(await succeed("weir consume grown --group nightly --until-end")).toBe("record-0\nrecord-1\n");
+  await succeed("weir topic alter grown --partitions 2; echo added | weir produce grown --partition 1");
+  expect(await succeed("weir consume grown --group nightly --max-messages 1 --timeout-ms 20s")).toBe("added\n");
+});
+
 check("consume commits nothing that a closed pipe has not taken, and passes transaction markers and deleted records", async () => {
   await succeed("seq 200000 | weir produce large");
   await succeed("weir consume large --group piped --from beginning --until-end | head -1");

@@ -51,7 +51,9 @@ export class GroupProgress {
     const resumed = new Map<number, { start: bigint; end: bigint }>();
     const outside: { topic: string; partition: number }[] = [];
     for (const [partition, range] of ranges) {
-      const wanted = committed.get(partition) ?? range.start;
+      // A partition that was added since the last run has only records that the group has not seen.
+      const isAdded = !hasFrom && committed.size > 0;
+      const wanted = committed.get(partition) ?? (isAdded ? (starts.get(partition) ?? 0n) : range.start);
       const start = earlierOf(laterOf(wanted, starts.get(partition) ?? 0n), ends.get(partition) ?? 0n);
       if (start !== wanted) outside.push({ topic, partition });
       resumed.set(partition, { start, end: range.end });

@@ -219,7 +219,7 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
     .option("--last <count>", "print the newest records of all partitions together, and exit", parseCount("--last"))
     .option("--follow", "after --last, go on with new records", false)
     .option("--max-messages <count>", "exit after this number of records", parseCount("--max-messages"))
-    .option("--until-end", "exit at the offsets where the topic ends now; a filter then starts at the beginning", false)
+    .option("--until-end", "exit at the offsets where the topic ends now; a filter or a new group then starts at the beginning", false)
     .option("--timeout-ms <ms>", "exit when no record arrives for this time, such as 30s", parseDuration("--timeout-ms", 1))
     .option("--isolation <level>", "read_committed hides aborted and open transactions (default: read_uncommitted)", parseIsolation)
     .option("--key <key>", "only records with exactly this key")
@@ -252,8 +252,8 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
       checkFlags(flags, rendering.format, rendering.searches);
       const { partition: partitions, to, last, maxMessages, timeoutMs, shareGroup: group, acknowledge = "accept" } = flags;
       const isBounded = (to ?? last) !== undefined;
-      // From the latest record to the present end, a search could find nothing.
-      const isFromStart = isBounded || (flags.untilEnd && rendering.searches.length > 0);
+      // From the latest record to the present end, a search could find nothing, and a group would only skip records.
+      const isFromStart = isBounded || (flags.untilEnd && (rendering.searches.length > 0 || flags.group !== undefined));
       const common = { ...rendering, maxMessages, timeoutMs };
       const range = {
         partitions,
