@@ -1,9 +1,23 @@
-/** Finds the partitions in which a key has a value, from the records that a search has found. The pages import this file, so it imports nothing. */
+/** Finds the partitions in which a key has a value, from the records that a search has found. The pages import this file, so it imports no code. */
+import type { SCHEMA_ID_HEADERS } from "../../schema/wire-format.ts";
+
+const KEY_ID_HEADER: (typeof SCHEMA_ID_HEADERS)["key"] = "__key_schema_id";
 
 export interface HeldKey {
   readonly partition: number;
   /** A key with a schema has other bytes for each schema id. */
   readonly keyBase64: string;
+  /** The header with the id of the key's schema. Without it, consumers and tables cannot decode the key of the tombstone. */
+  readonly headers?: readonly { readonly key: string; readonly valueBase64: string }[];
+}
+
+/** The part of a `HeldKey` that comes from the headers of its record. */
+export function pickKeyHeaders<Value>(
+  headers: readonly { readonly key: string; readonly value: Value | null }[],
+  toBase64: (value: Value) => string,
+): Pick<HeldKey, "headers"> {
+  const header = headers.findLast(({ key }) => key === KEY_ID_HEADER);
+  return header === undefined || header.value === null ? {} : { headers: [{ key: header.key, valueBase64: toBase64(header.value) }] };
 }
 
 export class KeyHolders {

@@ -1,5 +1,5 @@
 /** `weir topic empty` and `weir topic delete-key`. */
-import { mistake, Trouble, usage } from "../../../base/trouble.ts";
+import { escapeControls, mistake, Trouble, usage } from "../../../base/trouble.ts";
 import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import * as emptying from "../../../client/admin/topics/empty-topic.ts";
@@ -7,15 +7,15 @@ import { type ConsumedRecord, Consumer, EARLIEST, LATEST, readOffsets } from "..
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { Producer } from "../../../client/producer.ts";
 import { isOneOf, type KeyForm, listKeyForms, makeDecodedKeyTest } from "../../../client/records/key-filter.ts";
-import { explainUncompacted, KeyHolders } from "../../../client/records/key-holders.ts";
+import { explainUncompacted, KeyHolders, pickKeyHeaders } from "../../../client/records/key-holders.ts";
 import type { PlainDecoder } from "../../../client/records/plain-decoders.ts";
+import { isUndecoded } from "../../../client/registry/record-codec.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import { confirm, isInteractive } from "../../confirm.ts";
 import { lossNotAccepted, renderJson, renderLines } from "../../output.ts";
 import { makeProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { checkRowLosses } from "../outcomes.ts";
-import { decodeWith } from "../schemas/decode-records.ts";
 import { openCodec } from "../schemas/open-registry.ts";
 
 const POLL_MS = 500;
@@ -69,8 +69,10 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
   const otherForms = listKeyForms(key, "auto") as KeyForm[];
   let otherDecoder: PlainDecoder | undefined;
   for await (const { records, isStable } of readAll(client, topic)) {
-    for (const { partition, key, value } of await select(records))
-      holders.add({ partition, keyBase64: key!.toBase64() }, value === null, isStable);
+    for (const { partition, key, value, headers } of await select(records)) {
+      const held = { partition, keyBase64: key!.toBase64(), ...pickKeyHeaders(headers, (bytes) => bytes.toBase64()) };
+      holders.add(held, value === null, isStable);
+    }
     otherDecoder ??= otherForms.find((form) => records.some(({ key }) => key !== null && isOneOf([form], key)))?.decoder;
   }
   if (!holders.isSeen) {
@@ -89,9 +91,10 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
   const addon = loadAddon();
   const crc32c = (bytes: Uint8Array, start: number, end: number) => addon.crc32c(bytes, start, end);
   const producer = new Producer({ client, topic: name, acks: -1, isIdempotent: true, codec: 0, blocks: addon, crc32c });
-  for (const { partition, keyBase64 } of tombstones) {
+  for (const { partition, keyBase64, headers: given = [] } of tombstones) {
+    const headers = given.map(({ key, valueBase64 }) => ({ key, value: Uint8Array.fromBase64(valueBase64) }));
     const timestamp = BigInt(Math.floor(client.options.clock.wallMs()));
-    if (!dryRun) await producer.send(partition, [{ key: Uint8Array.fromBase64(keyBase64), value: null, timestamp }]);
+    if (!dryRun) await producer.send(partition, [{ key: Uint8Array.fromBase64(keyBase64), value: null, headers, timestamp }]);
     // A later failure must not hide what was written.
     if (output === "table") await print(`${dryRun ? "would write" : "wrote"} a tombstone to partition ${partition} of topic ${name}\n`);
   }
@@ -109,10 +112,20 @@ function makeSelection(session: BrokerSession, topic: string, text: string, deco
     if ("problem" in forms) throw usage(`the key ${forms.problem}`, "correct it, or choose another --key-decoder");
     return async (records) => records.filter(({ key }) => key !== null && isOneOf(forms, key));
   }
-  const [decode, isKey] = [decodeWith(openCodec(session), topic, true, session.warn), makeDecodedKeyTest(text)];
+  const [codec, isKey] = [openCodec(session), makeDecodedKeyTest(text)];
   return async (records) => {
-    const keys = await decode("key", records, "searched");
-    return records.filter((_, at) => keys[at] !== undefined && isKey(keys[at].json));
+    const keys = await codec.decode(topic, "key", records);
+    return records.filter(({ partition, offset, key }, at) => {
+      const result = keys[at]!;
+      if (result.kind !== "problem" || !isUndecoded(result, key)) return result.kind === "decoded" && isKey(result.json);
+      if (result.outage !== undefined) throw result.outage;
+      throw new Trouble({
+        code: "not-decoded",
+        message: `nothing was written, because the key at partition ${partition}, offset ${offset} cannot be decoded, and may be this one: ${escapeControls(result.problem)}`,
+        remedy: "name the bytes of the key with --key-decoder hex",
+        retryable: false,
+      });
+    });
   };
 }
 

@@ -1,8 +1,8 @@
 /** Searches all partitions for a key, and writes a tombstone to each that has it. The search is paged, so it has a broker's limits for reads. */
 import { useEffect, useState } from "preact/hooks";
-import { explainUncompacted, type HeldKey, KeyHolders } from "../../../client/records/key-holders.ts";
+import { explainUncompacted, type HeldKey, KeyHolders, pickKeyHeaders } from "../../../client/records/key-holders.ts";
 import { decodePlain, PLAIN_DECODERS, type PlainDecoder } from "../../../client/records/plain-decoders.ts";
-import type { RecordPage } from "../../api/records/record-schemas.ts";
+import type { Bytes, RecordPage } from "../../api/records/record-schemas.ts";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
 import { ApiError, api, FormDialog, formatCount, Notice, type Query, Select, TextField, toast, toSentence } from "../kit/kit.ts";
 import { nameDecoder } from "../messages/decoder-bar.tsx";
@@ -15,6 +15,8 @@ const DECODERS = [...PLAIN_DECODERS.map((name) => [name, nameDecoder(name)] as c
 const SEARCH = { filterType: "key", allPartitions: true, cut: true, limit: 500, scanMs: 500 };
 const QUOTA_WAIT_MS = 1000;
 const NAMED_PARTITIONS = 20;
+
+const toBase64 = (bytes: Bytes): string => decodePlain(toBytes(bytes), "base64").text;
 
 async function findKey(topic: string, text: string, decoder: KeyDecoder, signal: AbortSignal, onScanned: (records: number) => void) {
   const hasSchema = decoder === "schema";
@@ -30,9 +32,9 @@ async function findKey(topic: string, text: string, decoder: KeyDecoder, signal:
       if (page === undefined) continue;
       if (page.skipped.length > 0 || (hasSchema && page.scanned.undecoded))
         throw new Error("some records cannot be read or decoded, so the key may be missed. Nothing was written");
-      for (const { partition, key, value, decodedKey } of page.records) {
+      for (const { partition, key, value, headers, decodedKey } of page.records) {
         if (key === null || (hasSchema && decodedKey?.json === undefined)) continue;
-        holders.add({ partition, keyBase64: decodePlain(toBytes(key), "base64").text }, value === null, isStable);
+        holders.add({ partition, keyBase64: toBase64(key), ...pickKeyHeaders(headers, toBase64) }, value === null, isStable);
       }
       onScanned(page.scanned.records);
       if (page.remaining === "0") return page;

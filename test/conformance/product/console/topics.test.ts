@@ -371,3 +371,21 @@ check("emptying needs DELETE and spares internal topics and schemas, and the pol
   expect((await call("POST /topics/_schemas/empty", {})).body.code).toBe("policy-violation");
   expect((await must<TopicDetail>("GET /topics/_schemas")).allowed).toMatchObject({ empty: false, delete: false, write: false });
 });
+
+check("a tombstone keeps the header with its key's schema id, and a key that cannot be decoded ends the search", async () => {
+  await must("POST /topics", { name: "typed", partitions: 1, settings: { "cleanup.policy": "compact" } });
+  const producer = kafka().producer();
+  await producer.connect();
+  // The test above has registered the schema "string" with the id 1.
+  const [key, id] = [Buffer.from("\x02a"), Buffer.from([0, 0, 0, 0, 1])];
+  await producer.send({ topic: "typed", messages: [{ key, value: "1", headers: { __key_schema_id: id, other: "x" } }] });
+  await run("topic delete-key typed a --key-decoder schema");
+  const tombstone = JSON.parse(await run("consume typed --from 1 --until-end --format json"));
+  expect(tombstone).toMatchObject({ key: "\x02a", value: null, headers: [{ key: "__key_schema_id", value: id.toString() }] });
+  await producer.send({ topic: "typed", messages: [{ key: Buffer.from("\0\0\0\0\x09\x02a"), value: "1" }] });
+  await producer.disconnect();
+  expect(await attempt("topic delete-key typed a --key-decoder schema")).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining("offset 2 cannot be decoded"),
+  });
+});
