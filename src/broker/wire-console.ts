@@ -67,7 +67,7 @@ export function wireConsole(
   });
   const toProxy = serve("http", answerRefusal, async () => {
     const { makeProxyApp } = await import("../console/rest-proxy/proxy-app.ts");
-    return makeProxyApp(services, makeLoginParts("http", FLEET_PENDING_LOGINS), stopGate.closed);
+    return makeProxyApp(services, makeLoginParts("http", FLEET_PENDING_LOGINS), stopGate);
   });
   const choose = (request: Request): HttpHandler => {
     if (isForRegistry(request, "http")) return toRegistry;

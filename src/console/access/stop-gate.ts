@@ -8,7 +8,7 @@ export class StopGate {
   readonly closed: AbortSignal;
   readonly #clock: Clock;
   readonly #closing = new AbortController();
-  readonly #changes = new Set<Promise<Response>>();
+  readonly #changes = new Set<Promise<unknown>>();
   #finished: Promise<void> | undefined;
 
   constructor(clock: Clock, serverClosed: AbortSignal) {
@@ -30,6 +30,16 @@ export class StopGate {
       this.closed.removeEventListener("abort", refuse);
       this.#changes.delete(answered);
     }
+  }
+
+  /** For a change that goes on after its response has begun. `close` waits until the returned function is called. */
+  hold(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#changes.add(promise);
+    return () => {
+      this.#changes.delete(promise);
+      resolve();
+    };
   }
 
   /** Resolves when the open changes are answered, or `withinMs` after the first call. */

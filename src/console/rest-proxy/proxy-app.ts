@@ -11,6 +11,7 @@ import { type LoginParts, Logins } from "../access/logins.ts";
 import { Places } from "../access/places.ts";
 import { answerRefusal, protect, toProxyType } from "../access/refusal.ts";
 import { getRecordsBodyBytes, readBody } from "../access/request-body.ts";
+import type { StopGate } from "../access/stop-gate.ts";
 import { RecordLimits, throttled } from "../api/records/record-limits.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpCaller } from "../http-authenticator.ts";
@@ -38,8 +39,7 @@ interface Admission {
 
 type Env = ProxyEnv & { readonly Bindings: Admission };
 
-/** `closed` aborts when the broker drains or is fenced. */
-export function makeProxyApp(services: ConsoleServices, parts: LoginParts, closed: AbortSignal): HttpHandler {
+export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopGate: StopGate): HttpHandler {
   const { config, clock } = services;
   const logins = new Logins(services, parts);
   const foreignPages = new ForeignPages(config, parts.listener, "the REST Proxy API");
@@ -86,10 +86,12 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, close
       },
       openStream() {
         places.push(streams.take(who));
+        // The records of a write that has begun must get their reports.
+        places.push(stopGate.hold());
         isStream = true;
         request.signal.addEventListener("abort", onEnd, { signal: ended.signal });
         if (request.signal.aborted) onEnd();
-        return { maxRecordBytes: maxBytes, signal: AbortSignal.any([closed, ended.signal]), release, onEnd };
+        return { maxRecordBytes: maxBytes, signal: AbortSignal.any([stopGate.closed, ended.signal]), release, onEnd };
       },
     };
     try {
