@@ -1,4 +1,4 @@
-/** The produce routes of API v2. Those of v1 have the same bodies. If one record is invalid, none is stored. */
+/** The produce routes of API v2. Those of v1 have the same bodies. If one record cannot be encoded, none is stored. */
 import { Turns } from "../../base/turns.ts";
 import { printExactJson } from "../../schema/exact-json.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";

@@ -66,7 +66,7 @@ export async function writeRecords(call: ProxyCall, topic: TopicInfo, records: r
     principal: visitor.principal,
     topic,
     sequence: undefined,
-    skipsTooLarge: true,
+    skipsRejected: true,
   });
   await writer.write(placed);
   const errors = new Map([...new Set(writer.failures.values())].map((failure) => [failure, toProxyError(failure, services)]));

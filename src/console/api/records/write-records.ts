@@ -24,6 +24,8 @@ import type { RecordOutcome } from "./record-schemas.ts";
 const TIMEOUT_MS = 10_000;
 const MAX_THROTTLE_WAIT_MS = 2000;
 const PARTITIONS_AT_ONCE = 16;
+/** Of one batch, without its invalid records. The leader may name only the first of thousands. */
+const MAX_RESENDS = 16;
 
 export interface PlacedRecord extends RecordInput {
   /** In the request. */
@@ -45,8 +47,15 @@ export interface WriteOrder {
   readonly topic: TopicInfo;
   /** With it, all records are of one partition and become one batch. */
   readonly sequence: Sequence | undefined;
-  /** A record that is too large does not stop the later ones, as with Kafka's producers. */
-  readonly skipsTooLarge?: boolean;
+  /** A record that is too large or invalid fails alone, and does not stop the others. */
+  readonly skipsRejected?: boolean;
+}
+
+interface Attempts {
+  count: number;
+  mayBeStored: boolean;
+  /** The records that the leader has named as invalid, by their index in the batch. */
+  readonly invalid: Map<number, Trouble>;
 }
 
 export class RecordWriter {
@@ -78,7 +87,7 @@ export class RecordWriter {
     return true;
   }
 
-  async #writeBatch(records: readonly PlacedRecord[]): Promise<boolean> {
+  async #writeBatch(records: readonly PlacedRecord[], resends = 0): Promise<boolean> {
     const { services, limits, kafka, principal, sequence } = this.#order;
     const throttleMs = limits.getThrottleMs(principal);
     if (throttleMs > MAX_THROTTLE_WAIT_MS) return this.#fail(records, "not-stored", throttled(throttleMs));
@@ -86,7 +95,7 @@ export class RecordWriter {
     if (this.#turns.isOver) await this.#turns.next();
     const { partition } = records[0]!;
     const batch = buildBatch({ records, ...sequence }, services.crc32c);
-    const attempts = { count: 0, mayBeStored: false };
+    const attempts: Attempts = { count: 0, mayBeStored: false, invalid: new Map() };
     try {
       const { baseOffset, logAppendTimeMs } = await kafka.retrying(() => this.#send(partition, batch, attempts));
       for (const [at, { index }] of records.entries())
@@ -95,17 +104,22 @@ export class RecordWriter {
       return true;
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
+      const others = records.filter((_, at) => !attempts.invalid.has(at));
+      if (this.#order.skipsRejected === true && others.length < records.length) {
+        for (const [at, failure] of attempts.invalid) this.#fail(records.slice(at, at + 1), "not-stored", failure);
+        return others.length === 0 || (resends < MAX_RESENDS && this.#writeBatch(others, resends + 1));
+      }
       const isTooLarge = error.code === "message-too-large";
       if (!isTooLarge || records.length === 1 || sequence !== undefined) {
         this.#fail(records, attempts.mayBeStored ? "unknown" : "not-stored", error);
-        return isTooLarge && this.#order.skipsTooLarge === true;
+        return isTooLarge && this.#order.skipsRejected === true;
       }
       const half = records.length >> 1;
       return this.#writeInOrder([records.slice(0, half), records.slice(half)]);
     }
   }
 
-  async #send(partition: number, batch: Uint8Array, attempts: { count: number; mayBeStored: boolean }) {
+  async #send(partition: number, batch: Uint8Array, attempts: Attempts) {
     const { kafka, limits, principal, sequence } = this.#order;
     const { name } = this.#order.topic;
     const topic = attempts.count++ === 0 ? this.#order.topic : (await kafka.topics([name]))[0];
@@ -121,11 +135,10 @@ export class RecordWriter {
       const message = `broker ${leaderId} did not confirm the records for ${name}-${partition}, and may have stored them`;
       throw new Trouble({ code: "outcome-unknown", message, retryable: sequence !== undefined });
     }
-    expectNone(
-      result.errorCode,
-      task(`records were not written to ${name}-${partition}`, `write to topic ${name}`, ["WRITE", "topic", name]),
-      result.errorMessage,
-    );
+    const writing = task(`records were not written to ${name}-${partition}`, `write to topic ${name}`, ["WRITE", "topic", name]);
+    for (const { batchIndex, batchIndexErrorMessage } of result.recordErrors)
+      attempts.invalid.set(batchIndex, kafkaTrouble(result.errorCode, writing, batchIndexErrorMessage));
+    expectNone(result.errorCode, writing, result.errorMessage);
     return result;
   }
 

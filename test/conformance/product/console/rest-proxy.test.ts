@@ -111,6 +111,23 @@ check("a record that is too large fails alone, and sets the status only if no ot
   expect(await v2("small", "json", { records: [large] })).toMatchObject(failure(413, 413));
 });
 
+check("a record that the topic rejects fails alone, with its own reason", async () => {
+  await create("checked", 1, { "weir.schema.check": "refuse", "cleanup.policy": "compact" });
+  await send("/registry/subjects/checked-value/versions", { schemaType: "JSON", schema: SCHEMAS.jsonschema });
+  const record = (id: unknown, key: string | null = "k") => ({ key: { type: "STRING", data: key }, value: { type: "JSON", data: { id } } });
+  const records = [record(1), record("x"), record(2), record(3, null), record(4), record("y")];
+  const { all } = await send(v3Path("checked"), records.map((each) => JSON.stringify(each)).join(""));
+  const [wrong, keyless] = [failure(400, 400, "must be integer").body, failure(400, 400, "key").body];
+  expect(all).toMatchObject([{ offset: 0 }, wrong, { offset: 1 }, keyless, { offset: 2 }, wrong]);
+  expect(valuesOf(await http.read("checked"))).toEqual(['{"id":1}', '{"id":2}', '{"id":4}']);
+});
+
+check("a batch is not sent again for each of its invalid records", async () => {
+  await create("schemaless", 1, { "weir.schema.check": "refuse" });
+  const { status, body } = await v2("schemaless", "json", { records: Array(100).fill({ value: 1 }) });
+  expect([status, body.offsets[0], body.offsets[99]]).toMatchObject([400, { error_code: 1 }, { error_code: 2 }]);
+});
+
 check("v3 stores the partition, the headers and the time of a record", async () => {
   await Promise.all([create("full", 3), create("stamped", 1, { "message.timestamp.type": "LogAppendTime" })]);
   const record = {
