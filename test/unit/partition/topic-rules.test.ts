@@ -1,7 +1,7 @@
 /** What partitions read of a topic's configurations, and when they read it again. */
 import { expect, test } from "bun:test";
 import { LiveConfig } from "../../../src/config/live-config.ts";
-import { readTopicTable } from "../../../src/config/tables/topic-table.ts";
+import { readSchemaChoice, readTopicTable } from "../../../src/config/tables/topic-table.ts";
 import { TOPIC_MEANINGS } from "../../../src/config/topic-meanings.ts";
 import { TOPIC_SETTINGS } from "../../../src/config/topic-settings.ts";
 import { getHomeZone } from "../../../src/metadata/balance/home-zone.ts";
@@ -34,12 +34,16 @@ test("the configurations that are said to act are those that partitions, the bal
     const configs = new WatchedMap([
       ["compression.type", codec],
       ["weir.table", "append"],
+      ["weir.table.key.schema", "k"],
+      ["weir.table.value.schema", "v"],
     ]);
     new TopicRulesCache(fakeConfig()).get(topic(configs));
     isTopicPinned({ configs });
     getHomeZone({ configs });
     takesLetters(topic(configs));
     readTopicTable(topic(configs));
+    readSchemaChoice(configs, "key");
+    readSchemaChoice(configs, "value");
     isRegistryTopic({ name: SCHEMAS_TOPIC, configs });
     for (const name of configs.asked) asked.add(name);
   }
