@@ -55,7 +55,7 @@ export function findProducedTopic(image: ImageView, { name, topicId }: TopicProd
  * broker has: the client is told to ask again, and keeps what it knows.
  */
 export function codeForEpoch(errorCode: number, requestedEpoch: number, view: PartitionView | undefined): number {
-  const isBehind = errorCode === ErrorCodes.NOT_LEADER_OR_FOLLOWER && view !== undefined && requestedEpoch > view.term;
+  const isBehind = errorCode === ErrorCodes.NOT_LEADER_OR_FOLLOWER && view !== undefined && requestedEpoch > view.leaderEpoch;
   return isBehind ? ErrorCodes.UNKNOWN_LEADER_EPOCH : errorCode;
 }
 

@@ -199,13 +199,13 @@ function listParts(
     const own = references.filter((reference) => reference.storedTopicId === topicId && reference.partition === partition);
     const place = { topic: image.getTopicById(topicId)?.name ?? topicId, partition };
     for (let number = firstBlock; number < firstBlock + blockCount; number += 1) {
-      const { baseOffset, endOffset, term, batchCount, storedBytes, rawBytes } = index.getBlock(number);
+      const { baseOffset, endOffset, leaderEpoch, batchCount, storedBytes, rawBytes } = index.getBlock(number);
       parts.push({
         ...place,
         part: "block",
         baseOffset,
         endOffset,
-        leaderEpoch: term,
+        leaderEpoch: leaderEpoch,
         batches: batchCount,
         storedBytes,
         rawBytes,

@@ -12,7 +12,7 @@ import { type StreamId, streamKey } from "../storage/types.ts";
 import { keyPrefixAt, yieldedKey } from "../storage/upload/object-keys.ts";
 
 export interface NewBatch {
-  /** The builder keeps it, and writes offset and term into it. */
+  /** The builder keeps it, and writes offset and leader epoch into it. */
   readonly bytes: Uint8Array;
   readonly baseOffset: number;
   readonly lastOffset: number;
@@ -30,7 +30,7 @@ export interface SegmentBuilderOptions {
 
 interface Section {
   readonly stream: StreamId;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly blocks: NewBatch[][];
   lastBlockBytes: number;
 }
@@ -48,22 +48,22 @@ export class SegmentBuilder {
     this.#options = options;
   }
 
-  /** The batches of a partition follow its committed end without a hole. `term` is the partition's. */
-  async add({ topicId, partition }: StreamId, term: number, batch: NewBatch): Promise<void> {
+  /** The batches of a partition follow its committed end without a hole. `leaderEpoch` is the partition's. */
+  async add({ topicId, partition }: StreamId, leaderEpoch: number, batch: NewBatch): Promise<void> {
     const stream = { topicId, partition };
     const section = this.#sections.getOrInsertComputed(streamKey(stream), () => ({
       stream,
-      term,
+      leaderEpoch,
       blocks: [],
       lastBlockBytes: BLOCK_TARGET_BYTES,
     }));
-    assert(section.term === term, "a partition has one term here");
+    assert(section.leaderEpoch === leaderEpoch, "a partition has one leader epoch here");
     if (section.lastBlockBytes >= BLOCK_TARGET_BYTES) {
       section.blocks.push([]);
       section.lastBlockBytes = 0;
       this.#blockCount += 1;
     }
-    patchOffsetAndEpoch(batch.bytes, batch.baseOffset, term);
+    patchOffsetAndEpoch(batch.bytes, batch.baseOffset, leaderEpoch);
     section.blocks.at(-1)!.push(batch);
     section.lastBlockBytes += batch.bytes.length;
     this.#sizeBytes += batch.bytes.length;
@@ -80,7 +80,11 @@ export class SegmentBuilder {
     const { store, crc32c, writer, nonce } = this.#options;
     const built = Array.from(this.#sections.values(), (section) => ({
       range: toRange(section),
-      section: { stream: section.stream, blocks: section.blocks.map((batches) => toBlock(batches, section.term)), checkpoint: undefined },
+      section: {
+        stream: section.stream,
+        blocks: section.blocks.map((batches) => toBlock(batches, section.leaderEpoch)),
+        checkpoint: undefined,
+      },
     }));
     this.#sections.clear();
     [this.#sizeBytes, this.#blockCount] = [0, 0];
@@ -113,11 +117,11 @@ function measure(batches: readonly NewBatch[]) {
   };
 }
 
-function toRange({ stream, term, blocks }: Section): CommittedRangeRecord {
-  return { ...stream, term, ...measure(blocks.flat()), hasCheckpoint: false };
+function toRange({ stream, leaderEpoch, blocks }: Section): CommittedRangeRecord {
+  return { ...stream, leaderEpoch, ...measure(blocks.flat()), hasCheckpoint: false };
 }
 
-function toBlock(batches: readonly NewBatch[], term: number): FinishedBlock {
+function toBlock(batches: readonly NewBatch[], leaderEpoch: number): FinishedBlock {
   const { sizeBytes, ...span } = measure(batches);
   const block = DataBlock.create(batches.length, sizeBytes);
   for (const [index, { bytes, baseOffset, lastOffset, maxTimestampMs }] of batches.entries()) {
@@ -129,7 +133,7 @@ function toBlock(batches: readonly NewBatch[], term: number): FinishedBlock {
     stored: block.bytes,
     codec: CODEC_NONE,
     rawBytes: block.bytes.length,
-    term,
+    leaderEpoch,
     maxTimestampBaseOffset,
     batchCount: batches.length,
   };

@@ -17,7 +17,7 @@ export function wireRelay(parts: ServingParts, cluster: Cluster): Relay | undefi
     brokerEpoch: metadata.brokerEpoch,
     topicRules: owned.topicRules,
     isDown: (nodeId) => cluster.admin.isDown(nodeId),
-    renewTerms: (partitions) => cluster.moves.renew(partitions),
+    renewLeaderEpochs: (partitions) => cluster.moves.renew(partitions),
     countWork: (bytes) => cluster.countRelayed(bytes, 1),
   });
 }

@@ -35,11 +35,11 @@ export function mayBalance(draft: ImageDraft, handed: HandedPartition, toNodeId:
 }
 
 /** A return to the broker that a client has assigned does not count. */
-function leavesHome(draft: ImageDraft, { topicId, partition, term }: HandedPartition, target: BrokerState): boolean {
+function leavesHome(draft: ImageDraft, { topicId, partition, leaderEpoch }: HandedPartition, target: BrokerState): boolean {
   const topic = draft.getTopic(topicId)!;
   const zone = getHomeZone(topic);
   if (zone === undefined || target.rack === zone || draft.getBroker(topic.partitions[partition]!.ownerNodeId)?.rack !== zone) return false;
-  return listHeldZones(draft).has(zone) && getAssignment(draft, topicId, partition, term).replicas?.[0] !== target.nodeId;
+  return listHeldZones(draft).has(zone) && getAssignment(draft, topicId, partition, leaderEpoch).replicas?.[0] !== target.nodeId;
 }
 
 export function pinOwn(editor: Editor, { partitions, untilMs }: Extract<Change, { kind: "pin" }>, walId: string): ChangeOutcome {

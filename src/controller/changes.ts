@@ -84,7 +84,7 @@ export interface TakeoverClaim {
 export interface HandedPartition {
   readonly topicId: string;
   readonly partition: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   /** Its last offset + 1, which must be committed: nothing of the partition may lie in a WAL. */
   readonly endOffset: number;
   /** In bytes a second. Placement weighs the partition by it. */
@@ -93,7 +93,7 @@ export interface HandedPartition {
 
 /**
  * Who has asked for a move to a named broker. `nowMs` and `pinUntilMs` are wall times of the owner. With "renewal", from cluster format 8
- * on, the owner keeps the partitions under their next term.
+ * on, the owner keeps the partitions under their next leader epoch.
  */
 export type MoveCause =
   | { readonly kind: "renewal" }

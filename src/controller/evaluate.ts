@@ -39,7 +39,7 @@ import {
   type UncleanedRelease,
 } from "./changes.ts";
 import { findForkError, TABLE_NAME_TAKEN } from "./fork-check.ts";
-import { editLinks, forgetLinkedTopic, noteLostWal, raiseFirstTerms, restoreLinkedTopic } from "./links/link-rules.ts";
+import { editLinks, forgetLinkedTopic, noteLostWal, raiseFirstLeaderEpochs, restoreLinkedTopic } from "./links/link-rules.ts";
 import { pageIn, pageOut, refuseUsedKey } from "./page-rules.ts";
 import { type IsAbsent, type Loads, PartitionPlacer } from "./placement/placement.ts";
 import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
@@ -233,7 +233,7 @@ export class Evaluation implements DraftEditor {
     if (excess !== undefined) return topicOutcome("limit-exceeded", excess);
     for (const record of noteGrowth(topic, totalCount)) this.add(record);
     this.add({ type: "partitions-added", topicId, placements: this.#place(added, asker, getHomeZone(topic), owners, topicId) });
-    raiseFirstTerms(this, topicId, totalCount - added);
+    raiseFirstLeaderEpochs(this, topicId, totalCount - added);
     // The asker may have planned for another number of new partitions.
     const lists = assignments?.length === added ? assignments : [];
     for (const record of assignmentRecords(topicId, totalCount - added, lists)) this.add(record);
@@ -253,22 +253,25 @@ export class Evaluation implements DraftEditor {
     assert(owner.walId === walId, `broker ${nodeId} is given a partition for WAL ${walId}, but has WAL ${owner.walId}`);
   }
 
-  /** Every change of owner takes the next term, which fences the commits of the former owner. */
+  /** Every change of owner takes the next leader epoch, which fences the commits of the former owner. */
   #changeOwner(topicId: string, index: number, nodeId: number, walId: string): void {
     const read = (): PartitionState => this.draft.getTopic(topicId)!.partitions[index]!;
     const before = read();
     this.#assertMayOwn(nodeId, walId);
     assert(walId !== before.ownerWalId, `${topicId}-${index} is moved to WAL ${walId}, on which it depends already`);
-    this.add({ type: "partition-owner", topicId, partition: index, nodeId, walId, term: before.term + 1 });
+    this.add({ type: "partition-owner", topicId, partition: index, nodeId, walId, leaderEpoch: before.leaderEpoch + 1 });
     notePin(this, topicId, index, undefined);
     const after = read();
-    assert(after.term > before.term, `the new owner of ${topicId}-${index} has term ${after.term} after ${before.term}`);
+    assert(
+      after.leaderEpoch > before.leaderEpoch,
+      `the new owner of ${topicId}-${index} has leader epoch ${after.leaderEpoch} after ${before.leaderEpoch}`,
+    );
     assert(after.committedEndOffset === before.committedEndOffset, `a change of owner moved the committed end of ${topicId}-${index}`);
   }
 
   /**
-   * Per range: "accepted" when topic and term are current, the asker's WAL is the owner's, and the base equals the committed end; "gone" when the topic is
-   * deleted or owned otherwise. A base elsewhere means that a writer lost count: refused, and nothing is changed.
+   * Per range: "accepted" when topic and leader epoch are current, the asker's WAL is the owner's, and the base equals the committed end;
+   * "gone" when the topic is deleted or owned otherwise. A base elsewhere means that a writer lost count: refused, and nothing is changed.
    */
   #commitObject(change: Extract<Change, { kind: "commit-object" }>, asker: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, walId, ranges } = change;
@@ -294,7 +297,7 @@ export class Evaluation implements DraftEditor {
     for (const range of ranges) {
       const { topicId, partition: index } = range.stream;
       const partition = this.draft.getTopic(topicId)?.partitions[index];
-      const isOwned = partition !== undefined && partition.term === range.term && partition.ownerWalId === walId;
+      const isOwned = partition !== undefined && partition.leaderEpoch === range.leaderEpoch && partition.ownerWalId === walId;
       accepted.push(isOwned);
       if (!isOwned) continue;
       const end = ends.get(partition) ?? partition.committedEndOffset;
@@ -305,16 +308,25 @@ export class Evaluation implements DraftEditor {
         );
       }
       ends.set(partition, range.endOffset);
-      const { term, baseOffset, endOffset, maxTimestampMs, hasCheckpoint } = range;
-      records.push({ topicId, partition: index, term, baseOffset, endOffset, maxTimestampMs, sizeBytes: range.sizeBytes, hasCheckpoint });
+      const { leaderEpoch, baseOffset, endOffset, maxTimestampMs, hasCheckpoint } = range;
+      records.push({
+        topicId,
+        partition: index,
+        leaderEpoch,
+        baseOffset,
+        endOffset,
+        maxTimestampMs,
+        sizeBytes: range.sizeBytes,
+        hasCheckpoint,
+      });
     }
     this.add({ type: "object-committed", objectKey, sizeBytes, nodeId: asker.nodeId, walId, walCommitted, ranges: records });
     return { kind: "ranges", accepted };
   }
 
   /**
-   * Owner and term do not matter: what is copied is committed, and the same wherever it lies. Each partition is judged by itself, so that retention, a deleted topic
-   * or another replacement costs only what it concerns.
+   * Owner and leader epoch do not matter: what is copied is committed, and the same wherever it lies. Each partition is judged by itself,
+   * so that retention, a deleted topic or another replacement costs only what it concerns.
    */
   #replaceRanges(change: Extract<Change, { kind: "replace-ranges" }>, { nodeId, walId }: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, replacedAtMs, replacements, cleaning: compaction } = change;
@@ -378,9 +390,9 @@ export class Evaluation implements DraftEditor {
     return found?.object.key === objectKey && found.baseOffset === range.baseOffset;
   }
 
-  #advanceLogStart({ topicId, partition: index, term, offset, releaseBelow }: LogStart, asker: BrokerState): boolean {
+  #advanceLogStart({ topicId, partition: index, leaderEpoch, offset, releaseBelow }: LogStart, asker: BrokerState): boolean {
     const partition = this.draft.getTopic(topicId)?.partitions[index];
-    if (partition === undefined || partition.term !== term || partition.ownerNodeId !== asker.nodeId) return false;
+    if (partition === undefined || partition.leaderEpoch !== leaderEpoch || partition.ownerNodeId !== asker.nodeId) return false;
     if (offset > partition.logStartOffset) this.add({ type: "log-start-offset", topicId, partition: index, offset });
     const now = this.draft.getTopic(topicId)!.partitions[index]!;
     const releasable = Math.min(releaseBelow, now.logStartOffset);
@@ -448,15 +460,22 @@ export class Evaluation implements DraftEditor {
     return { kind: "done" };
   }
 
-  /** Nothing above the committed end exists then, in no WAL: the next owner begins with an empty log under the next term. */
+  /** Nothing above the committed end exists then, in no WAL: the next owner begins with an empty log under the next leader epoch. */
   #handOver(handed: HandedPartition, { toNodeId, cause }: Extract<Change, { kind: "hand-over" }>, asker: BrokerState): boolean {
-    const { topicId, partition: index, term, endOffset } = handed;
+    const { topicId, partition: index, leaderEpoch, endOffset } = handed;
     const partition = this.draft.getTopic(topicId)?.partitions[index];
-    if (partition === undefined || partition.term !== term || partition.ownerWalId !== asker.walId) return false;
+    if (partition === undefined || partition.leaderEpoch !== leaderEpoch || partition.ownerWalId !== asker.walId) return false;
     if (partition.committedEndOffset !== endOffset) return false;
     assert(partition.ownerNodeId === asker.nodeId, `broker ${asker.nodeId} hands over a partition of broker ${partition.ownerNodeId}`);
     if (cause?.kind === "renewal") {
-      this.add({ type: "partition-owner", topicId, partition: index, nodeId: asker.nodeId, walId: asker.walId, term: term + 1 });
+      this.add({
+        type: "partition-owner",
+        topicId,
+        partition: index,
+        nodeId: asker.nodeId,
+        walId: asker.walId,
+        leaderEpoch: leaderEpoch + 1,
+      });
       return true;
     }
     if (cause?.kind === "balancer" && !mayBalance(this.draft, handed, toNodeId, cause.nowMs)) return false;
@@ -479,7 +498,7 @@ export class Evaluation implements DraftEditor {
     return { kind: "done" };
   }
 
-  /** Every partition that depends on `fromWalId`: it begins again at its committed end, under the next term. */
+  /** Every partition that depends on `fromWalId`: it begins again at its committed end, under the next leader epoch. */
   moveToWal(fromWalId: string, nodeId: number, walId: string): void {
     this.#reassign(fromWalId, () => ({ nodeId, walId }));
   }

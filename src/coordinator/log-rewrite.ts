@@ -241,12 +241,15 @@ export class LogRewrite<Item extends StateRecord> {
   async #moveStart(offset: number, writtenEnd: number): Promise<boolean> {
     const { clock, metadata } = this.#shared.options;
     const { log } = this.#log;
-    const { topicId, partition, term } = log;
+    const { topicId, partition, leaderEpoch } = log;
     // Nothing that segment objects hold is given up for what only the WAL holds.
     while (!this.#log.isClosed && log.stream.committedEndOffset < writtenEnd) await clock.sleep(LOOK_EVERY_MS);
     while (!this.#log.isClosed) {
       try {
-        const [isAccepted] = await metadata.advanceLogStarts([{ topicId, partition, term, offset, releaseBelow: 0 }], ADVANCE_DEADLINE_MS);
+        const [isAccepted] = await metadata.advanceLogStarts(
+          [{ topicId, partition, leaderEpoch, offset, releaseBelow: 0 }],
+          ADVANCE_DEADLINE_MS,
+        );
         return isAccepted === true && !this.#log.isClosed;
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;

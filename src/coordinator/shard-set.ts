@@ -138,7 +138,7 @@ export class ShardSet<Shard extends LogShard> {
     if (this.#isClosed) return "not-available";
     const topic = metadata.image.getTopic(topicName);
     if (topic === undefined) return "not-coordinator";
-    if (ownership.termOf(topic.topicId, partition) === undefined) return "not-coordinator";
+    if (ownership.leaderEpochOf(topic.topicId, partition) === undefined) return "not-coordinator";
     const known = this.#shards.get(partition);
     if (known !== undefined && !known.isServing) this.#unload(known, "its partition log was closed");
     const shard = this.#shards.get(partition) ?? (await this.#open(topic.topicId, partition));
@@ -202,7 +202,7 @@ export class ShardSet<Shard extends LogShard> {
     if (topic === undefined || this.#isClosed) return;
     for (let partition = 0; partition < topic.partitionCount; partition++) {
       if (this.#shards.has(partition) || this.#opening.has(partition)) continue;
-      if (ownership.termOf(topic.topicId, partition) === undefined) continue;
+      if (ownership.leaderEpochOf(topic.topicId, partition) === undefined) continue;
       const committedEnd = metadata.image.getPartition(topic.topicId, partition)?.committedEndOffset ?? 0;
       const open = partitions.find(topic.topicId, partition);
       const hasData = committedEnd > 0 || (open instanceof PartitionLog && open.logEndOffset > 0);
@@ -218,11 +218,11 @@ export class ShardSet<Shard extends LogShard> {
   }
 
   /** The registry was notified before: the logs of lost partitions are closed. */
-  #onOwnershipChange({ gained, newTerm }: OwnershipChange): void {
+  #onOwnershipChange({ gained, newLeaderEpoch }: OwnershipChange): void {
     if (this.#isClosed) return;
     for (const shard of [...this.#shards.values()]) if (!shard.isServing) this.#unload(shard, "its partition is no longer on this broker");
     const topicId = this.#options.metadata.image.getTopic(this.#options.topicName)?.topicId;
-    if (this.#isServing && [...gained, ...newTerm].some((id) => id.topicId === topicId)) this.loadOwned();
+    if (this.#isServing && [...gained, ...newLeaderEpoch].some((id) => id.topicId === topicId)) this.loadOwned();
   }
 
   /** Later requests are refused. */

@@ -32,9 +32,9 @@ export interface StateVersion {
   readonly createdMs: number;
 }
 
-/** The owner that holds the window. A restart keeps the term, so the broker epoch counts too. */
+/** The owner that holds the window. A restart keeps the leader epoch, so the broker epoch counts too. */
 export interface WindowHolder {
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly brokerEpoch: number;
 }
 
@@ -50,7 +50,7 @@ export interface ShareState extends StateChange, StateVersion {}
 
 export interface ShareSummary extends StateVersion {
   readonly startOffset: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   /** Offsets from the start on that are acknowledged or archived. */
   readonly finishedCount: number;
 }

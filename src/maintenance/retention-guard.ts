@@ -40,7 +40,8 @@ export class RetentionGuard {
     const retention = getRetention(config, configs);
     const isShortened = noted !== undefined && isShorter(retention, noted) && deletesMore(toLimits(noted));
     const hasGrown = noted === undefined || !isSameRetention(widen(noted, retention), noted);
-    if (isShortened || (hasGrown && ownership.termOf(topicId, 0) !== undefined)) this.#uses.push({ topicId, name, retention, isShortened });
+    if (isShortened || (hasGrown && ownership.leaderEpochOf(topicId, 0) !== undefined))
+      this.#uses.push({ topicId, name, retention, isShortened });
   }
 
   /** Rejects with a Trouble. */

@@ -287,7 +287,7 @@ export class Retention {
     const trim: TopicTrim = { topic: topic.name, hasTimeLimit, partitions: 0, newestMs: undefined, blockedUntilMs: undefined };
     for (let partition = 0; partition < topic.partitionCount; partition++) {
       const view = metadata.image.getPartition(topic.topicId, partition);
-      if (view === undefined || ownership.termOf(topic.topicId, partition) === undefined) continue;
+      if (view === undefined || ownership.leaderEpochOf(topic.topicId, partition) === undefined) continue;
       const start = this.#plan(topic, partition, view, findings, trim, nowMs);
       if (start !== undefined) starts.push(start);
     }
@@ -319,6 +319,6 @@ export class Retention {
       assert(offset <= (limit ?? offset), "retention keeps what a table holds", offset, limit);
       assert(findCopy(this.#options.metadata.image, topicId) === undefined, "only its source moves the start of a copy", topic.name);
     } else if (releaseBelow < first.endOffset) return undefined;
-    return { topicId, partition, term: view.term, offset, releaseBelow };
+    return { topicId, partition, leaderEpoch: view.leaderEpoch, offset, releaseBelow };
   }
 }

@@ -62,7 +62,7 @@ export interface PartitionView {
   /** Only while it has no owner: the broker that had it last. */
   readonly offlineOwnerNodeId?: number;
   /** The leader epoch. Never falls. */
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
   /** Absent while log compaction has not been there. */
@@ -206,7 +206,7 @@ export type FeatureOutcome = "done" | "conflict";
 export interface LogStart {
   readonly topicId: string;
   readonly partition: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly offset: number;
   /** Ranges below it are dropped even when no checkpoint covers them: what they say of producers has expired. At most `offset`. */
   readonly releaseBelow: number;
@@ -237,7 +237,10 @@ export interface ClusterMetadata {
   updateFeatures(updates: readonly FeatureUpdate[], deadlineMs: number): Promise<FeatureOutcome>;
   /** Lets the cluster store what needs this format (`cluster-format.ts`), for ever. False: a registered broker runs a release that does not read it. */
   raiseFormat(level: number, deadlineMs: number): Promise<boolean>;
-  /** Per item: false when the partition is gone or owned under another term. A start below the present one changes nothing and is true. */
+  /**
+   * Per item: false when the partition is gone or owned under another leader epoch. A start below the present one changes nothing and is
+   * true.
+   */
   advanceLogStarts(starts: readonly LogStart[], deadlineMs: number): Promise<readonly boolean[]>;
   /** A fresh producer id, never given twice; ids come from blocks recorded in the log. */
   allocateProducerId(deadlineMs: number): Promise<number>;

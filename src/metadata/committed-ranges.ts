@@ -61,7 +61,7 @@ export class ImageCommittedRanges implements CommittedRangesPort {
 
   getOwner(stream: StreamId): StreamOwner | undefined {
     const partition = this.#partition(stream);
-    return partition === undefined ? undefined : { walId: partition.ownerWalId, term: partition.term };
+    return partition === undefined ? undefined : { walId: partition.ownerWalId, leaderEpoch: partition.leaderEpoch };
   }
 
   getCheckpoint(stream: StreamId): CheckpointPlace | undefined {

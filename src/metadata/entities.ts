@@ -36,7 +36,7 @@ export interface PartitionState {
   readonly ownerNodeId: number;
   /** The WAL that holds everything above the committed end. */
   readonly ownerWalId: string;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
   readonly ranges: RangeRun;
@@ -220,7 +220,7 @@ type FindObject = (objectNumber: number) => SegmentObject;
 function writePartition(w: ByteWriter, partition: PartitionState): void {
   w.varint(partition.ownerNodeId);
   w.string(partition.ownerWalId);
-  w.varint(partition.term);
+  w.varint(partition.leaderEpoch);
   w.varint(partition.logStartOffset);
   w.varint(partition.committedEndOffset);
   w.boolean(partition.checkpoint !== undefined);
@@ -234,7 +234,7 @@ export function readPartition(r: ByteReader, findObject: FindObject): PartitionS
   return {
     ownerNodeId: r.varint(),
     ownerWalId: r.sharedString(),
-    term: r.varint(),
+    leaderEpoch: r.varint(),
     logStartOffset: r.varint(),
     committedEndOffset: r.varint(),
     ranges: RangeRun.EMPTY,

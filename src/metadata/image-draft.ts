@@ -2,8 +2,9 @@
  * The next image while it is made: applies the records of one batch to an image, keeps the hash, and knows which topics changed. The controller
  * evaluates changes against a draft; readers replay batches through one. Both therefore run the same code, and the batch's hash proves it.
  *
- * Guards, asserted here because nothing may pass them, whoever wrote the record: a committed end never falls and never jumps, a term never falls, a
- * topic id names one topic for ever, WAL positions and producer ids only rise, an object is removed only without references.
+ * Guards, asserted here because nothing may pass them, whoever wrote the record: a committed end never falls and never jumps, a leader
+ * epoch never falls, a topic id names one topic for ever, WAL positions and producer ids only rise, an object is removed only without
+ * references.
  */
 
 import { assert } from "../base/assert.ts";
@@ -399,7 +400,7 @@ export class ImageDraft {
   }
 
   #addPartitions(topicId: string, placements: readonly Placement[]): void {
-    const empty = { term: 0, logStartOffset: 0, committedEndOffset: 0, ranges: RangeRun.EMPTY, checkpoint: undefined };
+    const empty = { leaderEpoch: 0, logStartOffset: 0, committedEndOffset: 0, ranges: RangeRun.EMPTY, checkpoint: undefined };
     const added = placements.flatMap(({ nodeId, walId, count }) => {
       addCount(this.#partitionCounts, walId, count);
       return Array.from({ length: count }, (): PartitionState => ({ ownerNodeId: nodeId, ownerWalId: walId, ...empty }));
@@ -407,13 +408,13 @@ export class ImageDraft {
     this.#topics.addPartitions(topicId, added);
   }
 
-  #setOwner({ topicId, partition: index, nodeId, walId, term }: RecordBodies["partition-owner"]): void {
+  #setOwner({ topicId, partition: index, nodeId, walId, leaderEpoch }: RecordBodies["partition-owner"]): void {
     const partition = this.#topics.requirePartition(topicId, index);
-    assert(term > partition.term, `term ${term} of ${topicId}-${index} after ${partition.term}`);
+    assert(leaderEpoch > partition.leaderEpoch, `leader epoch ${leaderEpoch} of ${topicId}-${index} after ${partition.leaderEpoch}`);
     assert(this.#wals.get(walId)?.nodeId === nodeId, `${topicId}-${index} is given to broker ${nodeId}, which has no WAL ${walId}`);
     addCount(this.#partitionCounts, partition.ownerWalId, -1);
     addCount(this.#partitionCounts, walId, 1);
-    this.#topics.setPartition(topicId, index, { ...partition, ownerNodeId: nodeId, ownerWalId: walId, term });
+    this.#topics.setPartition(topicId, index, { ...partition, ownerNodeId: nodeId, ownerWalId: walId, leaderEpoch });
   }
 
   #commitObject(record: RecordBodies["object-committed"]): void {
@@ -430,9 +431,9 @@ export class ImageDraft {
 
   /** Answers how many references to the object it made, and adds that of the older checkpoint to `released`. */
   #commitRange(object: SegmentObject, record: CommittedRangeRecord, released: Map<SegmentObject, number>): number {
-    const { topicId, partition: index, term, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
+    const { topicId, partition: index, leaderEpoch, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
     const partition = this.#topics.requirePartition(topicId, index);
-    assert(term === partition.term, "a commit has the term of its partition", topicId, index);
+    assert(leaderEpoch === partition.leaderEpoch, "a commit has the leader epoch of its partition", topicId, index);
     const end = partition.committedEndOffset;
     assert(baseOffset === end && endOffset > end, "a commit begins at the committed end of its partition", topicId, index);
     const range = { baseOffset, endOffset, maxTimestampMs, sizeBytes, object };

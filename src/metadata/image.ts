@@ -150,7 +150,7 @@ export class ClusterImage implements ImageView {
     const isOffline = this.#whyOffline(state) !== undefined;
     const online = {
       ownerNodeId: state.ownerNodeId,
-      term: state.term,
+      leaderEpoch: state.leaderEpoch,
       logStartOffset: state.logStartOffset,
       committedEndOffset: state.committedEndOffset,
     };

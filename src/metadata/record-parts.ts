@@ -19,7 +19,7 @@ export type StoredWalPosition = ValueOf<typeof WAL_POSITION>;
 const COMMITTED_FIELDS = struct({
   topicId: UUID,
   partition: VARINT,
-  term: VARINT,
+  leaderEpoch: VARINT,
   baseOffset: VARINT,
   endOffset: VARINT,
   maxTimestampMs: I64,
@@ -33,7 +33,7 @@ export const COMMITTED_RANGE: typeof COMMITTED_FIELDS = {
   read: (r) => ({
     topicId: r.uuid(),
     partition: r.varint(),
-    term: r.varint(),
+    leaderEpoch: r.varint(),
     baseOffset: r.varint(),
     endOffset: r.varint(),
     maxTimestampMs: r.i64(),

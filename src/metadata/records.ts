@@ -81,7 +81,7 @@ const RECORDS = {
   }),
   "topic-deleted": record(5, { topicId: UUID }),
   "partitions-added": record(6, { topicId: UUID, placements: list(PLACEMENT) }),
-  "partition-owner": record(7, { ...PARTITION, nodeId: VARINT, walId: STRING, term: VARINT }),
+  "partition-owner": record(7, { ...PARTITION, nodeId: VARINT, walId: STRING, leaderEpoch: VARINT }),
   "object-committed": record(8, {
     objectKey: STRING,
     sizeBytes: VARINT,

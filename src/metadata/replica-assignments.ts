@@ -4,8 +4,8 @@
  *
  * A list is stored as node ids, such as `2,3,1`, and -1 stands for any broker. A reassignment that changes the owner stores `LIST;TERM;LIST_BEFORE`, such as `2,3;7;1,2`.
  *
- * LIST_BEFORE, which is empty if there was none, is in force as long as the partition has that term. So the slot that moves the partition also puts the new list in
- * force, whichever release writes it.
+ * LIST_BEFORE, which is empty if there was none, is in force as long as the partition has that leader epoch. So the slot that moves the
+ * partition also puts the new list in force, whichever release writes it.
  */
 import type { ConfigChange } from "./cluster-metadata.ts";
 import { OwnResourceType } from "./own-resources.ts";
@@ -26,12 +26,12 @@ export interface Assignment {
 export interface AssignmentEdit extends Assignment {
   readonly topicId: string;
   readonly partition: number;
-  /** The partition's present term. */
-  readonly term: number;
+  /** The partition's present leader epoch. */
+  readonly leaderEpoch: number;
 }
 
-/** With a `target`, it is in force as it is while the partition has this term. After that, the target is the list. */
-type StoredAssignment = Assignment & { readonly term?: number };
+/** With a `target`, it is in force as it is while the partition has this leader epoch. After that, the target is the list. */
+type StoredAssignment = Assignment & { readonly leaderEpoch?: number };
 
 const UNASSIGNED: StoredAssignment = { replicas: undefined };
 
@@ -39,22 +39,22 @@ export const ASSIGNMENTS = new MetadataTable<PartitionKey, StoredAssignment>({
   type: OwnResourceType.REPLICA_ASSIGNMENT,
   ...BY_PARTITION,
   codec: {
-    format: ({ replicas = [], target, term }) =>
-      target === undefined ? replicas.join(",") : `${target.join(",")};${term};${replicas.join(",")}`,
+    format: ({ replicas = [], target, leaderEpoch }) =>
+      target === undefined ? replicas.join(",") : `${target.join(",")};${leaderEpoch};${replicas.join(",")}`,
     parse(text) {
-      const [list = "", term, before = ""] = text.split(";");
-      if (term === undefined) return { replicas: parseList(list) };
-      return { replicas: before === "" ? undefined : parseList(before), target: parseList(list), term: Number(term) };
+      const [list = "", leaderEpoch, before = ""] = text.split(";");
+      if (leaderEpoch === undefined) return { replicas: parseList(list) };
+      return { replicas: before === "" ? undefined : parseList(before), target: parseList(list), leaderEpoch: Number(leaderEpoch) };
     },
   },
   // Metadata reads every list for each answer.
   keepsParsed: true,
 });
 
-/** `term`: the partition's present one. */
-export function getAssignment(source: ConfigSource, topicId: string, partition: number, term: number): Assignment {
+/** `leaderEpoch`: the partition's present one. */
+export function getAssignment(source: ConfigSource, topicId: string, partition: number, leaderEpoch: number): Assignment {
   const stored = ASSIGNMENTS.get(source, [topicId, partition]) ?? UNASSIGNED;
-  return stored.target === undefined || stored.term === term ? stored : { replicas: stored.target };
+  return stored.target === undefined || stored.leaderEpoch === leaderEpoch ? stored : { replicas: stored.target };
 }
 
 /** The changes that store these assignments, without those that are stored already. Of two edits of one partition the last counts. */

@@ -16,7 +16,7 @@ const AFTER_MOVE_MS = 30_000;
 const AFTER_TAKEOVER_MS = 120_000;
 
 export interface ArrivalsOptions {
-  readonly ownership: Pick<Ownership, "onChange" | "termOf">;
+  readonly ownership: Pick<Ownership, "onChange" | "leaderEpochOf">;
   readonly metadata: Pick<ClusterMetadata, "image" | "onChange">;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -43,16 +43,16 @@ export class Arrivals {
     return this.#guardEndsMs.get(streamKey(id)) ?? this.#startGuardEndMs;
   }
 
-  #noteArrivals({ gained, newTerm }: OwnershipChange): void {
+  #noteArrivals({ gained, newLeaderEpoch }: OwnershipChange): void {
     const { ownership, clock } = this.#options;
     for (const [key, endMs] of this.#guardEndsMs) {
       if (clock.monotonicMs() < endMs) break;
       this.#guardEndsMs.delete(key);
     }
     const endMs = this.#findGuardEndMs();
-    for (const id of [...gained, ...newTerm]) {
-      // A partition of term 0 was created here.
-      if (ownership.termOf(id.topicId, id.partition) === 0) continue;
+    for (const id of [...gained, ...newLeaderEpoch]) {
+      // A partition of leader epoch 0 was created here.
+      if (ownership.leaderEpochOf(id.topicId, id.partition) === 0) continue;
       this.#guardEndsMs.delete(streamKey(id));
       this.#guardEndsMs.set(streamKey(id), endMs);
     }

@@ -155,7 +155,7 @@ export class HandOver {
     const batch: Batch = { frozen: registry.freeze(ready), destination, limitMs, answer: undefined, isAbandoned: false };
     const accepted = await this.#finish(batch);
     const moved = batch.frozen.filter((_, index) => accepted[index]);
-    for (const { id, term } of moved) storage.endStream(id, term);
+    for (const { id, leaderEpoch } of moved) storage.endStream(id, leaderEpoch);
     registry.unfreeze(batch.frozen);
     const pauseMs = Math.round(clock.monotonicMs() - frozenMs);
     const kept = [...batch.frozen.filter((_, index) => !accepted[index]).map(({ id }) => id), ...unopened];
@@ -230,7 +230,12 @@ export class HandOver {
       "a partition is handed over that is not frozen",
     );
     const { toNodeId, cause, getWork } = batch.destination;
-    const handed = batch.frozen.map(({ id, term }) => ({ ...id, term, endOffset: storage.getCutOffset(id), work: getWork?.(id) }));
+    const handed = batch.frozen.map(({ id, leaderEpoch }) => ({
+      ...id,
+      leaderEpoch,
+      endOffset: storage.getCutOffset(id),
+      work: getWork?.(id),
+    }));
     partitions.markHandedOver(batch.frozen);
     batch.answer = handed.length === 0 ? Promise.resolve([]) : metadata.handOver(handed, toNodeId, cause);
     batch.answer.catch(() => undefined);

@@ -53,7 +53,7 @@ export function findGapEnd(epochs: readonly LeaderEpochStart[]): number {
 export interface EpochLog {
   readonly logStartOffset: number;
   readonly highWatermark: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   epochOf(offset: number): number | undefined;
   endOfEpoch(epoch: number): EpochEnd | undefined;
 }
@@ -62,9 +62,9 @@ export interface EpochLog {
 export function tryListGaps(log: EpochLog): Gap[] | undefined {
   let gaps: Gap[] | undefined;
   for (let start = log.logStartOffset; log.highWatermark - start >= SKIPPED_OFFSETS; ) {
-    const epoch = log.epochOf(start) ?? log.term;
+    const epoch = log.epochOf(start) ?? log.leaderEpoch;
     const end = Math.min(log.endOfEpoch(epoch)?.endOffset ?? start, log.highWatermark);
-    if (epoch >= log.term || end <= start) break;
+    if (epoch >= log.leaderEpoch || end <= start) break;
     if (isGapLength(end - start)) gaps = [...(gaps ?? []), [start, end - ((end - start) % SKIPPED_OFFSETS)]];
     start = end;
   }

@@ -1,6 +1,6 @@
 /**
- * Which partitions this broker owns, and under which term: one question, and one event when the answer changes. A broker loses a partition when its topic is
- * deleted, when it is handed over, or when its WAL is not the one that the partition depends on.
+ * Which partitions this broker owns, and under which leader epoch: one question, and one event when the answer changes. A broker loses a
+ * partition when its topic is deleted, when it is handed over, or when its WAL is not the one that the partition depends on.
  *
  * Invariant: the event comes in the turn in which the image changed, before anything else that listens to the image and was made later.
  */
@@ -11,7 +11,7 @@ export interface OwnershipChange {
   readonly gained: readonly StreamId[];
   readonly lost: readonly StreamId[];
   /** Owned before and now, after a renewal, or with another ownership between that this broker has not seen. */
-  readonly newTerm: readonly StreamId[];
+  readonly newLeaderEpoch: readonly StreamId[];
 }
 
 export interface OwnershipOptions {
@@ -24,9 +24,9 @@ const NOT_OWN = -1;
 export class Ownership {
   readonly #options: OwnershipOptions;
   readonly #listeners: ((change: OwnershipChange) => void)[] = [];
-  /** By topic id: the term of each partition, NOT_OWN for those of others. The listeners have received these. */
-  readonly #terms = new Map<string, number[]>();
-  /** The image that `#terms` is of. */
+  /** By topic id: the leader epoch of each partition, NOT_OWN for those of others. The listeners have received these. */
+  readonly #leaderEpochs = new Map<string, number[]>();
+  /** The image that `#leaderEpochs` is of. */
   #image: ImageView;
 
   constructor(options: OwnershipOptions) {
@@ -36,18 +36,18 @@ export class Ownership {
     options.metadata.onChange((topicIds) => this.#follow(topicIds));
   }
 
-  /** The term under which this broker owns the partition; undefined: it does not. */
-  termOf(topicId: string, partition: number): number | undefined {
+  /** The leader epoch under which this broker owns the partition; undefined: it does not. */
+  leaderEpochOf(topicId: string, partition: number): number | undefined {
     const view = this.#options.metadata.image.getPartition(topicId, partition);
-    return view?.ownerNodeId === this.#options.nodeId ? view.term : undefined;
+    return view?.ownerNodeId === this.#options.nodeId ? view.leaderEpoch : undefined;
   }
 
   /** All partitions that this broker owns. */
   *list(): Generator<StreamId> {
     for (const { topicId } of this.#options.metadata.image.topics()) {
-      const terms = this.#terms.get(topicId) ?? [];
-      for (let partition = 0; partition < terms.length; partition++) {
-        if (terms[partition] !== NOT_OWN) yield { topicId, partition };
+      const leaderEpochs = this.#leaderEpochs.get(topicId) ?? [];
+      for (let partition = 0; partition < leaderEpochs.length; partition++) {
+        if (leaderEpochs[partition] !== NOT_OWN) yield { topicId, partition };
       }
     }
   }
@@ -58,14 +58,16 @@ export class Ownership {
 
   #follow(topicIds: ReadonlySet<string>): void {
     const { image } = this.#options.metadata;
-    const changed = topicIds.has("*") ? new Set([...this.#terms.keys(), ...[...image.topics()].map(({ topicId }) => topicId)]) : topicIds;
-    const change = { gained: [] as StreamId[], lost: [] as StreamId[], newTerm: [] as StreamId[] };
+    const changed = topicIds.has("*")
+      ? new Set([...this.#leaderEpochs.keys(), ...[...image.topics()].map(({ topicId }) => topicId)])
+      : topicIds;
+    const change = { gained: [] as StreamId[], lost: [] as StreamId[], newLeaderEpoch: [] as StreamId[] };
     const before = this.#image;
     this.#image = image;
     // Each slot has commits of other brokers. Only a change of this broker's own registration concerns partitions that have no record.
     const isAll = topicIds.has("*") || this.#describeSelf(before) !== this.#describeSelf(image);
     for (const topicId of changed) this.#compare(topicId, isAll ? undefined : image.listChangedPartitions(before, topicId), change);
-    if (change.gained.length + change.lost.length + change.newTerm.length === 0) return;
+    if (change.gained.length + change.lost.length + change.newLeaderEpoch.length === 0) return;
     for (const listener of this.#listeners) listener(change);
   }
 
@@ -76,19 +78,19 @@ export class Ownership {
 
   /** `partitions` include those that were added or deleted. Undefined: all. */
   #compare(topicId: string, partitions: readonly number[] | undefined, change: { [Kind in keyof OwnershipChange]: StreamId[] }): void {
-    const terms = this.#terms.get(topicId) ?? [];
+    const leaderEpochs = this.#leaderEpochs.get(topicId) ?? [];
     const partitionCount = this.#image.getTopicById(topicId)?.partitionCount ?? 0;
-    while (terms.length < partitionCount) terms.push(NOT_OWN);
-    if (partitionCount === 0) this.#terms.delete(topicId);
-    else this.#terms.set(topicId, terms);
-    for (const partition of partitions ?? terms.keys()) {
-      const oldTerm = terms[partition] ?? NOT_OWN;
-      const term = this.termOf(topicId, partition) ?? NOT_OWN;
-      if (oldTerm === term) continue;
-      terms[partition] = term;
-      if (oldTerm === NOT_OWN) change.gained.push({ topicId, partition });
-      else if (term === NOT_OWN) change.lost.push({ topicId, partition });
-      else change.newTerm.push({ topicId, partition });
+    while (leaderEpochs.length < partitionCount) leaderEpochs.push(NOT_OWN);
+    if (partitionCount === 0) this.#leaderEpochs.delete(topicId);
+    else this.#leaderEpochs.set(topicId, leaderEpochs);
+    for (const partition of partitions ?? leaderEpochs.keys()) {
+      const oldLeaderEpoch = leaderEpochs[partition] ?? NOT_OWN;
+      const leaderEpoch = this.leaderEpochOf(topicId, partition) ?? NOT_OWN;
+      if (oldLeaderEpoch === leaderEpoch) continue;
+      leaderEpochs[partition] = leaderEpoch;
+      if (oldLeaderEpoch === NOT_OWN) change.gained.push({ topicId, partition });
+      else if (leaderEpoch === NOT_OWN) change.lost.push({ topicId, partition });
+      else change.newLeaderEpoch.push({ topicId, partition });
     }
   }
 }

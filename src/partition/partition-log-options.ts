@@ -6,7 +6,7 @@ export interface PartitionLogOptions {
   readonly topicId: string;
   readonly partition: number;
   /** The leader epoch under which this broker owns it. */
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly crc32c: Crc32c;
   readonly flows?: Flows;

@@ -5,7 +5,8 @@
  * - `append` and `appendMarker` are synchronous: they check ownership and producer, assign the offset, patch the batch and copy it. Nothing in them awaits, so state
  *   and log always agree.
  * - Readers see only durable records. The high watermark is the stream's durable end. read_committed reads up to the last stable offset.
- * - A closed log (deleted, or owned under another term) appends nothing, wakes everything that waits on it, and is never opened again.
+ * - A closed log (deleted, or owned under another leader epoch) appends nothing, wakes everything that waits on it, and is never opened
+ * again.
  * - While a transaction is open at a gap, its producer and coordinator must retry. `transaction/reconciliation.ts` ends it.
  *
  * Neighbours: `partition-registry.ts` opens and closes logs, `fetch-waiters.ts` waits on them, `storage/` stores the bytes.
@@ -62,7 +63,7 @@ const MAX_EPOCH = 32_767;
 export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly topicId: string;
   readonly partition: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   /** Long polls that want to know of the next release. Owned by `fetch-waiters.ts`. */
   readonly waiters = new Set<FetchWaiter>();
   readonly traffic = new Traffic();
@@ -93,7 +94,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   constructor(options: PartitionLogOptions) {
     this.topicId = options.topicId;
     this.partition = options.partition;
-    this.term = options.term;
+    this.leaderEpoch = options.leaderEpoch;
     this.flow = new Flow(options.topicId, options.flows);
     this.#logStartOffset = options.logStartOffset;
     this.#crc32c = options.crc32c;
@@ -245,12 +246,12 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   startServing(guardEndMs: number): void {
     // After a gap, a producer that is not known may have lost its first batches for good.
     const endsWithGap = this.logEndOffset > 0 && this.#producers.gapEndOffset === this.logEndOffset;
-    if (this.term > (this.#epochs.latest ?? 0) && !endsWithGap) this.#guardEndMs = guardEndMs;
+    if (this.leaderEpoch > (this.#epochs.latest ?? 0) && !endsWithGap) this.#guardEndMs = guardEndMs;
     this.#transactions.onDurable(this.highWatermark, this.stream.committedEndOffset);
     this.#transactions.trimTo(this.#logStartOffset);
     this.#toldStableEnd = this.lastStableOffset;
     this.#isStableBehind = this.#toldStableEnd < this.highWatermark;
-    if (this.#copy === undefined) this.#epochs.assign(this.term, this.logEndOffset);
+    if (this.#copy === undefined) this.#epochs.assign(this.leaderEpoch, this.logEndOffset);
     this.#epochs.trimTo(this.#logStartOffset);
     this.#isServing = true;
   }
@@ -281,10 +282,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   #write(bytes: Uint8Array, lastOffset: number, maxTimestampMs: number, reservation: Reservation): void {
-    const { stream, term } = this;
+    const { stream, leaderEpoch } = this;
     const baseOffset = stream.nextOffset;
-    patchOffsetAndEpoch(bytes, baseOffset, term);
-    stream.append({ baseOffset, lastOffset, maxTimestampMs, term, source: bytes, start: 0, end: bytes.length }, reservation);
+    patchOffsetAndEpoch(bytes, baseOffset, leaderEpoch);
+    stream.append({ baseOffset, lastOffset, maxTimestampMs, leaderEpoch, source: bytes, start: 0, end: bytes.length }, reservation);
     this.#unreleased.add(lastOffset + 1, bytes.length);
     this.traffic.countAppend(bytes.length);
     this.#pace.countBatch(bytes.length);
@@ -328,7 +329,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** Clients append from now on. */
   endCopy(): void {
     this.#copy = undefined;
-    this.#epochs.assign(this.term, this.logEndOffset);
+    this.#epochs.assign(this.leaderEpoch, this.logEndOffset);
     this.#wakeAll();
   }
 
@@ -362,10 +363,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   #storeCopied(batch: StoredBatch, source: Uint8Array, reservation: Reservation, nowMs: number): void {
-    const { stream, term } = this;
+    const { stream, leaderEpoch } = this;
     const { start, end, lastOffset } = batch;
     const maxTimestampMs = toEntryTime(batch.maxTimestampMs);
-    stream.append({ baseOffset: stream.nextOffset, lastOffset, maxTimestampMs, term, source, start, end }, reservation);
+    stream.append({ baseOffset: stream.nextOffset, lastOffset, maxTimestampMs, leaderEpoch, source, start, end }, reservation);
     this.#unreleased.add(lastOffset + 1, end - start);
     this.traffic.countAppend(end - start);
     this.flow.countProduced(end - start, batch.recordCount);

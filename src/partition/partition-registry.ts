@@ -1,10 +1,11 @@
 /**
  * The partitions that this broker owns and has open. Logs open lazily, once each however many requests ask (they wait for the same promise), and close
- * when the metadata log says that the topic is gone or that the term has moved on. Only what another broker was writing to a moment ago is opened at once.
+ * when the metadata log says that the topic is gone or that the leader epoch has moved on. Only what another broker was writing to a moment
+ * ago is opened at once.
  *
  * Opening = the storage stream (with what recovery found of it) + the newest checkpoint + the headers of the batches above it.
  *
- * Invariant: at most one PartitionLog per stream; it serves only while the image says "this broker, this term".
+ * Invariant: at most one PartitionLog per stream; it serves only while the image says "this broker, this leader epoch".
  */
 
 import { assert } from "../base/assert.ts";
@@ -39,7 +40,7 @@ export type Lookup = PartitionLog | Unavailable;
 export interface FrozenPartition {
   readonly id: StreamId;
   /** This broker's, at the freeze. */
-  readonly term: number;
+  readonly leaderEpoch: number;
 }
 
 export interface PartitionRegistryOptions {
@@ -96,8 +97,8 @@ export class PartitionRegistry {
     this.#tasks = new PeriodicTasks(options);
     this.#copies = new CopyUpkeep(options, this.#tasks);
     this.#arrivals = new Arrivals(options);
-    options.ownership.onChange(({ gained, lost, newTerm }) => {
-      this.#closeAll([...lost, ...newTerm]);
+    options.ownership.onChange(({ gained, lost, newLeaderEpoch }) => {
+      this.#closeAll([...lost, ...newLeaderEpoch]);
       // Whoever waits for the end of a freeze is told the new owner now.
       for (const id of lost) this.#frozen.get(streamKey(id))?.end();
       if (options.hasClients !== false) this.#openBusy(gained);
@@ -133,8 +134,14 @@ export class PartitionRegistry {
 
   /** Shows `look` what the bucket holds of any broker's partition, in a log that does not serve. Rejects with a Trouble. */
   async inspect<Result>(id: StreamId, view: PartitionView, look: (log: PartitionLog) => Promise<Result>): Promise<Result> {
-    const { term, logStartOffset, committedEndOffset } = view;
-    const log = await this.#openOnce(id.topicId, id.partition, term, Math.min(logStartOffset, committedEndOffset), committedEndOffset);
+    const { leaderEpoch, logStartOffset, committedEndOffset } = view;
+    const log = await this.#openOnce(
+      id.topicId,
+      id.partition,
+      leaderEpoch,
+      Math.min(logStartOffset, committedEndOffset),
+      committedEndOffset,
+    );
     try {
       return await look(log);
     } finally {
@@ -147,7 +154,7 @@ export class PartitionRegistry {
     const log = this.#logs.get(topicId)?.get(partition);
     if (log?.isServing === true) return log;
     const { ownership, metadata } = this.#options;
-    if (ownership.termOf(topicId, partition) !== undefined) return undefined;
+    if (ownership.leaderEpochOf(topicId, partition) !== undefined) return undefined;
     return metadata.image.getPartition(topicId, partition) === undefined ? "unknown-partition" : "not-owner";
   }
 
@@ -184,12 +191,12 @@ export class PartitionRegistry {
     const timer = clock.schedule(HOLD_MS, end);
     const frozen: FrozenPartition[] = [];
     for (const id of ids) {
-      const term = ownership.termOf(id.topicId, id.partition);
+      const leaderEpoch = ownership.leaderEpochOf(id.topicId, id.partition);
       const key = streamKey(id);
-      if (term === undefined || this.#frozen.has(key)) continue;
+      if (leaderEpoch === undefined || this.#frozen.has(key)) continue;
       this.#frozen.set(key, { ended, end, timer, isHandedOver: false });
       this.#logs.get(id.topicId)?.get(id.partition)?.freeze();
-      frozen.push({ id, term });
+      frozen.push({ id, leaderEpoch });
     }
     if (frozen.length === 0) timer.cancel();
     return frozen;
@@ -245,9 +252,9 @@ export class PartitionRegistry {
       const { metadata, ownership } = this.#options;
       const view = metadata.image.getPartition(topicId, partition);
       if (view === undefined) return "unknown-partition";
-      const term = ownership.termOf(topicId, partition);
-      if (term === undefined || this.#isClosed) return "not-owner";
-      const log = await this.#openOnce(topicId, partition, term, view.logStartOffset, view.committedEndOffset);
+      const leaderEpoch = ownership.leaderEpochOf(topicId, partition);
+      if (leaderEpoch === undefined || this.#isClosed) return "not-owner";
+      const log = await this.#openOnce(topicId, partition, leaderEpoch, view.logStartOffset, view.committedEndOffset);
       // The source ends the transactions of a copy, or its failover does.
       const forkedEnd = this.#copies.isLinked(log) ? undefined : this.#options.ranges.getForkedEnd({ topicId, partition });
       const orphans = log.listOrphans(forkedEnd ?? 0);
@@ -262,7 +269,7 @@ export class PartitionRegistry {
         continue;
       }
       const now = metadata.image.getPartition(topicId, partition);
-      if (now !== undefined && ownership.termOf(topicId, partition) === term && !this.#isClosed) {
+      if (now !== undefined && ownership.leaderEpochOf(topicId, partition) === leaderEpoch && !this.#isClosed) {
         if (hasSuccessor(log, now)) {
           room?.release();
           this.#options.storage.closeStream({ topicId, partition });
@@ -305,7 +312,7 @@ export class PartitionRegistry {
   async #openOnce(
     topicId: string,
     partition: number,
-    term: number,
+    leaderEpoch: number,
     logStartOffset: number,
     committedEndOffset: number,
   ): Promise<PartitionLog> {
@@ -314,7 +321,7 @@ export class PartitionRegistry {
     const log = new PartitionLog({
       topicId,
       partition,
-      term,
+      leaderEpoch,
       logStartOffset,
       crc32c,
       flows: this.flows,
@@ -324,7 +331,7 @@ export class PartitionRegistry {
       isCompacted: () => this.#isCompacted(topicId),
     });
     const compactedEndOffset = this.#findCompactedEnd(id);
-    const stream = storage.openStream(id, { term, committedEndOffset, logStartOffset, compactedEndOffset, checkpointSource: log });
+    const stream = storage.openStream(id, { leaderEpoch, committedEndOffset, logStartOffset, compactedEndOffset, checkpointSource: log });
     log.attachStream(stream);
     try {
       const { bytes, forkedEnd } = await this.#readState(id);
@@ -341,7 +348,13 @@ export class PartitionRegistry {
         log.leaveSource();
       }
       batches += await this.#replay(log, stream, Math.max(replayStart, forkedEnd ?? 0), stream.nextOffset);
-      logger.debug("partition.opened", "a partition log was opened", { topicId, partition, term, batches, endOffset: stream.nextOffset });
+      logger.debug("partition.opened", "a partition log was opened", {
+        topicId,
+        partition,
+        term: leaderEpoch,
+        batches,
+        endOffset: stream.nextOffset,
+      });
       return log;
     } catch (error) {
       storage.closeStream(id);
@@ -461,7 +474,9 @@ export class PartitionRegistry {
     const { topicId, partition } = log;
     const view = this.#options.metadata.image.getPartition(topicId, partition);
     const reason =
-      view === undefined ? "topic deleted" : `owned by ${view.ownerNodeId} under term ${view.term}, begins at ${view.logStartOffset}`;
+      view === undefined
+        ? "topic deleted"
+        : `owned by ${view.ownerNodeId} under leader epoch ${view.leaderEpoch}, begins at ${view.logStartOffset}`;
     this.#options.logger.debug("partition.closed", `a partition log was closed: ${reason}`, { topicId, partition });
     this.#closeLog(log);
   }
@@ -499,8 +514,8 @@ export class PartitionRegistry {
 }
 
 /**
- * The log begins above the end that is known here: a process that took this one's place under the same term (a restart keeps it) has written more, and cut it off.
- * This one will hear of its own end.
+ * The log begins above the end that is known here: a process that took this one's place under the same leader epoch (a restart keeps it)
+ * has written more, and cut it off. This one will hear of its own end.
  */
 function hasSuccessor(log: PartitionLog, { logStartOffset }: PartitionView): boolean {
   return logStartOffset > log.logEndOffset;

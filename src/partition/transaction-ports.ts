@@ -12,7 +12,10 @@ export interface TransactionMarker {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly isCommit: boolean;
-  /** The term of the coordinator's partition of `__transaction_state`; -1 when an operator aborts (WriteTxnMarkers of Admin.abortTransaction). */
+  /**
+   * The leader epoch of the coordinator's partition of `__transaction_state`; -1 when an operator aborts (WriteTxnMarkers of
+   * Admin.abortTransaction).
+   */
   readonly coordinatorEpoch: number;
   /** 2: markers carry the raised epoch, and one with the epoch of an open transaction's batches is refused (KIP-890). */
   readonly transactionVersion: 0 | 1 | 2;

@@ -20,9 +20,27 @@ export type PeerMessage =
   | { readonly type: "answer"; readonly id: number; readonly body?: unknown }
   | { readonly type: "failure"; readonly id: number; readonly code: string; readonly message: string; readonly retryable: boolean };
 
+/** In the requests of these calls, some fields have another name on the wire than in the code. No key there is chosen by a user. */
+const RENAMED_CALLS: ReadonlySet<string> = new Set(["controller", "relay", "give", "share-state"]);
+const TO_WIRE = new Map([["leaderEpoch", "term"]]);
+const FROM_WIRE = new Map(Array.from(TO_WIRE, ([name, onWire]) => [onWire, name]));
+
+function renameBody(message: PeerMessage, names: ReadonlyMap<string, string>): PeerMessage {
+  return "kind" in message && RENAMED_CALLS.has(message.kind) ? { ...message, body: renameFields(message.body, names) } : message;
+}
+
+function renameFields(value: unknown, names: ReadonlyMap<string, string>): unknown {
+  if (Array.isArray(value)) return value.map((item) => renameFields(item, names));
+  if (value instanceof Map) return new Map(Array.from(value, ([key, held]) => [key, renameFields(held, names)]));
+  if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  const renamed: Record<string, unknown> = {};
+  for (const [name, held] of Object.entries(value)) renamed[names.get(name) ?? name] = renameFields(held, names);
+  return renamed;
+}
+
 /** Throws Trouble "peer-message-too-large". */
 export function encodeFrame(message: PeerMessage): Uint8Array {
-  const body = encodeBody(message);
+  const body = encodeBody(renameBody(message, TO_WIRE));
   if (body.length > MESSAGE_BYTES_MAX) {
     throw new Trouble({
       code: "peer-message-too-large",
@@ -52,5 +70,5 @@ export function decodeMessage(bytes: Uint8Array): PeerMessage {
   for (const [field, wanted] of Object.entries(FIELDS[type as PeerMessage["type"]])) {
     if (typeof value[field] !== wanted) throw new TypeError(`${type}.${field} is not a ${wanted}`);
   }
-  return value as PeerMessage;
+  return renameBody(value as PeerMessage, FROM_WIRE);
 }

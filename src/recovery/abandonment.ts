@@ -221,7 +221,7 @@ interface SkipStep {
   readonly world: World;
 }
 
-/** Appends the gap, and the markers of `commits`. Nobody else may have appended: the partition has a term of its own here. */
+/** Appends the gap, and the markers of `commits`. Nobody else may have appended: the partition has a leader epoch of its own here. */
 async function skipOffsets({ topicId, partition }: StreamId, commits: readonly TransactionAtGap[], step: SkipStep): Promise<void> {
   const { metadata, storage, world } = step;
   const view = metadata.image.getPartition(topicId, partition);
@@ -229,23 +229,23 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   if (view === undefined) return;
   const skippedOffsets = countSkippedOffsets(metadata.image, topicId, partition);
   if (skippedOffsets === 0) return;
-  const { term, committedEndOffset } = view;
+  const { leaderEpoch, committedEndOffset } = view;
   // DeleteRecords may have moved the log start into the lost tail. The gap begins at the committed end all the same.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
   // The next owner reads these batches like all others.
   const checkpointSource = { takeCheckpoint: () => undefined };
-  const stream = storage.openStream({ topicId, partition }, { term, committedEndOffset, logStartOffset, checkpointSource });
+  const stream = storage.openStream({ topicId, partition }, { leaderEpoch, committedEndOffset, logStartOffset, checkpointSource });
   assert(stream.nextOffset === committedEndOffset, `the gap begins at ${stream.nextOffset}, not at ${committedEndOffset}`);
   const append = async (source: Uint8Array, offsets: number, maxTimestampMs: number): Promise<void> => {
     const reservation = await storage.reserve(source.length, 1);
     const baseOffset = stream.nextOffset;
-    patchOffsetAndEpoch(source, baseOffset, term);
-    const place = { baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs, term };
+    patchOffsetAndEpoch(source, baseOffset, leaderEpoch);
+    const place = { baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs, leaderEpoch };
     stream.append({ ...place, source, start: 0, end: source.length }, reservation);
     reservation.release();
   };
   while (stream.nextOffset < committedEndOffset + skippedOffsets) {
-    const batch = makeEmptyBatch({ baseOffset: stream.nextOffset, offsets: MAX_EMPTY_OFFSETS, term }, world.crc32c);
+    const batch = makeEmptyBatch({ baseOffset: stream.nextOffset, offsets: MAX_EMPTY_OFFSETS, leaderEpoch }, world.crc32c);
     await append(batch, MAX_EMPTY_OFFSETS, NO_TIMESTAMP);
   }
   for (const commit of commits) {

@@ -215,7 +215,8 @@ function isDone(image: ClusterImage, broker: BrokerState): boolean {
 
 /** Answers how many partitions have moved. */
 async function handOverAll({ storage, ownership, handOver, metadata }: ActingBroker, { random, logger }: World): Promise<number> {
-  for (const id of storage.getRecoveredStreams()) if (ownership.termOf(id.topicId, id.partition) === undefined) storage.dropRecovered(id);
+  for (const id of storage.getRecoveredStreams())
+    if (ownership.leaderEpochOf(id.topicId, id.partition) === undefined) storage.dropRecovered(id);
   const ids = [...ownership.list()];
   const goesSingly = isCareful(metadata.image, metadata.wal.walId);
   const doubtful = goesSingly ? ids.filter((id) => storage.isRecovering(id)) : [];

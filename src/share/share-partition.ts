@@ -263,7 +263,7 @@ export class SharePartition implements FetchWaiter {
 
   async #load(): Promise<void> {
     const { parts, key, log, after } = this.#options;
-    const holder = { term: log.term, brokerEpoch: parts.getBrokerEpoch() };
+    const holder = { leaderEpoch: log.leaderEpoch, brokerEpoch: parts.getBrokerEpoch() };
     if (after !== undefined) await after;
     const stored = await loadState(parts, { key, holder, log, reset: this.#settings.reset, signal: this.#life.signal });
     if (this.failure !== undefined) return;

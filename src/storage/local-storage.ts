@@ -303,19 +303,19 @@ export class LocalStorage implements Storage, MovableStorage {
     return stream;
   }
 
-  /** A stream that was closed and still has a tail goes on with it, under the same term. */
+  /** A stream that was closed and still has a tail goes on with it, under the same leader epoch. */
   #reopenLog(key: StreamKey, options: OpenStreamOptions): StreamLog | undefined {
     const log = this.#logs.get(key);
     if (log === undefined) return undefined;
-    if (options.term > log.term) {
+    if (options.leaderEpoch > log.leaderEpoch) {
       assert(options.committedEndOffset >= log.writtenEndOffset, `stream ${key} has a new owner only when all of it is committed`);
       this.#forget(log);
       return undefined;
     }
-    if (options.committedEndOffset > log.durableEndOffset || options.term < log.term) {
+    if (options.committedEndOffset > log.durableEndOffset || options.leaderEpoch < log.leaderEpoch) {
       throw new Trouble({
         code: "stream-not-settled",
-        message: `stream ${key} is committed to ${options.committedEndOffset} under term ${options.term}, but an earlier tail of it (to ${log.nextOffset}, term ${log.term}) is still being uploaded`,
+        message: `stream ${key} is committed to ${options.committedEndOffset} under leader epoch ${options.leaderEpoch}, but an earlier tail of it (to ${log.nextOffset}, term ${log.leaderEpoch}) is still being uploaded`,
         retryable: true,
       });
     }
@@ -370,13 +370,13 @@ export class LocalStorage implements Storage, MovableStorage {
     await this.#uploader.flush(signal, { logs, onCommitting });
   }
 
-  endStream(id: StreamId, term: number): void {
+  endStream(id: StreamId, leaderEpoch: number): void {
     const key = streamKey(id);
     const log = this.#logs.get(key);
     assert(!this.#recovered.isWaiting(id), `the recovered tail of ${key} was opened before it moved`);
     this.#recovered.drop(id);
     // The stream may have come back already, and have started over.
-    if (log === undefined || log.term !== term) return;
+    if (log === undefined || log.leaderEpoch !== leaderEpoch) return;
     assert(log.isCommitted, `all of ${key} is committed when it has another owner`);
     this.closeStream(id);
   }

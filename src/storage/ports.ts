@@ -35,7 +35,7 @@ export interface CheckpointPlace {
 
 export interface CommitRange {
   readonly stream: StreamId;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly maxTimestampMs: number;
@@ -108,12 +108,12 @@ export interface ObjectReplacementPort extends Pick<ObjectCommitPort, "writeOffO
 export interface StreamOwner {
   /** What is acknowledged above the committed end lies in this WAL. */
   readonly walId: string;
-  readonly term: number;
+  readonly leaderEpoch: number;
 }
 
 /**
- * "accepted": topic id and term are current and the base equals the committed end. "gone": topic deleted, or owned under another term,
- * which begins only when everything of the earlier one is committed.
+ * "accepted": topic id and leader epoch are current and the base equals the committed end. "gone": topic deleted, or owned under another
+ * leader epoch, which begins only when everything of the earlier one is committed.
  */
 export type RangeOutcome = "accepted" | "gone";
 

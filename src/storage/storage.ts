@@ -8,7 +8,7 @@ import type { CommittedRange } from "./ports.ts";
 import type { CheckpointSource, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "./types.ts";
 
 export interface OpenStreamOptions {
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly committedEndOffset: number;
   readonly logStartOffset: number;
   /** Log compaction may have been below: committed batches there are read from objects alone. Default: 0. */
@@ -95,6 +95,6 @@ export interface MovableStorage extends Pick<Storage, "flushToObjects"> {
   flushStreams(ids: readonly StreamId[], onCommitting: () => void, signal: AbortSignal): Promise<void>;
   /** Offset up to which the stream is committed once all uploads that have begun are. */
   getCutOffset(id: StreamId): number;
-  /** The metadata log has another owner for the stream: what was kept of it under `term` is dropped. */
-  endStream(id: StreamId, term: number): void;
+  /** The metadata log has another owner for the stream: what was kept of it under `leaderEpoch` is dropped. */
+  endStream(id: StreamId, leaderEpoch: number): void;
 }

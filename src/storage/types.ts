@@ -34,7 +34,7 @@ export interface AppendInput {
   readonly lastOffset: number;
   readonly maxTimestampMs: number;
   /** Leader epoch under which it is appended. */
-  readonly term: number;
+  readonly leaderEpoch: number;
   /** The batch is source[start, end); copied before the call returns. */
   readonly source: Uint8Array;
   readonly start: number;

@@ -94,6 +94,6 @@ export class ClusterGate implements TransactionGate {
     const topic = metadata.image.getTopic(TRANSACTIONS_TOPIC);
     if (topic === undefined || markerEpoch === undefined || codes.some((code) => code !== ErrorCodes.NONE)) return false;
     const own = metadata.image.getPartition(topic.topicId, shardOfKey(transactionalId, topic.partitionCount));
-    return own?.ownerNodeId === nodeId && markerEpoch <= own.term;
+    return own?.ownerNodeId === nodeId && markerEpoch <= own.leaderEpoch;
   }
 }

@@ -52,7 +52,7 @@ export class LocalMarkerWriter implements MarkerWriter {
     if (findTopicId() === undefined && (await metadata.readOn()) === false) return "not-now";
     const topicId = findTopicId();
     if (topicId === undefined) return "gone";
-    if (ownership.termOf(topicId, partition) === undefined) return "not-owner";
+    if (ownership.leaderEpochOf(topicId, partition) === undefined) return "not-owner";
     try {
       if (topic === groups.topicName) return await groups.writeMarker(partition, marker);
       const outcome = await this.#append(marker, topicId, partition, signal);

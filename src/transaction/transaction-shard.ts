@@ -338,7 +338,7 @@ export class TransactionShard implements LogShard {
     const { clock, markers, metrics } = this.#options;
     const { producerId, producerEpoch, clientVersion, state, lastUpdateTimestampMs } = entry.fields;
     const isCommit = state === "PrepareCommit";
-    const coordinatorEpoch = this.#log.log.term;
+    const coordinatorEpoch = this.#log.log.leaderEpoch;
     const commitMs = isCommit ? lastUpdateTimestampMs : undefined;
     const marker = { producerId, producerEpoch, isCommit, coordinatorEpoch, transactionVersion: clientVersion, commitMs };
     let left: readonly TopicPartition[] = [...entry.fields.partitions.values()];

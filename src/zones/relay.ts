@@ -23,7 +23,7 @@ export interface RelayOptions
   extends Omit<ParcelWriterOptions, "paces" | "buffers">,
     Pick<ZoneStoresOptions, "openSideStore">,
     Pick<RelayRoutesOptions, "topicRules" | "isDown">,
-    Pick<StrandedReadersOptions, "renewTerms"> {
+    Pick<StrandedReadersOptions, "renewLeaderEpochs"> {
   readonly config: Config;
   readonly metadata: RelayRoutesOptions["metadata"] & ReachWatchOptions["metadata"] & ZoneStoresOptions["metadata"];
   readonly peers: PeerNetwork;

@@ -1,6 +1,7 @@
 /**
  * Brings consumers back whose relay has gone. franz-go stays with a preferred read replica for 30 minutes, even if that broker no longer
- * exists, unless the partition's leader or leader epoch changes. So the owner gives the partitions that it has sent there a new term.
+ * exists, unless the partition's leader or leader epoch changes. So the owner gives the partitions that it has sent there a new leader
+ * epoch.
  */
 import { isRunning } from "../metadata/broker-status.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -8,7 +9,7 @@ import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 interface Redirected extends StreamId {
-  readonly term: number;
+  readonly leaderEpoch: number;
 }
 
 export interface StrandedReadersOptions {
@@ -16,7 +17,7 @@ export interface StrandedReadersOptions {
   readonly logger: Logger;
   readonly isDown: (nodeId: number) => boolean;
   /** Tries once. */
-  readonly renewTerms: (partitions: readonly Redirected[]) => Promise<unknown>;
+  readonly renewLeaderEpochs: (partitions: readonly Redirected[]) => Promise<unknown>;
 }
 
 /** A renewal pauses its partitions for up to 2 s if the bucket is slow, so a failed one is not repeated at once. */
@@ -37,13 +38,15 @@ export class StrandedReaders {
   }
 
   /** This owner has named `relay` as the replica to read from. */
-  note(relay: number, { topicId, partition, term }: Redirected): void {
-    this.#redirected.getOrInsertComputed(relay, () => new Map()).set(streamKey({ topicId, partition }), { topicId, partition, term });
+  note(relay: number, { topicId, partition, leaderEpoch }: Redirected): void {
+    this.#redirected
+      .getOrInsertComputed(relay, () => new Map())
+      .set(streamKey({ topicId, partition }), { topicId, partition, leaderEpoch });
   }
 
   /** Call it four times a second. */
   async check(): Promise<void> {
-    const { metadata, logger, isDown, renewTerms } = this.#options;
+    const { metadata, logger, isDown, renewLeaderEpochs } = this.#options;
     if (this.#checksToSkip-- > 0) return;
     const running = new Set(metadata.image.brokers().flatMap((broker) => (isRunning(broker) ? broker.nodeId : [])));
     const gone = [...this.#redirected.keys()].filter((relay) => !running.has(relay) || isDown(relay));
@@ -51,18 +54,18 @@ export class StrandedReaders {
     if (stranded.length === 0) return;
     const fields = { peers: gone.join(","), partitions: stranded.length };
     logger.info("relay.gone", "a relay has gone; partitions get a new leader epoch, so that its consumers look for another one", fields);
-    await renewTerms(stranded);
+    await renewLeaderEpochs(stranded);
     if (this.#listCurrent(gone).length > 0) this.#checksToSkip = RETRY_AFTER_CHECKS;
   }
 
-  /** Forgets the partitions that have another term by now. */
+  /** Forgets the partitions that have another leader epoch by now. */
   #listCurrent(relays: readonly number[]): readonly Redirected[] {
     const { image } = this.#options.metadata;
     const current = new Map<StreamKey, Redirected>();
     for (const relay of relays) {
       const partitions = this.#redirected.get(relay) ?? new Map<StreamKey, Redirected>();
       for (const [key, one] of partitions) {
-        if (image.getPartition(one.topicId, one.partition)?.term === one.term) current.set(key, one);
+        if (image.getPartition(one.topicId, one.partition)?.leaderEpoch === one.leaderEpoch) current.set(key, one);
         else partitions.delete(key);
       }
       if (partitions.size === 0) this.#redirected.delete(relay);

@@ -169,7 +169,7 @@ async function measureMemory(): Promise<void> {
   const gained = topics.map((topicId) => ({ topicId, partition: 0 }));
   const ownershipLog = new OwnershipLog({
     ...options,
-    ownership: { onChange: (tell) => tell({ gained: gained.splice(0), lost: [], newTerm: [] }) },
+    ownership: { onChange: (tell) => tell({ gained: gained.splice(0), lost: [], newLeaderEpoch: [] }) },
   });
   const lagHistory = new LagHistory({ clock, hasTopic: () => true });
   const lagSampler = new LagSampler(options);

@@ -28,7 +28,7 @@ export const CLUSTER_FAILURES: readonly Failure[] = [
   },
   {
     failure: "A partition leaves a broker and comes back. The broker dies, and its WAL holds records of both ownerships.",
-    closedBy: "Recovery takes only records of the present term and WAL.",
+    closedBy: "Recovery takes only records of the present leader epoch and WAL.",
     bugs: ["earlier-ownership-recovered"],
   },
   {

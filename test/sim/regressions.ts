@@ -124,7 +124,7 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
   {
     seed: 7_010_009,
     scenario: "crowded",
-    bug: "A broker that was replaced under the same term, and did not know it yet, read that a partition begins above its own end, and ended with a failed assertion",
+    bug: "A broker that was replaced under the same leader epoch, and did not know it yet, read that a partition begins above its own end, and ended with a failed assertion",
     fix: "It gives the partition up: another has written there and cut it off (`src/partition/partition-registry.ts`)",
   },
   {

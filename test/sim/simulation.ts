@@ -418,7 +418,7 @@ class Simulation {
       pickHost,
       routes: this.#several === undefined ? undefined : new SimRoutes(process, this.#network, pickHost, naming),
       isCurrent: (host, target) => this.#brokers.isCurrent(host, target),
-      findUnrelayedTerm: (host, { topic, partition }) => this.#hosts?.findUnrelayedTerm(host, topic, partition),
+      findUnrelayedLeaderEpoch: (host, { topic, partition }) => this.#hosts?.findUnrelayedLeaderEpoch(host, topic, partition),
       findTenure: (host, log) =>
         this.#brokers.isCurrent(host, log)
           ? (this.#hosts?.nameTenure(log.topic, log.partition) ?? this.#cluster?.current?.process.name)

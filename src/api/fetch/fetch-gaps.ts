@@ -25,7 +25,7 @@ export function coverGaps(read: FetchRead, maxBytes: number, crc32c: Crc32c): vo
     if (log === undefined || !isInLastGap(one)) continue;
     if (read.bytes > 0 && Math.min(target.maxBytes, maxBytes - read.bytes) < BATCH_HEADER_BYTES) continue;
     const baseOffset = seenEnd - 1;
-    const bytes = makeEmptyBatch({ baseOffset, offsets: 1, term: log.epochOf(baseOffset) ?? -1 }, crc32c);
+    const bytes = makeEmptyBatch({ baseOffset, offsets: 1, leaderEpoch: log.epochOf(baseOffset) ?? -1 }, crc32c);
     one.slice = new PrivateSlice(baseOffset, seenEnd, bytes, undefined);
     read.bytes += bytes.length;
   }

@@ -260,7 +260,7 @@ function checkPosition(one: TargetRead & { log: PartitionLog }, isReadCommitted:
     fail(one, ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     return false;
   }
-  const epochError = checkLeaderEpoch(target.currentLeaderEpoch, log.term);
+  const epochError = checkLeaderEpoch(target.currentLeaderEpoch, log.leaderEpoch);
   if (epochError !== ErrorCodes.NONE) {
     fail(one, epochError);
     return false;

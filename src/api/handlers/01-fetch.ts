@@ -208,7 +208,7 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       const view = topic === undefined ? undefined : image.getPartition(topic.topicId, target.partition);
       if (topic === undefined || view === undefined) return;
       const leaderId = findLeaderFor(this.services, context, topic, view.ownerNodeId);
-      (partitions[index] as PartitionData).currentLeader = { leaderId, leaderEpoch: view.term };
+      (partitions[index] as PartitionData).currentLeader = { leaderId, leaderEpoch: view.leaderEpoch };
       leaders.push(leaderId);
     });
     if (leaders.length > 0) response.nodeEndpoints = listNodeEndpoints(image, leaders, context.connection.listenerName);

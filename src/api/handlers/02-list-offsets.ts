@@ -90,7 +90,7 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
       const view = topic === undefined ? undefined : metadata.image.getPartition(topic.topicId, partitionIndex);
       return describeError(partitionIndex, codeForEpoch(found.errorCode, partition.currentLeaderEpoch, view));
     }
-    const epochError = checkLeaderEpoch(partition.currentLeaderEpoch, found.term);
+    const epochError = checkLeaderEpoch(partition.currentLeaderEpoch, found.leaderEpoch);
     if (epochError !== ErrorCodes.NONE) return describeError(partitionIndex, epochError);
     try {
       const answer = await this.#find(found, partitionIndex, timestamp, isReadCommitted);
@@ -114,7 +114,12 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
     if (place !== undefined) return describe(partitionIndex, place, -1, log.epochOf(place) ?? -1);
     switch (timestamp) {
       case LATEST:
-        return describe(partitionIndex, getVisibleEnd(), -1, log.copy === undefined ? log.term : (log.epochOf(getVisibleEnd()) ?? -1));
+        return describe(
+          partitionIndex,
+          getVisibleEnd(),
+          -1,
+          log.copy === undefined ? log.leaderEpoch : (log.epochOf(getVisibleEnd()) ?? -1),
+        );
       case MAX_TIMESTAMP: {
         // As Kafka: the greatest of all; one that this reader may not see yet is not replaced by a lesser one. It may have come while the search went on.
         const found = await findMaxTimestamp(log, this.services.decompress);

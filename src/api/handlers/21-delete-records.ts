@@ -80,8 +80,8 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
       answer.lowWatermark = BigInt(log.logStartOffset);
       return answer;
     }
-    const { topicId, partition, term } = log;
-    deletions.push({ log, answer, start: { topicId, partition, term, offset: Number(offset), releaseBelow: 0 } });
+    const { topicId, partition, leaderEpoch } = log;
+    deletions.push({ log, answer, start: { topicId, partition, leaderEpoch, offset: Number(offset), releaseBelow: 0 } });
     return answer;
   }
 

@@ -46,7 +46,7 @@ export class OffsetForLeaderEpochHandler extends BaseHandler<OffsetForLeaderEpoc
       const view = topic === undefined ? undefined : metadata.image.getPartition(topic.topicId, partition);
       return newEpochEndOffset({ partition, errorCode: codeForEpoch(found.errorCode, currentLeaderEpoch, view) });
     }
-    const errorCode = checkLeaderEpoch(currentLeaderEpoch, found.term);
+    const errorCode = checkLeaderEpoch(currentLeaderEpoch, found.leaderEpoch);
     if (errorCode !== ErrorCodes.NONE) return newEpochEndOffset({ partition, errorCode });
     const end = found.endOfEpoch(leaderEpoch);
     if (end === undefined) return newEpochEndOffset({ partition });

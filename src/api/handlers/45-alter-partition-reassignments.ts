@@ -191,11 +191,13 @@ function editAssignment(image: ImageView, plan: Reassignment, isOwnerOnly: boole
   const { topicId, partition, toNodeId } = plan;
   const view = image.getPartition(topicId, partition);
   if (view === undefined) return undefined;
-  const { term } = view;
-  const { replicas } = getAssignment(image, topicId, partition, term);
+  const { leaderEpoch } = view;
+  const { replicas } = getAssignment(image, topicId, partition, leaderEpoch);
   const target = isOwnerOnly && toNodeId !== undefined ? replicas && putFirst(replicas, toNodeId) : (plan.replicas ?? undefined);
-  if (target === undefined) return { topicId, partition, term, replicas };
-  return toNodeId === view.ownerNodeId ? { topicId, partition, term, replicas: target } : { topicId, partition, term, replicas, target };
+  if (target === undefined) return { topicId, partition, leaderEpoch, replicas };
+  return toNodeId === view.ownerNodeId
+    ? { topicId, partition, leaderEpoch, replicas: target }
+    : { topicId, partition, leaderEpoch, replicas, target };
 }
 
 /** A list that names no first broker stays as it is. */

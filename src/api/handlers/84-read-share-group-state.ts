@@ -26,7 +26,7 @@ export class ReadShareGroupStateHandler extends BaseHandler<ReadShareGroupStateR
     return answerPartitions(request, newPartitionResult, async (key, { leaderEpoch }) => {
       const error = findNegative("leader epoch", leaderEpoch);
       if (error !== undefined) return error;
-      const state = await shareCoordinator.read(key, { term: leaderEpoch, brokerEpoch: NO_BROKER_EPOCH });
+      const state = await shareCoordinator.read(key, { leaderEpoch: leaderEpoch, brokerEpoch: NO_BROKER_EPOCH });
       if (typeof state === "string") return toErrorFields(state, "Read");
       return {
         ...NO_ERROR,

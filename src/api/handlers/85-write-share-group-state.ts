@@ -35,7 +35,7 @@ export class WriteShareGroupStateHandler extends BaseHandler<WriteShareGroupStat
       const stored = await shareCoordinator.summarize(key);
       if (typeof stored === "string") return toErrorFields(stored, "Write");
       const version = { createdMs: stored.createdMs, stateEpoch: Math.min(asked.stateEpoch, stored.stateEpoch) };
-      const holder = { term: asked.leaderEpoch, brokerEpoch: NO_BROKER_EPOCH };
+      const holder = { leaderEpoch: asked.leaderEpoch, brokerEpoch: NO_BROKER_EPOCH };
       return toErrorFields(await shareCoordinator.write(key, holder, version, change), "Write");
     });
   }

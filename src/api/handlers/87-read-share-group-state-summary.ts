@@ -26,9 +26,9 @@ export class ReadShareGroupStateSummaryHandler extends BaseHandler<ReadShareGrou
       const summary = await shareCoordinator.summarize(key);
       if (summary === "not-initialized") return { ...NO_ERROR, startOffset: BigInt(NO_START) };
       if (typeof summary === "string") return toErrorFields(summary);
-      const { stateEpoch, term, startOffset, finishedCount } = summary;
+      const { stateEpoch, leaderEpoch, startOffset, finishedCount } = summary;
       const deliveryCompleteCount = startOffset === NO_START ? -1 : clampFinishedCount(finishedCount);
-      return { ...NO_ERROR, stateEpoch, leaderEpoch: term, startOffset: BigInt(startOffset), deliveryCompleteCount };
+      return { ...NO_ERROR, stateEpoch, leaderEpoch: leaderEpoch, startOffset: BigInt(startOffset), deliveryCompleteCount };
     });
   }
 

@@ -100,7 +100,7 @@ function describePartition(partitionIndex: number, offset: ShareOffset | "no-sta
   if (offset === "no-start") return newPartition({ partitionIndex, startOffset: -1n });
   if (offset === "not-now")
     return newPartition({ partitionIndex, startOffset: -1n, ...describeCode(ErrorCodes.COORDINATOR_NOT_AVAILABLE) });
-  const start = { partitionIndex, startOffset: BigInt(offset.startOffset), leaderEpoch: Math.max(0, offset.term) };
+  const start = { partitionIndex, startOffset: BigInt(offset.startOffset), leaderEpoch: Math.max(0, offset.leaderEpoch) };
   if (apiVersion < FIRST_WITH_LAG) return newPartition(start);
   return newPartition({
     ...start,

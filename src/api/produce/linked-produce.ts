@@ -16,7 +16,7 @@ import type { Forward, Forwarder } from "../../link/forward/forwarder.ts";
 import { type ForwardOutcome, isFailure, notWritten, unknown } from "../../link/forward/source-answers.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findSubstituteId } from "../../metadata/links/early-producer-ids.ts";
-import { findCopy, LINKS, TERM_DISTANCE } from "../../metadata/links/link-tables.ts";
+import { findCopy, LEADER_EPOCH_DISTANCE, LINKS } from "../../metadata/links/link-tables.ts";
 import { findTenantOfName } from "../../metadata/tables/tenants.ts";
 import { patchProducerId } from "../../partition/batch/batch-layout.ts";
 import { type BatchRules, readBatchProducer } from "../../partition/batch/batch-validation.ts";
@@ -74,9 +74,9 @@ export class LinkedProduce {
     this.#counts = counts;
   }
 
-  /** The term stays high when the link is deleted. */
+  /** The leader epoch stays high when the link is deleted. */
   wasLinked({ topicId }: TopicView, partition: number, log: PartitionLog | undefined): boolean {
-    return ((log ?? this.#services.metadata.image.getPartition(topicId, partition))?.term ?? 0) >= TERM_DISTANCE;
+    return ((log ?? this.#services.metadata.image.getPartition(topicId, partition))?.leaderEpoch ?? 0) >= LEADER_EPOCH_DISTANCE;
   }
 
   // --- holds ---

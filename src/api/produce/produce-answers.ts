@@ -66,7 +66,7 @@ export function refuseUnavailable(
   answer.errorCode = errorCode;
   const view = image.getPartition(topic.topicId, answer.index);
   if (view === undefined || produce.context.apiVersion < 10) return;
-  answer.currentLeader = { leaderId: view.ownerNodeId, leaderEpoch: view.term };
+  answer.currentLeader = { leaderId: view.ownerNodeId, leaderEpoch: view.leaderEpoch };
 }
 
 /** As Kafka: the whole request. */

@@ -1,6 +1,6 @@
 /**
  * Where a client is sent for a relayed topic: the leader and the replicas in Metadata, and the replica to read from (KIP-392).
- * The leader epoch is always the owner's term. A client whose zone has no relay for the owner uses the owner.
+ * The leader epoch is always the owner's leader epoch. A client whose zone has no relay for the owner uses the owner.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findBroker, findEndpoint } from "../answers.ts";
@@ -29,8 +29,8 @@ export function findLeaderFor(services: Services, context: RequestContext, topic
 export function findWayBack(services: Services, context: RequestContext, topic: TopicView, target: FetchTarget): number | undefined {
   const view = services.metadata.image.getPartition(topic.topicId, target.partition);
   if (services.relay?.routes.wasRelayed(topic) !== true || view === undefined) return undefined;
-  const { ownerNodeId: owner, term } = view;
-  const isLeaderKnown = findLeaderFor(services, context, topic, owner) === owner && [-1, term].includes(target.currentLeaderEpoch);
+  const { ownerNodeId: owner, leaderEpoch } = view;
+  const isLeaderKnown = findLeaderFor(services, context, topic, owner) === owner && [-1, leaderEpoch].includes(target.currentLeaderEpoch);
   return isLeaderKnown && owner !== services.config.nodeId && !services.admin.isDown(owner) && hasListener(services, context, owner)
     ? owner
     : undefined;

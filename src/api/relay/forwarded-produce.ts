@@ -15,21 +15,21 @@ import {
 export interface ProduceHead {
   /** An earlier batch of this client may have been refused by the relay, or may be on another route. */
   readonly mayOvertake: boolean;
-  /** For each partition, in the order of the request: the term that the relay knew when the request arrived. */
-  readonly terms: readonly number[];
+  /** For each partition, in the order of the request: the leader epoch that the relay knew when the request arrived. */
+  readonly leaderEpochs: readonly number[];
 }
 
-export function encodeProduceHead({ mayOvertake, terms }: ProduceHead): Uint8Array {
+export function encodeProduceHead({ mayOvertake, leaderEpochs }: ProduceHead): Uint8Array {
   const w = new ByteWriter(16);
   w.boolean(mayOvertake);
-  w.varint(terms.length);
-  for (const term of terms) w.varint(term);
+  w.varint(leaderEpochs.length);
+  for (const leaderEpoch of leaderEpochs) w.varint(leaderEpoch);
   return w.view();
 }
 
 export function decodeProduceHead(bytes: Uint8Array): ProduceHead {
   const r = new ByteReader(bytes);
-  return { mayOvertake: r.boolean(), terms: readList(r, 1, () => r.varint()) };
+  return { mayOvertake: r.boolean(), leaderEpochs: readList(r, 1, () => r.varint()) };
 }
 
 /** The partitions of a request, and who takes each: `keys` is in their order. */

@@ -82,7 +82,7 @@ export class LaneServer implements LaneHandler {
 
   #beginProduce({ apiVersion, head, leftMs }: LaneRequest, body: Uint8Array): Begun {
     const { services, produce } = this.#parts;
-    const { mayOvertake, terms } = decodeProduceHead(head);
+    const { mayOvertake, leaderEpochs } = decodeProduceHead(head);
     const request = { ...produceApi.readRequest(new Reader(body), apiVersion), timeoutMs: leftMs };
     const context = this.#makeContext(produceApi.name, apiVersion, body, mayOvertake);
     const listLeads = (): number[] => {
@@ -91,7 +91,7 @@ export class LaneServer implements LaneHandler {
         const topic = findProducedTopic(image, data, apiVersion);
         return data.partitionData.map(({ index }) => topic && image.getPartition(topic.topicId, index));
       });
-      return views.map((view, at) => (view?.term ?? -1) - terms[at]!);
+      return views.map((view, at) => (view?.leaderEpoch ?? -1) - leaderEpochs[at]!);
     };
     const begin = (): Begun => {
       const { admitted, answer } = this.#appendCurrent(request, listLeads(), context);
@@ -104,8 +104,8 @@ export class LaneServer implements LaneHandler {
   }
 
   /**
-   * `leads`: how far each partition's term is ahead of the one that the relay named. A partition that has moved away and back may have
-   * accepted later batches of the client meanwhile.
+   * `leads`: how far each partition's leader epoch is ahead of the one that the relay named. A partition that has moved away and back may
+   * have accepted later batches of the client meanwhile.
    */
   #appendCurrent(
     request: ProduceRequest,

@@ -1,6 +1,6 @@
 /**
  * The relay's end of a lane's polls (`poll-messages.ts`). A poll may outlast the client's Fetch, which another owner has answered first.
- * Its result then serves a later Fetch, but only for the same position and term, and only for a second.
+ * Its result then serves a later Fetch, but only for the same position and leader epoch, and only for a second.
  *
  * The relay knows nothing of a partition except what the owner has said.
  */
@@ -19,7 +19,7 @@ import { loadNamed, loadSent, type NotLoaded } from "./poll-records.ts";
 /** A partition as the client's present Fetch asks for it. */
 export interface Wanted extends StreamId, Omit<PollPosition, "ownerReads"> {
   /** In the relay's image. */
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly isReadCommitted: boolean;
 }
 
@@ -163,7 +163,7 @@ export function isAsked({ asked }: PolledPartition, wanted: Wanted): boolean {
     asked.maxBytes === wanted.maxBytes &&
     asked.currentLeaderEpoch === wanted.currentLeaderEpoch &&
     asked.lastFetchedEpoch === wanted.lastFetchedEpoch &&
-    asked.term === wanted.term &&
+    asked.leaderEpoch === wanted.leaderEpoch &&
     asked.isReadCommitted === wanted.isReadCommitted
   );
 }

@@ -51,8 +51,8 @@ export class RelayedFetch {
       const owner = topic && this.#relay.routes.findOwner(topic, target.partition, false);
       if (topic === undefined || owner === undefined || !isAllowed(this.#services, context, RIGHTS[1].topic, topic.name, true)) continue;
       target.topicName = topic.name;
-      const term = image.getPartition(topic.topicId, target.partition)?.term ?? -1;
-      byOwner.getOrInsert(owner, []).push({ target, topic, wanted: { ...target, topicId: topic.topicId, term, isReadCommitted } });
+      const leaderEpoch = image.getPartition(topic.topicId, target.partition)?.leaderEpoch ?? -1;
+      byOwner.getOrInsert(owner, []).push({ target, topic, wanted: { ...target, topicId: topic.topicId, leaderEpoch, isReadCommitted } });
     }
     return byOwner;
   }

@@ -167,7 +167,7 @@ export class RelayedProduce implements Handler {
       apiKey: produceApi.key,
       apiVersion,
       leftMs: part.acks === 0 ? UNACKNOWLEDGED_MS : clampDeadline(part.timeoutMs),
-      head: encodeProduceHead({ mayOvertake, terms: listViews().map((view) => view?.term ?? 0) }),
+      head: encodeProduceHead({ mayOvertake, leaderEpochs: listViews().map((view) => view?.leaderEpoch ?? 0) }),
       body,
       place: links.sendsDirectly(owner) ? undefined : writer.add(owner, body),
       isStillWanted,

@@ -1,7 +1,8 @@
 /**
  * Puts records of this owner's tails into parcels for relays. A batch goes into one parcel, however many consumers and zones ask for it.
  *
- * Invariant: only batches above the committed end are shared. They never change under one term, whereas log compaction changes objects.
+ * Invariant: only batches above the committed end are shared. They never change under one leader epoch, whereas log compaction changes
+ * objects.
  */
 import { assert } from "../../base/assert.ts";
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
@@ -44,7 +45,7 @@ const SHARED_MS = 10_000;
 export class TailShipper {
   readonly #services: Pick<ApiServices, "clock" | "ranges">;
   readonly #relay: ShipperParts;
-  /** By partition and term, oldest first. */
+  /** By partition and leader epoch, oldest first. */
   readonly #pieces = new Map<string, Piece[]>();
   readonly #byAge = new Set<Piece>();
 
@@ -136,7 +137,7 @@ export class TailShipper {
 }
 
 function keyOf(log: PartitionLog): string {
-  return `${streamKey(log)}/${log.term}`;
+  return `${streamKey(log)}/${log.leaderEpoch}`;
 }
 
 /** Fills `target` with the last bytes of the slice. */

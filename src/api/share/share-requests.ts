@@ -163,7 +163,7 @@ export class LeaderHints {
     if (topic === undefined || view === undefined || view.ownerNodeId === config.nodeId) return NO_HINT;
     const leaderId = findLeaderFor(this.#services, this.#context, topic, view.ownerNodeId);
     this.#nodeIds.push(leaderId);
-    return { leaderId, leaderEpoch: view.term };
+    return { leaderId, leaderEpoch: view.leaderEpoch };
   }
 
   listEndpoints(): NodeEndpointFields[] {

@@ -40,7 +40,7 @@ export class Replicas {
   describe({ topicId, replicationFactor }: TopicView, partition: number): PartitionReplicas {
     const view = this.#image.getPartition(topicId, partition);
     if (view === undefined) return { leaderId: -1, leaderEpoch: -1, replicaNodes: NONE, isrNodes: NONE, offlineReplicas: NONE };
-    const { ownerNodeId, term: leaderEpoch } = view;
+    const { ownerNodeId, leaderEpoch: leaderEpoch } = view;
     const leaderId = this.#leaders.has(ownerNodeId) ? ownerNodeId : -1;
     const { replicas } = getAssignment(this.#image, topicId, partition, leaderEpoch);
     const first = firstReplicaOf(view);
@@ -76,8 +76,8 @@ export class Replicas {
 
 /** What a partition was granted. It lists fewer replicas while fewer brokers run. As in Kafka, that of partition 0 stands for the topic. */
 export function getReplicationFactor(image: ImageView, { topicId, replicationFactor }: TopicView, partition = 0): number {
-  const term = image.getPartition(topicId, partition)?.term ?? 0;
-  return getAssignment(image, topicId, partition, term).replicas?.length ?? replicationFactor;
+  const leaderEpoch = image.getPartition(topicId, partition)?.leaderEpoch ?? 0;
+  return getAssignment(image, topicId, partition, leaderEpoch).replicas?.length ?? replicationFactor;
 }
 
 function firstReplicaOf({ ownerNodeId, offlineOwnerNodeId }: PartitionView): number {

@@ -154,12 +154,12 @@ async function commitGaps(
   const builder = new SegmentBuilder({ store, crc32c, writer: "restore", nonce });
   // A draft's order of topics is not fixed.
   for (const { topicId, partitions } of [...draft.topics()].sort((left, right) => (left.topicId < right.topicId ? -1 : 1))) {
-    for (const [partition, { term, committedEndOffset }] of partitions.entries()) {
+    for (const [partition, { leaderEpoch, committedEndOffset }] of partitions.entries()) {
       const endOffset = committedEndOffset + countSkippedOffsets(image, topicId, partition);
       for (let baseOffset = committedEndOffset; baseOffset < endOffset; baseOffset += MAX_EMPTY_OFFSETS) {
-        const bytes = makeEmptyBatch({ baseOffset, offsets: MAX_EMPTY_OFFSETS, term }, crc32c);
+        const bytes = makeEmptyBatch({ baseOffset, offsets: MAX_EMPTY_OFFSETS, leaderEpoch }, crc32c);
         const lastOffset = baseOffset + MAX_EMPTY_OFFSETS - 1;
-        await builder.add({ topicId, partition }, term, { bytes, baseOffset, lastOffset, maxTimestampMs: claim.timeMs });
+        await builder.add({ topicId, partition }, leaderEpoch, { bytes, baseOffset, lastOffset, maxTimestampMs: claim.timeMs });
       }
     }
   }

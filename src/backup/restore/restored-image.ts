@@ -24,7 +24,7 @@ export interface NewCluster {
 }
 
 /** The original goes on after the point. Clients that have seen its later leader epochs and producer ids must not meet them again here. */
-const SKIPPED_TERMS = 10_000;
+const SKIPPED_LEADER_EPOCHS = 10_000;
 const SKIPPED_PRODUCER_IDS = 1_000_000_000;
 
 /** True: the entries describe the original's brokers or tables. Each new resource type needs a decision here. */
@@ -60,7 +60,7 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   TABLE_HOLD: true,
 };
 
-/** The caller commits the gaps to the draft. Each partition has a new term for that. */
+/** The caller commits the gaps to the draft. Each partition has a new leader epoch for that. */
 export function draftRestoredImage(image: ClusterImage, { clusterId, nodeId, timeMs }: NewCluster): ImageDraft {
   const draft = new ImageDraft(image.withClusterId(clusterId));
   const editor: RecordEditor = { draft, add: (record) => draft.apply(record) };
@@ -96,8 +96,8 @@ function replaceBrokers(editor: RecordEditor, nodeId: number, clusterId: string)
   editor.add({ type: "broker-registered", nodeId, incarnation: clusterId, walId, rack: undefined, listeners: [] });
   editor.add(EMPTY_WAL_NOTES.record(nodeId, draft.slot));
   for (const { topicId, partitions } of [...draft.topics()]) {
-    for (const [partition, { term }] of [...partitions.entries()]) {
-      editor.add({ type: "partition-owner", topicId, partition, nodeId, walId, term: term + SKIPPED_TERMS });
+    for (const [partition, { leaderEpoch }] of [...partitions.entries()]) {
+      editor.add({ type: "partition-owner", topicId, partition, nodeId, walId, leaderEpoch: leaderEpoch + SKIPPED_LEADER_EPOCHS });
     }
   }
   if (!allows(draft, "members")) return;

@@ -33,7 +33,7 @@ export async function completeCommits(step: CompletionStep, world: BackupWorld):
   for (const [object, ranges] of groupByObject(needed)) {
     for await (const [place, batches] of readBatches(store, object, ranges, world)) {
       const key = partitionKey(place);
-      const { term } = image.getPartitionState(place.topicId, place.partition)!;
+      const { leaderEpoch } = image.getPartitionState(place.topicId, place.partition)!;
       for (const batch of batches) {
         const { baseOffset, lastOffset } = batch;
         if (baseOffset >= ends.get(key)!) break;
@@ -45,9 +45,9 @@ export async function completeCommits(step: CompletionStep, world: BackupWorld):
           withAborts.add(key);
         } else if (place.topic === GROUPS_TOPIC && withAborts.has(key) && !isTransactional(bytes)) {
           // A rewrite of this log repeats the offsets of that transaction as ordinary ones.
-          bytes = makeEmptyBatch({ baseOffset, offsets: lastOffset - baseOffset + 1, term }, crc32c);
+          bytes = makeEmptyBatch({ baseOffset, offsets: lastOffset - baseOffset + 1, leaderEpoch }, crc32c);
         }
-        await builder.add(place, term, { ...batch, bytes });
+        await builder.add(place, leaderEpoch, { ...batch, bytes });
       }
     }
   }

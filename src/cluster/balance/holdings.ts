@@ -9,7 +9,7 @@ import { ASSIGNMENTS, getAssignment } from "../../metadata/replica-assignments.t
 import type { StreamId } from "../../storage/types.ts";
 
 export interface Held extends StreamId {
-  readonly term: number;
+  readonly leaderEpoch: number;
 }
 
 /** The partitions of one broker, ordinary or internal. Two flat lists, topic by topic, because an image may have 100,000 partitions. */
@@ -108,16 +108,16 @@ export class Holdings {
     for (let at = 0; at < partitions.length; at++) {
       const topic = topics[at]!;
       const partition = partitions[at]!;
-      const held = { topicId: topic.topicId, partition, term: topic.partitions[partition]!.term };
+      const held = { topicId: topic.topicId, partition, leaderEpoch: topic.partitions[partition]!.leaderEpoch };
       const isFixed = isTopicPinned(topic) || (this.#hasPins && isPinned(this.#image, topic.topicId, partition, this.#wallMs));
       if (!isFixed && accepts(this.#findAssignee(held))) listed.push(held);
     }
     return listed;
   }
 
-  #findAssignee({ topicId, partition, term }: Held): number | undefined {
+  #findAssignee({ topicId, partition, leaderEpoch }: Held): number | undefined {
     if (!this.#hasAssignments) return undefined;
-    const nodeId = getAssignment(this.#image, topicId, partition, term).replicas?.[0];
+    const nodeId = getAssignment(this.#image, topicId, partition, leaderEpoch).replicas?.[0];
     const broker = nodeId === undefined ? undefined : this.#image.getBroker(nodeId);
     return broker !== undefined && isServing(broker) ? nodeId : undefined;
   }

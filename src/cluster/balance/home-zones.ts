@@ -32,8 +32,8 @@ export function listExiles(image: ClusterImage): readonly Exile[] {
 
 function listOutside(image: ClusterImage, { topicId, partitions }: TopicState, zone: string): readonly Held[] {
   const outside: Held[] = [];
-  for (const [partition, { ownerNodeId, term }] of partitions.entries())
-    if (image.getBroker(ownerNodeId)?.rack !== zone) outside.push({ topicId, partition, term });
+  for (const [partition, { ownerNodeId, leaderEpoch }] of partitions.entries())
+    if (image.getBroker(ownerNodeId)?.rack !== zone) outside.push({ topicId, partition, leaderEpoch });
   return outside;
 }
 

@@ -118,9 +118,9 @@ export function listCandidates(holdings: Holdings, nodeId: number, busy: readonl
     if (!known.has(work.topicId)) known.set(work.topicId, new Map());
     known.get(work.topicId)!.set(work.partition, work);
   }
-  const weigh = ({ topicId, partition, term }: Held): Candidate => {
+  const weigh = ({ topicId, partition, leaderEpoch }: Held): Candidate => {
     const { short, long } = known.get(topicId)?.get(partition) ?? NO_WORK;
-    return { topicId, partition, term, short: short + IDLE_WORK, long: long + IDLE_WORK };
+    return { topicId, partition, leaderEpoch, short: short + IDLE_WORK, long: long + IDLE_WORK };
   };
   return holdings
     .listMovable(nodeId, false)
@@ -147,7 +147,7 @@ function give(inputs: LoadPlanInputs, giver: Party, allTakers: readonly Party[],
     const gone = new Set(chosen);
     candidates = candidates.filter((candidate) => !gone.has(candidate));
     room -= chosen.length;
-    const partitions = chosen.map(({ topicId, partition, term }) => ({ topicId, partition, term }));
+    const partitions = chosen.map(({ topicId, partition, leaderEpoch }) => ({ topicId, partition, leaderEpoch }));
     const reason = isNewcomer(taker.standing) ? "join" : "load";
     batches.push({ fromNodeId: giver.standing.nodeId, toNodeId: taker.standing.nodeId, reason, why, partitions });
   }

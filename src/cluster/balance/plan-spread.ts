@@ -100,7 +100,7 @@ class Offer {
       toNodeId,
       reason: "spread",
       why: `their topics have too few partitions in zone ${JSON.stringify(zone)}`,
-      partitions: given.map(({ topicId, partition, term }) => ({ topicId, partition, term })),
+      partitions: given.map(({ topicId, partition, leaderEpoch }) => ({ topicId, partition, leaderEpoch })),
     }));
   }
 }

@@ -25,7 +25,7 @@ import type { Shedding } from "./shedding.ts";
 export interface ReachabilityOptions extends OtherOwnersOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch" | "mark">;
   readonly meter: Pick<WorkMeter, "onTold" | "onSampled" | "getActivity" | "silentSamples">;
-  readonly ownership: Pick<Ownership, "termOf" | "list" | "onChange">;
+  readonly ownership: Pick<Ownership, "leaderEpochOf" | "list" | "onChange">;
   readonly shedding: Pick<Shedding, "isPossible" | "shed">;
   /** The listeners that clients have used within the last seconds. */
   readonly listReached: () => readonly string[];
@@ -93,8 +93,8 @@ export class Reachability {
     meter.onTold((arrived, listeners) => this.#await(arrived, listeners));
     meter.onSampled(() => this.#noteSample());
     ownership.onChange(({ gained }) => {
-      // A partition of term 0 is new.
-      if (gained.some((id) => metadata.image.getPartition(id.topicId, id.partition)?.term !== 0))
+      // A partition of leader epoch 0 is new.
+      if (gained.some((id) => metadata.image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0))
         this.#compareFromMs = Math.max(this.#compareFromMs, clock.monotonicMs() + AFTER_ARRIVAL_MS);
     });
   }

@@ -6,7 +6,7 @@ import { type StreamId, streamKey } from "../../storage/types.ts";
 import { hasFitReceiver, type Surroundings } from "./receivers.ts";
 
 export interface SheddingOptions extends Surroundings {
-  readonly ownership: Pick<Ownership, "termOf">;
+  readonly ownership: Pick<Ownership, "leaderEpochOf">;
   readonly handOver: Pick<HandOver, "handOver">;
   readonly getWork: (id: StreamId) => number;
   /** A hand-over would only pause the partitions. */
@@ -30,7 +30,7 @@ export class Shedding {
   async shed(partitions: Iterable<StreamId>, why: string): Promise<readonly StreamId[]> {
     const { ownership, handOver, getWork } = this.#options;
     const unique = new Map(Array.from(partitions, ({ topicId, partition }) => [streamKey({ topicId, partition }), { topicId, partition }]));
-    const own = [...unique.values()].filter((id) => ownership.termOf(id.topicId, id.partition) !== undefined);
+    const own = [...unique.values()].filter((id) => ownership.leaderEpochOf(id.topicId, id.partition) !== undefined);
     const moved: StreamId[] = [];
     for (let first = 0; first < own.length && this.isPossible; first += BATCH_PARTITIONS) {
       const handing = handOver.handOver(own.slice(first, first + BATCH_PARTITIONS), { why, getWork });

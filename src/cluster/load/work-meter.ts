@@ -25,7 +25,7 @@ import {
 
 export interface WorkMeterOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "reach">;
-  readonly ownership: Pick<Ownership, "onChange" | "termOf">;
+  readonly ownership: Pick<Ownership, "onChange" | "leaderEpochOf">;
   readonly partitions: { listOpen(): Iterable<Pick<PartitionLog, "topicId" | "partition" | "traffic">> };
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
   /** The listeners that clients have used within the last seconds. */
@@ -87,7 +87,7 @@ export class WorkMeter {
       await metadata.reach(slot);
       // They come twice if an answer was lost.
       const own = partitions.filter(
-        (told) => ownership.termOf(told.topicId, told.partition) !== undefined && (this.#find(told)?.knownMs ?? 0) < LONG_MS,
+        (told) => ownership.leaderEpochOf(told.topicId, told.partition) !== undefined && (this.#find(told)?.knownMs ?? 0) < LONG_MS,
       );
       for (const told of own) this.#put(told, told, LONG_MS);
       this.#onTold?.(own, listeners);
@@ -211,8 +211,8 @@ export class WorkMeter {
       if (ownerId >= 0) this.#tell(ownerId, image.slot, partitions, TELL.attempts);
     }
     for (const id of lost) this.#remove(id);
-    // After a takeover nobody tells the averages. A partition of term 0 is new.
-    const arrived = gained.filter((id) => image.getPartition(id.topicId, id.partition)?.term !== 0);
+    // After a takeover nobody tells the averages. A partition of leader epoch 0 is new.
+    const arrived = gained.filter((id) => image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0);
     for (const [topicId, ids] of Map.groupBy(arrived, (id) => id.topicId)) {
       const guess = this.#findMean(topicId, ids.length);
       for (const id of ids) this.#put(id, guess, GUESS_MS);

@@ -27,7 +27,7 @@ export interface PartitionMove {
 }
 
 export interface MoveQueueOptions {
-  readonly ownership: Pick<Ownership, "termOf">;
+  readonly ownership: Pick<Ownership, "leaderEpochOf">;
   readonly handOver: Pick<HandOver, "handOver">;
   readonly metadata: Pick<BrokerMetadata, "pin"> & { readonly image: Pick<BrokerMetadata["image"], "getBroker" | "getConfigs"> };
   /** `balance.pin.ms` */
@@ -55,8 +55,8 @@ interface Plan {
 interface QueuedMove extends PartitionMove {
   /** Moves of one origin share a batch. */
   readonly origin: "operator" | "drain" | Plan;
-  /** A planned move is dropped if the partition has another term. */
-  readonly term?: number;
+  /** A planned move is dropped if the partition has another leader epoch. */
+  readonly leaderEpoch?: number;
 }
 
 const isPlanned = (move: QueuedMove | undefined): move is QueuedMove & { readonly origin: Plan } => typeof move?.origin === "object";
@@ -140,7 +140,7 @@ export class MoveQueue {
     return toNodeId === this.#options.nodeId ? Promise.resolve([]) : this.#plan(partitions, toNodeId, why, hasCoordinators);
   }
 
-  /** Hands partitions over to this broker itself, which raises their terms. It is tried once, like a move of the balancer. */
+  /** Hands partitions over to this broker itself, which raises their leader epochs. It is tried once, like a move of the balancer. */
   async renew(partitions: readonly Held[]): Promise<void> {
     for (let at = 0; at < partitions.length; at += BATCH_PARTITIONS) {
       await this.#plan(partitions.slice(at, at + BATCH_PARTITIONS), this.#options.nodeId);
@@ -187,7 +187,7 @@ export class MoveQueue {
   }
 
   #isOwn({ topicId, partition }: StreamId): boolean {
-    return this.#options.ownership.termOf(topicId, partition) !== undefined;
+    return this.#options.ownership.leaderEpochOf(topicId, partition) !== undefined;
   }
 
   async #run(): Promise<void> {
@@ -255,7 +255,10 @@ export class MoveQueue {
 
   #isOutdated(move: QueuedMove): boolean {
     const { ownership, clock } = this.#options;
-    return isPlanned(move) && (clock.monotonicMs() > move.origin.expiresMs || ownership.termOf(move.topicId, move.partition) !== move.term);
+    return (
+      isPlanned(move) &&
+      (clock.monotonicMs() > move.origin.expiresMs || ownership.leaderEpochOf(move.topicId, move.partition) !== move.leaderEpoch)
+    );
   }
 
   #findCause({ origin, toNodeId }: QueuedMove): MoveCause | undefined {

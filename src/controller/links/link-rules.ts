@@ -47,7 +47,7 @@ export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker
       return cancelResync(editor, edit);
     case "finish-resync": {
       const outcome = finishResync(editor, edit, maker);
-      if (outcome.kind === "done") raiseFirstTerms(editor, edit.copyId, 0);
+      if (outcome.kind === "done") raiseFirstLeaderEpochs(editor, edit.copyId, 0);
       return outcome;
     }
     case "create":
@@ -63,12 +63,12 @@ export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker
   }
 }
 
-/** Gives the partitions of a copy from `first` on, which this slot has created, the copy's first term. */
-export function raiseFirstTerms(editor: DraftEditor, topicId: string, first: number): void {
-  const term = findCopy(editor.draft, topicId)?.firstTerm;
-  if (term === undefined) return;
+/** Gives the partitions of a copy from `first` on, which this slot has created, the copy's first leader epoch. */
+export function raiseFirstLeaderEpochs(editor: DraftEditor, topicId: string, first: number): void {
+  const leaderEpoch = findCopy(editor.draft, topicId)?.firstTerm;
+  if (leaderEpoch === undefined) return;
   for (const [partition, { ownerNodeId: nodeId, ownerWalId: walId }] of [...editor.draft.getTopic(topicId)!.partitions.entries()]) {
-    if (partition >= first) editor.add({ type: "partition-owner", topicId, partition, nodeId, walId, term });
+    if (partition >= first) editor.add({ type: "partition-owner", topicId, partition, nodeId, walId, leaderEpoch });
   }
 }
 
@@ -118,7 +118,7 @@ export function restoreLinkedTopic(editor: DraftEditor, topicId: string, topic: 
     if (deleted?.topicId !== fork.sourceTopicId) continue;
     // Records that were not uploaded are gone, and their offsets are used again.
     if (deleted.entry.endOffsets?.some((offset, partition) => offset > (fork.endOffsets[partition] ?? 0))) return;
-    // With the first term 0, its partitions open as those of any other fork.
+    // With the first leader epoch 0, its partitions open as those of any other fork.
     editor.add(LINKED_TOPICS.record(topicId, { ...deleted.entry, firstTerm: 0 }));
     for (const table of [DELETED_AFTER_SWITCH, DELETED_ENTRIES]) table.remove(editor, { link, topic });
   }
@@ -177,7 +177,7 @@ function addTopic(editor: DraftEditor, edit: Edit<"add-topic">, maker: TopicMake
   if (created.outcome === "exists") return refused("link-topic-exists", `The topic ${topic.name} exists already.`);
   if (created.outcome !== "done") return refused("link-topic-invalid", created.message);
   editor.add(LINKED_TOPICS.record(topicId, { link, state: "copying", revision: 0, changedAtMs: nowMs, sourceTopicId, firstTerm }));
-  raiseFirstTerms(editor, topicId, 0);
+  raiseFirstLeaderEpochs(editor, topicId, 0);
   return DONE;
 }
 

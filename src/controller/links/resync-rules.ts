@@ -4,7 +4,7 @@ import { isTableSetting } from "../../config/tables/topic-table.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import { getGroupState, listGroupStates, withGroupStates } from "../../metadata/links/group-states.ts";
 import type { ResyncEdit, ResyncFinish } from "../../metadata/links/link-edits.ts";
-import { isCopy, LINKED_GROUPS, LINKED_TOPICS, type LinkStop, TERM_DISTANCE } from "../../metadata/links/link-tables.ts";
+import { isCopy, LEADER_EPOCH_DISTANCE, LINKED_GROUPS, LINKED_TOPICS, type LinkStop } from "../../metadata/links/link-tables.ts";
 import { isRegistryTopic, REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
 import { TABLE_POINTERS } from "../../metadata/tables/table-pointers.ts";
@@ -21,8 +21,8 @@ interface Topics {
 
 const DONE: ChangeOutcome = { kind: "done" };
 const MAX_TOPIC_NAME_LENGTH = 249;
-/** Leader epochs have 31 bits, and moves need room above the first term. */
-const MAX_FIRST_TERM = 2 ** 31 - TERM_DISTANCE;
+/** Leader epochs have 31 bits, and moves need room above the first leader epoch. */
+const MAX_FIRST_LEADER_EPOCH = 2 ** 31 - LEADER_EPOCH_DISTANCE;
 const RESYNCING: LinkStop = {
   code: "resync-unfinished",
   message: "A resync has stopped the topic and has not finished.",
@@ -52,7 +52,7 @@ export function cancelResync(editor: RecordEditor, { topicId, attemptId }: Extra
   return DONE;
 }
 
-/** The caller raises the terms of the copy. Everything that can refuse is checked before the first record. */
+/** The caller raises the leader epochs of the copy. Everything that can refuse is checked before the first record. */
 export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: Topics): ChangeOutcome {
   const { draft } = editor;
   const { topicId, keptId, copyId, endOffsets, commonEnds, sourceTopicId } = edit;
@@ -67,9 +67,12 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const whole = { sourceTopicId: topicId, endOffsets };
   const forkError = findForkError(draft, whole, partitionCount);
   if (forkError !== undefined) return refused("link-topic-invalid", forkError);
-  // Each of the two forks raises the terms by one.
-  const firstTerm = partitions.reduce((highest, { term }) => Math.max(highest, term + 3), edit.sourceEpoch + TERM_DISTANCE);
-  if (firstTerm > MAX_FIRST_TERM) return refused("link-topic-invalid", `The leader epochs of ${name} are too high for a copy.`);
+  // Each of the two forks raises the leader epochs by one.
+  const firstTerm = partitions.reduce(
+    (highest, { leaderEpoch }) => Math.max(highest, leaderEpoch + 3),
+    edit.sourceEpoch + LEADER_EPOCH_DISTANCE,
+  );
+  if (firstTerm > MAX_FIRST_LEADER_EPOCH) return refused("link-topic-invalid", `The leader epochs of ${name} are too high for a copy.`);
   const canFork = commonEnds !== null && findForkError(draft, { ...whole, endOffsets: commonEnds }, partitionCount) === undefined;
 
   const hadState = (groupId: string): boolean => getGroupState(draft, LINKED_GROUPS.get(draft, groupId), topicId) !== undefined;

@@ -22,7 +22,7 @@ export interface StateCallsOptions {
 
 export interface ShareOffset {
   readonly startOffset: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   /** Undefined: the partition's owner was not reached. */
   readonly lag: number | undefined;
 }
@@ -63,10 +63,10 @@ export class StateCalls {
       const summary = await shareState.summarize(key);
       if (summary === "not-now") return summary;
       if (typeof summary === "string" || summary.startOffset === NO_START) return "no-start";
-      const { startOffset, term, finishedCount } = summary;
+      const { startOffset, leaderEpoch, finishedCount } = summary;
       // Read after the summary, the end is not below what was finished.
       const end = await shareOwners.readEnd(key.topicId, key.partition);
-      return { startOffset, term, lag: end === undefined ? undefined : Math.max(0, end - startOffset - finishedCount) };
+      return { startOffset, leaderEpoch, lag: end === undefined ? undefined : Math.max(0, end - startOffset - finishedCount) };
     });
   }
 

@@ -26,7 +26,7 @@ export class CopiedPartition implements StreamId {
   readonly topicId: string;
   readonly partition: number;
   readonly topic: string;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly directWrites = new DirectWrites();
   entry: LinkedTopic;
   log: PartitionLog | undefined;
@@ -61,11 +61,11 @@ export class CopiedPartition implements StreamId {
   #recentBytes = 0;
   #recentAtMs = 0;
 
-  constructor(id: StreamId & { readonly topic: string; readonly term: number }, entry: LinkedTopic, clock: Clock) {
+  constructor(id: StreamId & { readonly topic: string; readonly leaderEpoch: number }, entry: LinkedTopic, clock: Clock) {
     this.topicId = id.topicId;
     this.partition = id.partition;
     this.topic = id.topic;
-    this.term = id.term;
+    this.leaderEpoch = id.leaderEpoch;
     this.entry = entry;
     this.#clock = clock;
   }

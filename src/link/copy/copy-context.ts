@@ -18,7 +18,7 @@ import type { Sources } from "../link-ports.ts";
 export interface CopyOptions {
   readonly sources: Sources;
   readonly metadata: Pick<ClusterMetadata, "image" | "onChange"> & LinkEditor;
-  readonly ownership: Pick<Ownership, "termOf" | "onChange">;
+  readonly ownership: Pick<Ownership, "leaderEpochOf" | "onChange">;
   readonly partitions: Pick<PartitionRegistry, "open">;
   readonly topicRules: TopicRulesCache;
   readonly storage: Pick<Storage, "tryReserve" | "reserve" | "whenDurable" | "admission">;

@@ -143,7 +143,7 @@ export class OwnedCopies implements LocalCopies {
       const entry = findCopy(image, copy.topicId);
       const isResumed = copy.entry.state === "stopped" && entry?.state !== "stopped";
       const copier = this.#copiers.get(copy.entry.link)!;
-      if (entry?.link !== copy.entry.link || isResumed || ownership.termOf(copy.topicId, copy.partition) !== copy.term) {
+      if (entry?.link !== copy.entry.link || isResumed || ownership.leaderEpochOf(copy.topicId, copy.partition) !== copy.leaderEpoch) {
         copier.leave(copy, "ended");
         this.#copies.delete(key);
         continue;
@@ -168,9 +168,9 @@ export class OwnedCopies implements LocalCopies {
     const link = entry === undefined ? undefined : LINKS.get(metadata.image, entry.link);
     if (entry === undefined || topic === undefined || link === undefined) return;
     for (let partition = 0; partition < topic.partitionCount; partition++) {
-      const term = ownership.termOf(topicId, partition);
-      if (term === undefined || this.#copies.has(streamKey({ topicId, partition }))) continue;
-      const copy = new CopiedPartition({ topicId, partition, topic: topic.name, term }, entry, clock);
+      const leaderEpoch = ownership.leaderEpochOf(topicId, partition);
+      if (leaderEpoch === undefined || this.#copies.has(streamKey({ topicId, partition }))) continue;
+      const copy = new CopiedPartition({ topicId, partition, topic: topic.name, leaderEpoch }, entry, clock);
       const copier = this.#copiers.getOrInsertComputed(link.name, () => new LinkCopier(link, this.#budget, this.#options));
       this.#copies.set(streamKey(copy), copy);
       copier.add(copy);

@@ -46,7 +46,7 @@ export class FormerOwners {
     this.#options = options;
     this.#before = metadata.image;
     for (const topicId of LINKED_TOPICS.resources(metadata.image)) forwarder.inheritDoubt(topicId);
-    ownership.onChange(({ gained, newTerm }) => this.#inherit([...gained, ...newTerm]));
+    ownership.onChange(({ gained, newLeaderEpoch }) => this.#inherit([...gained, ...newLeaderEpoch]));
     metadata.onChange(() => {
       this.#before = metadata.image;
     });
@@ -59,11 +59,11 @@ export class FormerOwners {
     const inherited = partitions.flatMap(({ topicId, partition }) => {
       const entry = findCopy(image, topicId);
       if (entry === undefined) return [];
-      const { term } = image.getPartition(topicId, partition)!;
+      const { leaderEpoch } = image.getPartition(topicId, partition)!;
       const before = this.#before.getPartition(topicId, partition);
-      // A term that this broker has not seen had an unknown owner.
-      const former = before?.term === term - 1 ? before.ownerNodeId : -1;
-      if (term === entry.firstTerm || former === nodeId) return [];
+      // A leader epoch that this broker has not seen had an unknown owner.
+      const former = before?.leaderEpoch === leaderEpoch - 1 ? before.ownerNodeId : -1;
+      if (leaderEpoch === entry.firstTerm || former === nodeId) return [];
       return [{ id: { topicId, partition }, former, correct: forwarder.inheritDoubt(topicId) }];
     });
     for (const [former, asked] of Map.groupBy(inherited, (each) => each.former)) {

@@ -9,10 +9,10 @@ import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import {
   DELETED_AFTER_SWITCH,
   findCopy,
+  LEADER_EPOCH_DISTANCE,
   LINKED_TOPICS,
   type Link,
   listLinkedTopics,
-  TERM_DISTANCE,
 } from "../../metadata/links/link-tables.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
@@ -37,7 +37,7 @@ export interface TopicDutyOptions extends GoneTopicsOptions {
 const NEW_TOPICS = 50;
 /** The settings of so many linked topics are compared in one poll. The topics take turns. */
 const COMPARED_TOPICS = 500;
-/** Terms have 31 bits, and must have room to rise. */
+/** Leader epochs have 31 bits, and must have room to rise. */
 const MAX_SOURCE_EPOCH = 2 ** 30;
 const MAX_PARTITIONS = 100_000;
 const SHOWN_EXCLUDES = 10;
@@ -161,7 +161,7 @@ export class TopicDuty implements KeeperDuty {
     const error = highestEpoch > MAX_SOURCE_EPOCH ? `its leader epoch ${highestEpoch} is too high` : findTopicError(topic);
     const remedy = "remove the cause, or leave the topic out with --exclude";
     if (error !== undefined) return { code: "link-topic-invalid", message: `the topic cannot be created here: ${error}`, remedy };
-    const entry = { link: link.name, sourceTopicId, firstTerm: highestEpoch + TERM_DISTANCE };
+    const entry = { link: link.name, sourceTopicId, firstTerm: highestEpoch + LEADER_EPOCH_DISTANCE };
     return metadata.editLinks(
       { op: "add-topic", topicId: randomUuid(random), topic, nowMs: clock.latestWallMs(), ...entry },
       EDIT_DEADLINE_MS,

@@ -2,7 +2,7 @@
  * Describes where a partition's log and the source's part, for the topic's table and for log compaction. The common end must be proved by
  * equal bytes, which retention and log compaction remove. A table still has the rows of those records, so leader epochs decide here.
  */
-import { TERM_DISTANCE } from "../../metadata/links/link-tables.ts";
+import { LEADER_EPOCH_DISTANCE } from "../../metadata/links/link-tables.ts";
 import { readStoredBatch, type StoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
 import { MAX_EMPTY_OFFSETS } from "../../partition/batch/empty-batch.ts";
@@ -60,8 +60,8 @@ export async function findParting(
  * If it has deleted records beyond that, they show its log start.
  */
 async function findSwitch(log: PartitionLog, source: SourceLog): Promise<number | undefined> {
-  if (source.leaderEpoch < log.term + TERM_DISTANCE / 2) return undefined;
-  const { endOffset } = await readEpochEnd(source, log.term);
+  if (source.leaderEpoch < log.leaderEpoch + LEADER_EPOCH_DISTANCE / 2) return undefined;
+  const { endOffset } = await readEpochEnd(source, log.leaderEpoch);
   if (endOffset <= 0) return undefined;
   if (endOffset <= source.start) return Math.min(endOffset, log.logEndOffset);
   if (endOffset > log.logEndOffset) return undefined;

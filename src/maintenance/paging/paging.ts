@@ -33,7 +33,7 @@ export interface PagingOptions {
     readonly isController: boolean;
     pageOut(stream: StreamId, members: readonly RangeEntry[], signal: AbortSignal): Promise<string | undefined>;
   };
-  readonly ownership: Pick<Ownership, "list" | "termOf">;
+  readonly ownership: Pick<Ownership, "list" | "leaderEpochOf">;
   readonly topicRules: Pick<TopicRulesCache, "get">;
   readonly merger: Pick<Merger, "isFinal" | "canCopy" | "readIndex" | "hasSpareProcessors">;
   readonly opener: PageOpener;
@@ -146,7 +146,7 @@ export class Paging {
   #findDue(stream: StreamId, due: Set<string>): RangeEntry | undefined {
     const { metadata, ownership, merger, clock } = this.#options;
     const { image } = metadata;
-    if (this.#tasks.isClosed || ownership.termOf(stream.topicId, stream.partition) === undefined) return undefined;
+    if (this.#tasks.isClosed || ownership.leaderEpochOf(stream.topicId, stream.partition) === undefined) return undefined;
     const isNew = ({ object }: RangeEntry): boolean => !due.has(object.key);
     let page = planPageIns(image, stream).find(isNew);
     if (page === undefined && this.#isCompressed(image.getTopicOrHidden(stream.topicId)!) && merger.hasSpareProcessors()) {
@@ -202,7 +202,7 @@ export class Paging {
     const { metadata, ownership, isCompacting } = this.#options;
     const { topicId, partition } = stream;
     const topic = metadata.image.getTopicOrHidden(topicId);
-    const isKept = topic?.hidden === undefined ? ownership.termOf(topicId, partition) !== undefined : metadata.isController;
+    const isKept = topic?.hidden === undefined ? ownership.leaderEpochOf(topicId, partition) !== undefined : metadata.isController;
     return isKept && !this.#tasks.isClosed && !isCompacting(stream) ? topic : undefined;
   }
 

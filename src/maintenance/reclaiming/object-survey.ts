@@ -21,7 +21,7 @@ import type { SegmentIndex } from "../../storage/segment/segment-index.ts";
 import { streamKey } from "../../storage/types.ts";
 
 export interface ObjectSurveyOptions {
-  readonly ownership: Pick<Ownership, "termOf">;
+  readonly ownership: Pick<Ownership, "leaderEpochOf">;
   readonly topicRules: TopicRulesCache;
   readonly merger: Pick<Merger, "readIndex" | "canCopy">;
   readonly clock: Clock;
@@ -165,11 +165,12 @@ export class ObjectSurvey {
     // A tally for each object of a large cluster would take as much memory as the image.
     const ownObjects = new Set<SegmentObject>();
     await this.#forEachPartition(image, (topic, partition) => {
-      if (ownership.termOf(topic.topicId, partition) !== undefined) forEachUse(topic, partition, ({ object }) => ownObjects.add(object));
+      if (ownership.leaderEpochOf(topic.topicId, partition) !== undefined)
+        forEachUse(topic, partition, ({ object }) => ownObjects.add(object));
     });
     await this.#forEachPartition(image, (topic, partition) => {
       const { hidden } = topic;
-      const isOwn = hidden === undefined && ownership.termOf(topic.topicId, partition) !== undefined;
+      const isOwn = hidden === undefined && ownership.leaderEpochOf(topic.topicId, partition) !== undefined;
       const { isDeleted, retentionMs } = topicRules.get(topic);
       const keptMs = isDeleted && retentionMs >= 0 ? retentionMs : Number.POSITIVE_INFINITY;
       forEachUse(topic, partition, (use) => {

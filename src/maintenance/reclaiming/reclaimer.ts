@@ -145,10 +145,10 @@ export class Reclaimer {
     const { metadata, ranges, ownership } = this.#options;
     const starts: LogStart[] = [];
     for (const { stream, keepFrom = 0 } of streams) {
-      const term = ownership.termOf(stream.topicId, stream.partition);
+      const leaderEpoch = ownership.leaderEpochOf(stream.topicId, stream.partition);
       const first = ranges.findRange(stream, 0);
-      if (term === undefined || first === undefined || first.endOffset > keepFrom) continue;
-      starts.push({ ...stream, term, offset: keepFrom, releaseBelow: keepFrom });
+      if (leaderEpoch === undefined || first === undefined || first.endOffset > keepFrom) continue;
+      starts.push({ ...stream, leaderEpoch, offset: keepFrom, releaseBelow: keepFrom });
     }
     while (starts.length > 0) await metadata.advanceLogStarts(starts.splice(0, STARTS_PER_CHANGE), CHANGE_DEADLINE_MS);
   }

@@ -8,17 +8,17 @@ import { assert } from "../../base/assert.ts";
 import { type ForkState, findForkLimit, type PartitionState, type TopicState } from "../entities.ts";
 import type { SegmentObject } from "../range-run.ts";
 
-/** `created`: the new topic's partition, which is empty. Its term is above all of the source's, whose batches it holds. */
+/** `created`: the new topic's partition, which is empty. Its leader epoch is above all of the source's, whose batches it holds. */
 export function forkPartition(source: PartitionState, created: PartitionState, endOffset: number): PartitionState {
   const { logStartOffset, committedEndOffset, checkpoint, compactedEndOffset, forkLimitOffset } = source;
-  assert(created.committedEndOffset === 0 && created.term === 0, "a fork begins as an empty topic");
+  assert(created.committedEndOffset === 0 && created.leaderEpoch === 0, "a fork begins as an empty topic");
   assert(
     endOffset >= logStartOffset && endOffset <= committedEndOffset,
     `cut at ${endOffset} of [${logStartOffset}, ${committedEndOffset})`,
   );
   assert(endOffset >= findForkLimit(source), `cut at ${endOffset}, compacted up to ${findForkLimit(source)}`);
   const forked = {
-    term: source.term + 1,
+    leaderEpoch: source.leaderEpoch + 1,
     logStartOffset,
     committedEndOffset: endOffset,
     ranges: source.ranges.below(endOffset),

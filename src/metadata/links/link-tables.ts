@@ -49,8 +49,10 @@ export interface LinkedTopic {
   readonly changedAtMs: number;
   /** null: the source has no topic ids. */
   readonly sourceTopicId: string | null;
-  /** The term with which each partition began. It is `TERM_DISTANCE` above the source's highest leader epoch at that time. */
-  readonly firstTerm: number;
+  /**
+   * The leader epoch with which each partition began. It is `LEADER_EPOCH_DISTANCE` above the source's highest leader epoch at that time.
+   */
+  readonly firstTerm: number; // The first leader epoch. The name is stored.
   /** A wall time at which all partitions were following. It is renewed seldom, so it may be older than the truth. A lost WAL removes it. */
   readonly followingAtMs?: number;
   /**
@@ -88,8 +90,8 @@ export interface LinkedGroup {
   readonly goneAtMs?: number;
 }
 
-/** Copied batches keep the source's leader epochs, which must stay below the terms of this cluster. */
-export const TERM_DISTANCE = 2 ** 20;
+/** Copied batches keep the source's leader epochs, which must stay below the leader epochs of this cluster. */
+export const LEADER_EPOCH_DISTANCE = 2 ** 20;
 
 /** A quarter of a failover's gap. */
 export const SOURCE_END_STEP = 2 ** 30;

@@ -31,15 +31,15 @@ export interface EmptyBatch {
   readonly baseOffset: number;
   /** 1 to MAX_EMPTY_OFFSETS. */
   readonly offsets: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   /** The source of a link has deleted the records between the batch before and this one's end before they were copied. */
   readonly isLoss?: boolean;
 }
 
-export function makeEmptyBatch({ baseOffset, offsets, term, isLoss }: EmptyBatch, crc32c: Crc32c): Uint8Array {
+export function makeEmptyBatch({ baseOffset, offsets, leaderEpoch, isLoss }: EmptyBatch, crc32c: Crc32c): Uint8Array {
   const bytes = new Uint8Array(BATCH_HEADER_BYTES);
   const view = viewOf(bytes);
-  patchOffsetAndEpoch(bytes, baseOffset, term);
+  patchOffsetAndEpoch(bytes, baseOffset, leaderEpoch);
   view.setInt32(LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LOG_OVERHEAD);
   view.setInt8(MAGIC_AT, BATCH_MAGIC);
   view.setInt32(LAST_OFFSET_DELTA_AT, offsets - 1);

@@ -51,11 +51,11 @@ export class CopyUpkeep {
     );
   }
 
-  /** A failed-over partition is a copy until `add` has found its failover complete. One that was added later has a lower term. */
-  isLinked({ topicId, term }: PartitionLog): boolean {
+  /** A failed-over partition is a copy until `add` has found its failover complete. One that was added later has a lower leader epoch. */
+  isLinked({ topicId, leaderEpoch }: PartitionLog): boolean {
     const entry = LINKED_TOPICS.get(this.#options.metadata.image, topicId);
-    // An ordinary topic that a resync has stopped has the first term 0, and no copied records.
-    if (entry?.state === "failed-over") return entry.firstTerm > 0 && term >= entry.firstTerm;
+    // An ordinary topic that a resync has stopped has the first leader epoch 0, and no copied records.
+    if (entry?.state === "failed-over") return entry.firstTerm > 0 && leaderEpoch >= entry.firstTerm;
     return isCopy(entry);
   }
 
@@ -130,11 +130,11 @@ export class CopyUpkeep {
     const asked: Promise<void>[] = [];
     for (const [log, offset] of this.#lastStarts) if (log.logStartOffset >= offset) this.#lastStarts.delete(log);
     const ofCopies = Array.from(this.#logs, (log) => [log, log.copy!.sourceLogStartOffset] as const);
-    for (const [{ topicId, partition, term, stream, logStartOffset }, sourceStart] of new Map([...ofCopies, ...this.#lastStarts])) {
+    for (const [{ topicId, partition, leaderEpoch, stream, logStartOffset }, sourceStart] of new Map([...ofCopies, ...this.#lastStarts])) {
       const wanted = Math.min(sourceStart, stream.committedEndOffset);
       const advance = (limit: number): void => {
         const offset = Math.min(wanted, limit);
-        if (offset > logStartOffset) starts.push({ topicId, partition, term, offset, releaseBelow: 0 });
+        if (offset > logStartOffset) starts.push({ topicId, partition, leaderEpoch, offset, releaseBelow: 0 });
       };
       const topic = wanted > logStartOffset ? metadata.image.getTopicById(topicId) : undefined;
       if (topic !== undefined && this.hold?.covers(topic))

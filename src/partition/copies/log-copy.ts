@@ -22,7 +22,7 @@ export type CopyOutcome = "appended" | "known" | "not-owner" | CopyRefusal;
 export interface CopiedLog {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   epochOf(offset: number): number | undefined;
   listOpenTransactions(): readonly OpenTransaction[];
 }
@@ -51,7 +51,7 @@ export class LogCopy {
   constructor(log: CopiedLog, access: CopyAccess, firstTerm: number) {
     this.#log = log;
     this.#access = access;
-    // The gap of a failover lies in the epoch below the term.
+    // The gap of a failover lies in the epoch below the leader epoch.
     this.#firstOwnEpoch = firstTerm - 1;
   }
 
@@ -95,7 +95,7 @@ export class LogCopy {
     const { logEndOffset } = this.#log;
     if (!Number.isInteger(offset) || offset > MAX_COPIED_OFFSET) return refuseOffset(offset);
     if (offset <= logEndOffset) return "known";
-    this.#storeEmpty({ baseOffset: offset - 1, offsets: 1, term: this.#log.epochOf(logEndOffset) ?? -1, isLoss }, reservation);
+    this.#storeEmpty({ baseOffset: offset - 1, offsets: 1, leaderEpoch: this.#log.epochOf(logEndOffset) ?? -1, isLoss }, reservation);
     return "appended";
   }
 
@@ -136,10 +136,10 @@ export class LogCopy {
       this.skipTo(sourceEndOffset, room);
       room.release();
     }
-    for (let term = this.#findGapEpoch(); term !== undefined; term = this.#findGapEpoch()) {
+    for (let leaderEpoch = this.#findGapEpoch(); leaderEpoch !== undefined; leaderEpoch = this.#findGapEpoch()) {
       const room = reserve();
       if (room === undefined) return false;
-      this.#storeEmpty({ baseOffset: log.logEndOffset, offsets: MAX_EMPTY_OFFSETS, term }, room);
+      this.#storeEmpty({ baseOffset: log.logEndOffset, offsets: MAX_EMPTY_OFFSETS, leaderEpoch }, room);
       room.release();
     }
     const gapStartOffset = this.#listOwnEpochs()[0]!.startOffset;
@@ -149,7 +149,7 @@ export class LogCopy {
       if (open.firstOffset >= gapStartOffset) continue;
       const room = reserve();
       if (room === undefined) return false;
-      this.#storeOwn(this.#makeAbort(open, nowMs, log.term), room, nowMs);
+      this.#storeOwn(this.#makeAbort(open, nowMs, log.leaderEpoch), room, nowMs);
       room.release();
     }
     return true;
@@ -162,7 +162,7 @@ export class LogCopy {
   /** The epoch of the gap's next batch, of which it has two. Undefined: the gap is complete. */
   #findGapEpoch(): number | undefined {
     const [first, second] = this.#listOwnEpochs();
-    if (first === undefined) return this.#log.term - 1;
+    if (first === undefined) return this.#log.leaderEpoch - 1;
     return second === undefined && this.#log.logEndOffset - first.startOffset === MAX_EMPTY_OFFSETS ? first.epoch : undefined;
   }
 

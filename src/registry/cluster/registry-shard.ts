@@ -4,7 +4,7 @@
  * Invariants
  * - The state is a replay of durable records, also of the shard's own. So one path serves a load, a write and a topic of another registry.
  * - Changes run one at a time, each on the state at the log's end.
- * - The partition's term is the fence. An owner that was replaced while it waited for the decoder cannot append.
+ * - The partition's leader epoch is the fence. An owner that was replaced while it waited for the decoder cannot append.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";

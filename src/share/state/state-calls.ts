@@ -26,12 +26,17 @@ type Call<Ranges> = { readonly key: SharePartitionKey } & (
   | { readonly kind: "delete"; readonly createdMs?: number | undefined }
   | { readonly kind: "summarize" }
 );
-type Reply<Ranges> = "done" | ShareStateRefusal | ShareSummary | (StateVersion & { readonly startOffset: number; readonly ranges: Ranges });
+type Reply<Ranges, Summary> =
+  | "done"
+  | ShareStateRefusal
+  | Summary
+  | (StateVersion & { readonly startOffset: number; readonly ranges: Ranges });
 
 export type StateCall = Call<readonly StateRange[]>;
-export type StateReply = Reply<readonly StateRange[]>;
+export type StateReply = Reply<readonly StateRange[], ShareSummary>;
 export type PackedCall = Call<readonly number[]>;
-export type PackedReply = Reply<readonly number[]>;
+/** On the wire, the leader epoch is called `term`. */
+export type PackedReply = Reply<readonly number[], Omit<ShareSummary, "leaderEpoch"> & { readonly term: number }>;
 
 /** The reply is in the order of the request. */
 export const SHARE_STATE = peerCall<readonly PackedCall[], readonly PackedReply[]>("share-state");
@@ -60,7 +65,7 @@ function unpackRanges(numbers: readonly number[]): StateRange[] {
 export function packCall(call: StateCall): PackedCall {
   const key = { groupId: call.key.groupId, topicId: call.key.topicId, partition: call.key.partition };
   if (call.kind !== "read" && call.kind !== "write") return { ...call, key };
-  const holder = { term: call.holder.term, brokerEpoch: call.holder.brokerEpoch };
+  const holder = { leaderEpoch: call.holder.leaderEpoch, brokerEpoch: call.holder.brokerEpoch };
   if (call.kind === "read") return { kind: "read", key, holder };
   const version = { stateEpoch: call.version.stateEpoch, createdMs: call.version.createdMs };
   return { kind: "write", key, holder, version, startOffset: call.startOffset, ranges: packRanges(call.ranges) };
@@ -71,9 +76,15 @@ export function unpackCall(call: PackedCall): StateCall {
 }
 
 export function packReply(reply: StateReply): PackedReply {
-  return typeof reply === "object" && "ranges" in reply ? { ...reply, ranges: packRanges(reply.ranges) } : reply;
+  if (typeof reply !== "object") return reply;
+  if ("ranges" in reply) return { ...reply, ranges: packRanges(reply.ranges) };
+  const { leaderEpoch, ...summary } = reply;
+  return { ...summary, term: leaderEpoch };
 }
 
 export function unpackReply(reply: PackedReply): StateReply {
-  return typeof reply === "object" && "ranges" in reply ? { ...reply, ranges: unpackRanges(reply.ranges) } : reply;
+  if (typeof reply !== "object") return reply;
+  if ("ranges" in reply) return { ...reply, ranges: unpackRanges(reply.ranges) };
+  const { term, ...summary } = reply;
+  return { ...summary, leaderEpoch: term };
 }

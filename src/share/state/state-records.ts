@@ -69,7 +69,7 @@ export function toStartOffset(offset: bigint): number {
 function toValue(state: StoredState, ranges: readonly StateRange[], hasBrokerEpoch: boolean): ShareUpdateValue {
   const value: ShareUpdateValue = {
     snapshotEpoch: state.snapshotEpoch,
-    leaderEpoch: state.holder.term,
+    leaderEpoch: state.holder.leaderEpoch,
     startOffset: BigInt(state.ranges.startOffset),
     deliveryCompleteCount: clampFinishedCount(state.ranges.finishedCount),
     stateBatches: ranges.map(toStateBatch),
@@ -97,7 +97,7 @@ export function encodeTombstone({ key }: StoredState): StateRecord {
 
 function readHolder({ leaderEpoch, unknownTaggedFields }: ShareUpdateValue): WindowHolder {
   const data = unknownTaggedFields?.find(({ tag }) => tag === BROKER_EPOCH_TAG)?.data;
-  return { term: leaderEpoch, brokerEpoch: data?.length === 8 ? readInt64(viewOf(data), 0) : NO_BROKER_EPOCH };
+  return { leaderEpoch: leaderEpoch, brokerEpoch: data?.length === 8 ? readInt64(viewOf(data), 0) : NO_BROKER_EPOCH };
 }
 
 function mergeValue(state: StoredState, value: ShareUpdateValue): void {

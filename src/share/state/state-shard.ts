@@ -168,7 +168,7 @@ export class StateShard implements LogShard {
     return this.#whenDurable({
       stateEpoch,
       createdMs,
-      term: holder.term,
+      leaderEpoch: holder.leaderEpoch,
       startOffset: ranges.startOffset,
       finishedCount: ranges.finishedCount,
     });

@@ -2,9 +2,9 @@
 import type { SharePartitionKey, StateVersion, WindowHolder } from "../../coordinator/share-state-port.ts";
 import { StoredRanges } from "./stored-ranges.ts";
 
-/** Of a holder that is known only by its term, as in Kafka's requests. */
+/** Of a holder that is known only by its leader epoch, as in Kafka's requests. */
 export const NO_BROKER_EPOCH = -1;
-export const FIRST_HOLDER: WindowHolder = { term: 0, brokerEpoch: NO_BROKER_EPOCH };
+export const FIRST_HOLDER: WindowHolder = { leaderEpoch: 0, brokerEpoch: NO_BROKER_EPOCH };
 
 /** Kafka's name of a share-partition. Its hash picks the shard. */
 export function nameState({ groupId, topicId, partition }: SharePartitionKey): string {
@@ -32,15 +32,15 @@ export class StoredState implements StateVersion {
     return stateEpoch === this.stateEpoch && createdMs === this.createdMs;
   }
 
-  isFenced({ term, brokerEpoch }: WindowHolder): boolean {
-    if (term !== this.holder.term) return term < this.holder.term;
+  isFenced({ leaderEpoch, brokerEpoch }: WindowHolder): boolean {
+    if (leaderEpoch !== this.holder.leaderEpoch) return leaderEpoch < this.holder.leaderEpoch;
     return brokerEpoch !== NO_BROKER_EPOCH && brokerEpoch < this.holder.brokerEpoch;
   }
 
   /** True if `holder` is later than the stored one, which it then replaces. */
-  raiseHolder({ term, brokerEpoch }: WindowHolder): boolean {
-    if ((term - this.holder.term || brokerEpoch - this.holder.brokerEpoch) <= 0) return false;
-    this.holder = { term, brokerEpoch };
+  raiseHolder({ leaderEpoch, brokerEpoch }: WindowHolder): boolean {
+    if ((leaderEpoch - this.holder.leaderEpoch || brokerEpoch - this.holder.brokerEpoch) <= 0) return false;
+    this.holder = { leaderEpoch, brokerEpoch };
     return true;
   }
 }

@@ -101,7 +101,7 @@ class NewObject {
   #pendingBytes = 0;
   /** What stands for the last batch that was added, if nothing is left of it. */
   #removed: RepackedBatch | undefined;
-  #term = 0;
+  #leaderEpoch = 0;
   #isCompressed = false;
   #isChanged = false;
   #storedBytes = 0;
@@ -117,11 +117,11 @@ class NewObject {
   }
 
   async add({ objectKey, entry }: RangeBlock, block: DataBlock, batchCount: number, rules: BatchRules): Promise<void> {
-    const { term } = entry;
+    const { leaderEpoch } = entry;
     const hasYielded = isYieldedKey(objectKey) && this.#options.zstdLevel > 0;
     const turns = new Turns(this.#options.clock, "log compaction");
-    if (term !== this.#term) await this.#closeBlock();
-    this.#term = term;
+    if (leaderEpoch !== this.#leaderEpoch) await this.#closeBlock();
+    this.#leaderEpoch = leaderEpoch;
     for (let batch = 0; batch < batchCount; batch += 1) {
       const old = block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1));
       const kept = rules.compact(old);
@@ -174,7 +174,7 @@ class NewObject {
 
   async #closeBlock(): Promise<void> {
     if (this.#pending.length === 0) return;
-    const block = await repackBlock(this.#pending, this.#term, this.#isCompressed, this.#options);
+    const block = await repackBlock(this.#pending, this.#leaderEpoch, this.#isCompressed, this.#options);
     if (this.#staging !== undefined) this.#options.buffers.give(this.#staging);
     this.#staging = undefined;
     this.#blocks.push(block);

@@ -82,7 +82,7 @@ export async function joinBlocks(
     throw new DamagedSource(first.objectKey, `${describeBlock(stream, first.entry)} has no batch that the metadata log names`);
   const plainLead = batches.reduce((sum, { bytes }) => sum + (isBatchCompressed(bytes, 0) ? -bytes.length : bytes.length), 0);
   const isCompressed = isOwed ? plainLead > 0 : join.some(({ entry }) => entry.codec === CODEC_ZSTD);
-  const joined = repackBlock(batches, first.entry.term, isCompressed, options);
+  const joined = repackBlock(batches, first.entry.leaderEpoch, isCompressed, options);
   for (const memory of opened) buffers.give(memory);
   return await joined;
 }

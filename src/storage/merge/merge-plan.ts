@@ -173,11 +173,11 @@ class Joins {
   }
 
   add(block: SourceBlock): void {
-    const { rawBytes, storedBytes, term } = block.entry;
+    const { rawBytes, storedBytes, leaderEpoch } = block.entry;
     this.storedBytes += storedBytes;
     this.#memoryBytes += memoryOf(block);
     const last = this.all.at(-1);
-    if (last !== undefined && last[0]?.entry.term === term && this.#lastBytes + rawBytes <= BLOCK_TARGET_BYTES) {
+    if (last !== undefined && last[0]?.entry.leaderEpoch === leaderEpoch && this.#lastBytes + rawBytes <= BLOCK_TARGET_BYTES) {
       last.push(block);
       this.#lastBytes += rawBytes;
       return;

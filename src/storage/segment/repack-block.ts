@@ -33,7 +33,7 @@ export interface RepackedBlock extends FinishedBlock {
 /** The block is compressed if that is wanted and makes it smaller. The batches are copied before the promise is returned. */
 export async function repackBlock(
   batches: readonly RepackedBatch[],
-  term: number,
+  leaderEpoch: number,
   isCompressionWanted: boolean,
   { jobs, zstdLevel, buffers }: RepackOptions,
 ): Promise<RepackedBlock> {
@@ -56,7 +56,7 @@ export async function repackBlock(
     codec: storedBytes === rawBytes ? CODEC_NONE : CODEC_ZSTD,
     rawBytes,
     batchCount: batches.length,
-    term,
+    leaderEpoch,
     baseOffset: batches[0]!.baseOffset,
     endOffset: batches.at(-1)!.lastOffset + 1,
     maxTimestampMs: newest.maxTimestampMs,

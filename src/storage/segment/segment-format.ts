@@ -44,7 +44,7 @@
  *        8     4      stored bytes
  *       12     4      raw bytes (of the content drawn above)
  *       16     4      CRC32C of the stored bytes
- *       20     4      term (leader epoch) under which its batches were appended, signed
+ *       20     4      leader epoch (leader epoch) under which its batches were appended, signed
  *       24     8      base offset of its first batch
  *       32     8      end offset: last offset of its last batch, plus one
  *       40     8      greatest timestamp in it, signed

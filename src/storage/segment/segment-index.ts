@@ -16,7 +16,7 @@ export interface BlockEntry {
   readonly storedBytes: number;
   readonly rawBytes: number;
   readonly crc: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly maxTimestampMs: number;
@@ -175,7 +175,7 @@ export class SegmentIndex {
       storedBytes: view.getUint32(at + 8),
       rawBytes: view.getUint32(at + 12),
       crc: view.getUint32(at + 16),
-      term: view.getInt32(at + 20),
+      leaderEpoch: view.getInt32(at + 20),
       baseOffset: getUint64(view, at + 24),
       endOffset: getUint64(view, at + 32),
       maxTimestampMs: getInt64(view, at + 40),

@@ -11,7 +11,7 @@ export interface FinishedBlock {
   readonly stored: Uint8Array;
   readonly codec: format.BlockCodec;
   readonly rawBytes: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly maxTimestampMs: number;
@@ -157,7 +157,7 @@ function writeBlockEntries(view: DataView, streams: readonly WrittenStream[], in
       view.setUint32(entry + 8, storedBytes);
       view.setUint32(entry + 12, block.rawBytes);
       view.setUint32(entry + 16, checksum);
-      view.setInt32(entry + 20, block.term);
+      view.setInt32(entry + 20, block.leaderEpoch);
       setUint64(view, entry + 24, block.baseOffset);
       setUint64(view, entry + 32, block.endOffset);
       setInt64(view, entry + 40, block.maxTimestampMs);

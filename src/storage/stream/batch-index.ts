@@ -39,7 +39,7 @@ export class BatchIndex {
     return this.#end;
   }
 
-  push(baseOffset: number, lastOffset: number, maxTimestampMs: number, term: number, location: WalLocation): void {
+  push(baseOffset: number, lastOffset: number, maxTimestampMs: number, leaderEpoch: number, location: WalLocation): void {
     if (this.#end - this.#head === this.#capacity) this.#resize(this.#capacity * 2);
     assert(this.#end === this.#head || baseOffset === this.#nextOffset, "batches of a stream are contiguous");
     this.#nextOffset = assertSafe(lastOffset, "lastOffset") + 1;
@@ -52,7 +52,7 @@ export class BatchIndex {
     rows[row + RING_BLOCK] = location.ringBlock;
     rows[row + WAL_OFFSET] = location.offset;
     rows[row + LENGTH] = location.length;
-    rows[row + TERM] = term;
+    rows[row + TERM] = leaderEpoch;
     this.#end += 1;
   }
 
@@ -109,7 +109,7 @@ export class BatchIndex {
   lengthBytes(sequence: number): number {
     return this.#get(sequence, LENGTH) | 0;
   }
-  term(sequence: number): number {
+  leaderEpoch(sequence: number): number {
     return this.#get(sequence, TERM) | 0;
   }
   lsn(sequence: number): Lsn {

@@ -417,7 +417,12 @@ export class CatchUpReader implements TailSource {
 }
 
 function placeOf({ id, index }: StreamLog, sequence: number): PayloadPlace {
-  return { location: index.location(sequence), stream: id, term: index.term(sequence), baseOffset: index.baseOffset(sequence) };
+  return {
+    location: index.location(sequence),
+    stream: id,
+    leaderEpoch: index.leaderEpoch(sequence),
+    baseOffset: index.baseOffset(sequence),
+  };
 }
 
 export function copySelection(selection: Selection, target: Uint8Array): void {

@@ -65,10 +65,10 @@ export class LocalStream implements Stream {
     assert(!this.#isClosed, "a closed stream takes no appends");
     assert(input.baseOffset === log.nextOffset, "an append begins at the next offset");
     assert(input.lastOffset >= input.baseOffset && input.end > input.start, "a batch covers offsets and has bytes");
-    const { term, baseOffset, lastOffset, maxTimestampMs, source, start, end } = input;
-    const entry = { stream: this.id, kind: BATCH_ENTRY_KIND, term, baseOffset, lastOffset, maxTimestampMs, source, start, end };
+    const { leaderEpoch, baseOffset, lastOffset, maxTimestampMs, source, start, end } = input;
+    const entry = { stream: this.id, kind: BATCH_ENTRY_KIND, leaderEpoch, baseOffset, lastOffset, maxTimestampMs, source, start, end };
     const location = this.#wal.append(entry, reservation);
-    log.index.push(baseOffset, lastOffset, maxTimestampMs, term, location);
+    log.index.push(baseOffset, lastOffset, maxTimestampMs, leaderEpoch, location);
     log.nextOffset = lastOffset + 1;
     this.#releases.noteAppend(log, location.lsn, log.nextOffset);
     this.#noteAppend(log, end - start);

@@ -15,7 +15,7 @@ import type { DamageHold } from "./damage-hold.ts";
 import { StreamLog } from "./stream-log.ts";
 
 /**
- * The entries that this WAL holds as the owner of their streams. A stream gets another owner or term only when everything of it is
+ * The entries that this WAL holds as the owner of their streams. A stream gets another owner or leader epoch only when everything of it is
  * committed. So whatever belongs to an earlier ownership is in objects, also when the stream is elsewhere now, and nobody needs it here.
  * Throws Trouble "bucket-behind" when an entry is newer than what the metadata log knows.
  */
@@ -24,11 +24,11 @@ export function findOwnEntries(
   ranges: Pick<CommittedRangesPort, "getOwner">,
   walId: string,
 ): readonly RecoveredEntry[] {
-  return recovered.filter(({ stream, term, location }) => {
+  return recovered.filter(({ stream, leaderEpoch, location }) => {
     const owner = ranges.getOwner(stream);
     if (owner === undefined) return false;
-    if (term > owner.term) throw logBehind(streamKey(stream), term, owner.term, location.lsn);
-    return term === owner.term && owner.walId === walId;
+    if (leaderEpoch > owner.leaderEpoch) throw logBehind(streamKey(stream), leaderEpoch, owner.leaderEpoch, location.lsn);
+    return leaderEpoch === owner.leaderEpoch && owner.walId === walId;
   });
 }
 
@@ -87,9 +87,12 @@ export class RecoveredTails {
    */
   open(id: StreamId, options: OpenStreamOptions): StreamLog {
     const key = streamKey(id);
-    const log = new StreamLog(id, options.term, options.committedEndOffset, options.logStartOffset);
+    const log = new StreamLog(id, options.leaderEpoch, options.committedEndOffset, options.logStartOffset);
     const entries = this.#entries.get(key) ?? [];
-    assert(entries[0] === undefined || entries[0].term === options.term, `stream ${key} goes on under the term of its recovered entries`);
+    assert(
+      entries[0] === undefined || entries[0].leaderEpoch === options.leaderEpoch,
+      `stream ${key} goes on under the leader epoch of its recovered entries`,
+    );
     const startOffset = log.nextOffset;
     const lastOffset = entries.at(-1)?.lastOffset ?? -1;
     let expectedOffset: number | undefined;
@@ -97,7 +100,7 @@ export class RecoveredTails {
       if (expectedOffset === undefined ? entry.baseOffset > startOffset : entry.baseOffset !== expectedOffset) {
         throw streamDamaged(key, expectedOffset ?? startOffset, entry);
       }
-      log.index.push(entry.baseOffset, entry.lastOffset, entry.maxTimestampMs, entry.term, entry.location);
+      log.index.push(entry.baseOffset, entry.lastOffset, entry.maxTimestampMs, entry.leaderEpoch, entry.location);
       expectedOffset = entry.lastOffset + 1;
     }
     this.#damageHold.refuse(key);
@@ -113,10 +116,10 @@ export class RecoveredTails {
   }
 }
 
-function logBehind(key: StreamKey, entryTerm: number, knownTerm: number, lsn: number): Trouble {
+function logBehind(key: StreamKey, entryLeaderEpoch: number, knownLeaderEpoch: number, lsn: number): Trouble {
   return new Trouble({
     code: "bucket-behind",
-    message: `the WAL holds records of stream ${key} under term ${entryTerm} at LSN ${lsn}, and the metadata log has only come to term ${knownTerm}`,
+    message: `the WAL holds records of stream ${key} under leader epoch ${entryLeaderEpoch} at LSN ${lsn}, and the metadata log has only come to leader epoch ${knownLeaderEpoch}`,
     remedy: "the bucket is an older copy or another one: point object.store at the one that this WAL was used with",
     retryable: false,
     exitCode: 2,

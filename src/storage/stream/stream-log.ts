@@ -14,7 +14,7 @@ export class StreamLog {
   readonly key: StreamKey;
   readonly index = new BatchIndex();
   /** Of the one ownership that the log lives through: what commits are checked against. */
-  readonly term: number;
+  readonly leaderEpoch: number;
   checkpointSource: CheckpointSource | undefined;
   nextOffset: number;
   durableEndOffset: number;
@@ -46,10 +46,10 @@ export class StreamLog {
   /** Release tracker: the last release that has listed this stream. */
   listedRelease = 0;
 
-  constructor(id: StreamId, term: number, committedEndOffset: number, logStartOffset: number) {
+  constructor(id: StreamId, leaderEpoch: number, committedEndOffset: number, logStartOffset: number) {
     this.id = id;
     this.key = streamKey(id);
-    this.term = term;
+    this.leaderEpoch = leaderEpoch;
     this.logStartOffset = logStartOffset;
     this.committedEndOffset = committedEndOffset;
     const start = Math.max(committedEndOffset, logStartOffset);

@@ -79,7 +79,7 @@ export class GatheredBlock {
       writeBatchEntry(view, start, batchCount, at, baseOffset, index.lastOffset(sequence), timestampMs, location.length);
       if (!wal.isInRing(location)) {
         this.#unread ??= { places: [], starts: [] };
-        this.#unread.places.push({ location, stream: id, term: index.term(sequence), baseOffset });
+        this.#unread.places.push({ location, stream: id, leaderEpoch: index.leaderEpoch(sequence), baseOffset });
         this.#unread.starts.push(position);
       }
       for (; sampleAt < position + location.length; sampleAt += sampleStep) this.#samples.push(position);
@@ -107,7 +107,7 @@ export class GatheredBlock {
     writer.takeBlock(storedBytes, checksum, {
       codec: storedBytes < rawBytes ? CODEC_ZSTD : CODEC_NONE,
       rawBytes,
-      term: planned.term,
+      leaderEpoch: planned.leaderEpoch,
       baseOffset: index.baseOffset(planned.firstSequence),
       endOffset: index.lastOffset(planned.endSequence - 1) + 1,
       maxTimestampMs: index.maxTimestampMs(this.#newestSequence),

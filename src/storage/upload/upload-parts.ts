@@ -36,7 +36,7 @@ export interface UploadedPart {
 export function toCommit({ part, object }: UploadedPart, walId: string, walCommitted: WalPosition, uploadedMs: number): ObjectCommit {
   const ranges = part.plan.runs.map((run) => ({
     stream: run.log.id,
-    term: run.log.term,
+    leaderEpoch: run.log.leaderEpoch,
     baseOffset: run.baseOffset,
     endOffset: run.endOffset,
     // Records without a timestamp (-1) age from their upload, as Kafka's do from their segment's last write.

@@ -23,7 +23,7 @@ export interface PlannedBlock {
   readonly firstSequence: number;
   readonly endSequence: number;
   readonly payloadBytes: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
 }
 
 /** What one object holds of a run. Ranges of one stream's parts join without a gap. */
@@ -161,13 +161,13 @@ class OpenRun {
 
 function planBlock(run: CutRun, firstSequence: number, blockBytes: number): PlannedBlock {
   const index = run.log.index;
-  const term = index.term(firstSequence);
+  const leaderEpoch = index.leaderEpoch(firstSequence);
   let payloadBytes = index.lengthBytes(firstSequence);
   let sequence = firstSequence + 1;
   for (; sequence < run.endSequence; sequence += 1) {
     const length = index.lengthBytes(sequence);
-    if (payloadBytes + length > blockBytes || index.term(sequence) !== term) break;
+    if (payloadBytes + length > blockBytes || index.leaderEpoch(sequence) !== leaderEpoch) break;
     payloadBytes += length;
   }
-  return { firstSequence, endSequence: sequence, payloadBytes, term };
+  return { firstSequence, endSequence: sequence, payloadBytes, leaderEpoch };
 }

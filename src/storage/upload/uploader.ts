@@ -462,7 +462,7 @@ export class Uploader {
         this.#options.logger.info(
           "upload.range-gone",
           `${log.key} [${run.baseOffset}, ${run.endOffset}) was not committed: the partition was deleted or has moved`,
-          { term: log.term },
+          { term: log.leaderEpoch },
         );
       }
       const count = run.endSequence - log.committedSequence;

@@ -118,7 +118,7 @@ export class PayloadReader {
   }
 
   /** The entry at bytes[start..) is the one that the caller knows. */
-  #check({ location, stream, term, baseOffset }: PayloadPlace, bytes: Uint8Array, start: number): void {
+  #check({ location, stream, leaderEpoch, baseOffset }: PayloadPlace, bytes: Uint8Array, start: number): void {
     const { crc32c, device } = this.#options;
     const header = decodeEntryHeader(bytes, start, crc32c);
     const payloadAt = start + ENTRY_HEADER_BYTES;
@@ -126,11 +126,11 @@ export class PayloadReader {
       header !== undefined &&
       header.stream.topicId === stream.topicId &&
       header.stream.partition === stream.partition &&
-      header.term === term &&
+      header.leaderEpoch === leaderEpoch &&
       header.baseOffset === baseOffset &&
       header.payloadBytes === location.length;
     if (isExpected && crc32c(bytes, payloadAt, payloadAt + location.length) === header.payloadChecksum) return;
-    const wanted = `${stream.topicId}-${stream.partition} offset ${baseOffset} term ${term}`;
+    const wanted = `${stream.topicId}-${stream.partition} offset ${baseOffset} leader epoch ${leaderEpoch}`;
     throw new Trouble({
       code: "wal-damaged",
       message: `WAL ${device.description}: LSN ${location.lsn} byte ${location.offset} does not hold ${wanted}`,

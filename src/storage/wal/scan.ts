@@ -278,7 +278,7 @@ export class WalScanner {
       into.push({
         stream: entry.stream,
         kind: entry.kind,
-        term: entry.term,
+        leaderEpoch: entry.leaderEpoch,
         baseOffset: entry.baseOffset,
         lastOffset: entry.lastOffset,
         maxTimestampMs: entry.maxTimestampMs,

@@ -72,7 +72,7 @@
  *   5    3   reserved
  *   8    16  topic id
  *   24   4   partition
- *   28   4   term (leader epoch)
+ *   28   4   leader epoch (leader epoch)
  *   32   8   base offset
  *   40   8   last offset
  *   48   8   max timestamp, ms, signed (the only field that may be negative)
@@ -164,7 +164,7 @@ export interface CommitHeader {
 export interface EntryFields {
   readonly kind: number;
   readonly stream: StreamId;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly maxTimestampMs: number;
@@ -395,7 +395,7 @@ export function encodeEntryHeader(target: Buffer, at: number, entry: EntryFields
   target.writeUInt32LE(entry.kind, at + 4);
   writeId(target, at + 8, entry.stream.topicId);
   target.writeUInt32LE(entry.stream.partition, at + 24);
-  target.writeUInt32LE(entry.term, at + 28);
+  target.writeUInt32LE(entry.leaderEpoch, at + 28);
   writeU64(target, at + 32, entry.baseOffset, "base offset");
   writeU64(target, at + 40, entry.lastOffset, "last offset");
   const timestampHigh = Math.floor(entry.maxTimestampMs / TWO_32);
@@ -419,7 +419,7 @@ export function decodeEntryHeader(bytes: Uint8Array, at: number, crc32c: Crc32c)
   return {
     kind: source[at + 4] ?? 0,
     stream: { topicId: readId(source, at + 8), partition: source.readUInt32LE(at + 24) },
-    term: source.readUInt32LE(at + 28),
+    leaderEpoch: source.readUInt32LE(at + 28),
     baseOffset,
     lastOffset,
     maxTimestampMs,

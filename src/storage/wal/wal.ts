@@ -26,7 +26,7 @@ export const MIRROR_DEVICE_LIMIT_MS = 2_000;
 export interface WalEntryInput {
   readonly stream: StreamId;
   readonly kind: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   /** Offsets that the payload covers, both ends included. */
   readonly baseOffset: number;
   readonly lastOffset: number;
@@ -53,7 +53,7 @@ export interface WalLocation {
 export interface PayloadPlace {
   readonly location: WalLocation;
   readonly stream: StreamId;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly baseOffset: number;
 }
 
@@ -73,7 +73,7 @@ export type ReadPurpose = "upload" | "catch-up";
 export interface RecoveredEntry {
   readonly stream: StreamId;
   readonly kind: number;
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly maxTimestampMs: number;
@@ -185,10 +185,10 @@ export interface Wal {
   findInRing(location: WalLocation): number;
 
   /**
-   * Reads payloads from the device, places in LSN order, and checks the entry header at each (stream, term, base offset, payload CRC32C)
-   * against what the caller knows. `take` is called once for each, in any order, with bytes that hold during that call only. Rejects, when
-   * nothing is under way any more, with Trouble "wal-damaged" on a mismatch, "wal-range-gone" when a range was trimmed and reused. Only for
-   * what is released: before that the ring has it.
+   * Reads payloads from the device, places in LSN order, and checks the entry header at each (stream, leader epoch, base offset, payload
+   * CRC32C) against what the caller knows. `take` is called once for each, in any order, with bytes that hold during that call only.
+   * Rejects, when nothing is under way any more, with Trouble "wal-damaged" on a mismatch, "wal-range-gone" when a range was trimmed and
+   * reused. Only for what is released: before that the ring has it.
    */
   readAll(places: readonly PayloadPlace[], take: TakePayload, purpose?: ReadPurpose): Promise<void>;
 

@@ -13,7 +13,7 @@ export const RECORDS_PER_OBJECT = BLOCK_COUNT * RECORDS_PER_BLOCK;
 
 /** The only range of an object. */
 export interface HollowRange extends StreamId {
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly maxTimestampMs: number;
@@ -34,7 +34,7 @@ export class HollowObjects {
 
   /** The next call overwrites it. */
   make(range: HollowRange, checkpoint: StreamSection["checkpoint"]): Uint8Array {
-    const { topicId, partition, term, maxTimestampMs } = range;
+    const { topicId, partition, leaderEpoch, maxTimestampMs } = range;
     const writer = new SegmentWriter(this.#memory, this.#crc32c);
     writer.beginStream({ topicId, partition }, checkpoint);
     let leftBytes = OBJECT_BYTES - segmentBytes(1, BLOCK_COUNT, 0, checkpoint?.bytes.length ?? 0);
@@ -45,7 +45,7 @@ export class HollowObjects {
       const checksum = this.hasDirectories
         ? this.#addDirectory(this.#memory.subarray(writer.position, writer.position + rawBytes), baseOffset, maxTimestampMs)
         : this.#checksums.getOrInsertComputed(rawBytes, () => this.#crc32c(new Uint8Array(rawBytes), 0, rawBytes));
-      writer.takeBlock(rawBytes, checksum, { ...offsets, codec: CODEC_NONE, rawBytes, term, maxTimestampMs, batchCount: 1 });
+      writer.takeBlock(rawBytes, checksum, { ...offsets, codec: CODEC_NONE, rawBytes, leaderEpoch, maxTimestampMs, batchCount: 1 });
       leftBytes -= rawBytes;
     }
     return writer.finish();

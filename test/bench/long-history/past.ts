@@ -54,7 +54,7 @@ export class Past {
   readonly #log: MetadataLog;
   readonly #topicId: string;
   readonly #partitionCount: number;
-  readonly #owner: { readonly nodeId: number; readonly walId: string; readonly term: number };
+  readonly #owner: { readonly nodeId: number; readonly walId: string; readonly leaderEpoch: number };
   readonly #hollow = new HollowObjects(crc32c);
   readonly #shape: LogShape;
   /** The one that `#hollow` has made last. */
@@ -64,13 +64,13 @@ export class Past {
 
   private constructor(log: MetadataLog, { topic, terabytes, hasDirectories = false }: PastOptions) {
     const { topicId, partitionCount } = log.image.getTopic(topic)!;
-    const { ownerNodeId: nodeId, ownerWalId: walId, term } = log.image.getPartitionState(topicId, 0)!;
+    const { ownerNodeId: nodeId, ownerWalId: walId, leaderEpoch } = log.image.getPartitionState(topicId, 0)!;
     this.objectCount = Math.ceil((terabytes * 1e12) / OBJECT_BYTES / partitionCount) * partitionCount;
     this.#log = log;
     this.#hollow.hasDirectories = hasDirectories;
     this.#topicId = topicId;
     this.#partitionCount = partitionCount;
-    this.#owner = { nodeId, walId, term };
+    this.#owner = { nodeId, walId, leaderEpoch };
     const commit = (index: number): MetadataRecord => this.#toCommit(`object-${index}`, this.#describe(index * partitionCount), true);
     this.#shape = findLogShape(log.image, { topicId, partition: 0 }, this.objectCount / partitionCount, commit);
   }
@@ -129,8 +129,8 @@ export class Past {
   #makeObject(number: number): Uint8Array {
     if (this.#made?.number === number) return this.#made.bytes;
     const range = this.#describe(number);
-    const { endOffset, term } = range;
-    const state = { endOffset, leaderEpochs: [{ epoch: term, startOffset: 0 }], producers: [], aborted: [] };
+    const { endOffset, leaderEpoch } = range;
+    const state = { endOffset, leaderEpochs: [{ epoch: leaderEpoch, startOffset: 0 }], producers: [], aborted: [] };
     this.#made = { number, bytes: this.#hollow.make(range, { bytes: encodeCheckpoint(state, crc32c), endOffset }) };
     return this.#made.bytes;
   }
@@ -140,7 +140,7 @@ export class Past {
     return {
       topicId: this.#topicId,
       partition: number % this.#partitionCount,
-      term: this.#owner.term,
+      leaderEpoch: this.#owner.leaderEpoch,
       baseOffset,
       endOffset: baseOffset + RECORDS_PER_OBJECT,
       maxTimestampMs: Math.floor(this.endMs - WEEK_MS * (1 - number / this.objectCount)),

@@ -115,7 +115,15 @@ export class ModelBroker {
         const baseOffset = this.endOffsets[at]!;
         const endOffset = baseOffset + Math.ceil(sizeBytes / RECORD_BYTES);
         this.endOffsets[at] = endOffset;
-        return { stream, term: 0, baseOffset, endOffset, maxTimestampMs: Math.floor(this.#nextCutMs), sizeBytes, hasCheckpoint: true };
+        return {
+          stream,
+          leaderEpoch: 0,
+          baseOffset,
+          endOffset,
+          maxTimestampMs: Math.floor(this.#nextCutMs),
+          sizeBytes,
+          hasCheckpoint: true,
+        };
       });
       for (let at = 0; at < ranges.length; at += perObject) {
         const part = ranges.slice(at, at + perObject).filter((range) => range !== undefined);
@@ -162,7 +170,7 @@ export class ModelBroker {
     for (const stream of this.streams) this.#noteChanged(stream);
     const starts = this.streams.map(({ topicId, partition }) => {
       const offset = image.getPartitionState(topicId, partition)!.ranges.get(0).endOffset;
-      return { topicId, partition, term: 0, offset, releaseBelow: 0 };
+      return { topicId, partition, leaderEpoch: 0, offset, releaseBelow: 0 };
     });
     return { kind: "advance-log-starts", starts };
   }

@@ -30,7 +30,7 @@ export async function fillMetadata(metadata: BrokerMetadata, clock: Clock, hours
           const endOffset = baseOffset + OFFSETS_PER_RANGE;
           return {
             stream: { topicId, partition },
-            term: 0,
+            leaderEpoch: 0,
             baseOffset,
             endOffset,
             maxTimestampMs: clock.wallMs(),

@@ -208,10 +208,10 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
   {
     name: "term-not-checked",
     hiddenBy:
-      "a partition gets another term only when all of it is committed, so nothing is left to commit under the old one; without that: hand-over-above-committed",
-    harm: "a broker commits objects for a partition that it owned under another term",
+      "a partition gets another leader epoch only when all of it is committed, so nothing is left to commit under the old one; without that: hand-over-above-committed",
+    harm: "a broker commits objects for a partition that it owned under another leader epoch",
     file: "src/controller/evaluate.ts",
-    find: "partition.term === range.term && ",
+    find: "partition.leaderEpoch === range.leaderEpoch && ",
     replace: "",
   },
   {

@@ -21,7 +21,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     scenario: "cluster",
     harm: "what a dead broker had not uploaded is dropped when its partitions are handed over",
     file: "src/recovery/evacuation.ts",
-    find: "if (ownership.termOf(id.topicId, id.partition) === undefined) storage",
+    find: "if (ownership.leaderEpochOf(id.topicId, id.partition) === undefined) storage",
     replace: "if (id.partition >= 0) storage",
     also: [{ file: STORAGE, find: "    if (this.#ranges.getOwner(id)?.walId === this.#wal.walId) return;\n", replace: "" }],
   },
@@ -35,7 +35,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     also: [
       { find: "      this.#frozen.set(key, { ended, end, timer, isHandedOver: false });\n", replace: "" },
       { find: "    return this.#frozen.has(streamKey(id));", replace: "    return id.partition >= 0;" },
-      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.term >= 0," },
+      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.leaderEpoch >= 0," },
     ],
   },
   {
@@ -51,7 +51,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
         find: "if (storage.getWaitingBytes(ids) > 0) {",
         replace: "if (storage.getWaitingBytes(ids) < 0) {",
       },
-      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.term >= 0," },
+      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.leaderEpoch >= 0," },
     ],
   },
   {
@@ -59,7 +59,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     scenario: "cluster",
     harm: "a recovering broker takes records of an earlier ownership for the partition's newest",
     file: "src/storage/stream/recovered-tails.ts",
-    find: "    return term === owner.term && owner.walId === walId;",
+    find: "    return leaderEpoch === owner.leaderEpoch && owner.walId === walId;",
     replace: "    return walId.length > 0;",
   },
   {
@@ -80,7 +80,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
         find: "    if (partition.committedEndOffset !== endOffset) return false;\n",
         replace: "    if (endOffset < 0) return false;\n",
       },
-      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.term >= 0," },
+      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.leaderEpoch >= 0," },
     ],
   },
   {
@@ -99,13 +99,13 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     minutes: 0.5,
     harm: "a partition that comes back to a broker goes on where that broker left it",
     file: STORAGE,
-    find: "    if (options.term > log.term) {",
-    replace: "    if (options.term < log.term) {",
+    find: "    if (options.leaderEpoch > log.leaderEpoch) {",
+    replace: "    if (options.leaderEpoch < log.leaderEpoch) {",
     also: [
       { find: "    if (stream.log.isCommitted) this.#forget(stream.log);\n", replace: "" },
       {
-        find: "    if (options.committedEndOffset > log.durableEndOffset || options.term < log.term) {",
-        replace: "    if (options.term < log.term) {",
+        find: "    if (options.committedEndOffset > log.durableEndOffset || options.leaderEpoch < log.leaderEpoch) {",
+        replace: "    if (options.leaderEpoch < log.leaderEpoch) {",
       },
       {
         file: "src/storage/stream/stream-log.ts",
@@ -181,8 +181,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: "src/controller/evaluate.ts",
-        find: "partition.term !== term || partition.ownerWalId !== asker.walId) return false;",
-        replace: "partition.term !== term || partition.ownerNodeId !== asker.nodeId) return false;",
+        find: "partition.leaderEpoch !== leaderEpoch || partition.ownerWalId !== asker.walId) return false;",
+        replace: "partition.leaderEpoch !== leaderEpoch || partition.ownerNodeId !== asker.nodeId) return false;",
       },
     ],
   },

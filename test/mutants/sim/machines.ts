@@ -237,7 +237,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     file: "src/transaction/transaction-shard.ts",
     find: "    const failure = this.#append(entry, next, () => {\n      const complete",
     replace: `    const isCommit = next.state === "PrepareCommit";
-    const early = { ...identityOf(next), isCommit, coordinatorEpoch: this.#log.log.term, transactionVersion: next.clientVersion };
+    const early = { ...identityOf(next), isCommit, coordinatorEpoch: this.#log.log.leaderEpoch, transactionVersion: next.clientVersion };
     void this.#options.markers.write(early, [...next.partitions.values()], this.#closing.signal);
     const failure = this.#append(entry, next, () => {\n      const complete`,
   },

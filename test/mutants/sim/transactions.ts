@@ -11,7 +11,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     file: "src/transaction/transaction-shard.ts",
     find: "    const failure = this.#append(entry, next, () => {\n      const complete",
     replace:
-      '    void this.#options.markers.write(\n      { producerId: next.producerId, producerEpoch: next.producerEpoch, isCommit: next.state === "PrepareCommit", coordinatorEpoch: this.#log.log.term, transactionVersion: next.clientVersion },\n      [...next.partitions.values()],\n      this.#closing.signal,\n    );\n    const failure = this.#append(entry, next, () => {\n      const complete',
+      '    void this.#options.markers.write(\n      { producerId: next.producerId, producerEpoch: next.producerEpoch, isCommit: next.state === "PrepareCommit", coordinatorEpoch: this.#log.log.leaderEpoch, transactionVersion: next.clientVersion },\n      [...next.partitions.values()],\n      this.#closing.signal,\n    );\n    const failure = this.#append(entry, next, () => {\n      const complete',
   },
   {
     name: "each-marker-durable-before-decision",
@@ -20,7 +20,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     file: "src/transaction/transaction-shard.ts",
     find: "    const failure = this.#append(entry, next, () => {\n      const complete",
     replace:
-      '    const early = { producerId: next.producerId, producerEpoch: next.producerEpoch, isCommit: next.state === "PrepareCommit", coordinatorEpoch: this.#log.log.term, transactionVersion: next.clientVersion };\n    for (const partition of next.partitions.values()) await this.#options.markers.write(early, [partition], this.#closing.signal);\n    const failure = this.#append(entry, next, () => {\n      const complete',
+      '    const early = { producerId: next.producerId, producerEpoch: next.producerEpoch, isCommit: next.state === "PrepareCommit", coordinatorEpoch: this.#log.log.leaderEpoch, transactionVersion: next.clientVersion };\n    for (const partition of next.partitions.values()) await this.#options.markers.write(early, [partition], this.#closing.signal);\n    const failure = this.#append(entry, next, () => {\n      const complete',
   },
   {
     name: "end-answered-before-decision",

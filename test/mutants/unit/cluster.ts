@@ -50,8 +50,8 @@ export const CLUSTER_RULES: readonly Mutant[] = [
     name: "blank-wal-speaks",
     harm: "a broker that has lost its WAL gives partitions away whose newest records lie there",
     file: "src/controller/evaluate.ts",
-    find: "partition.term !== term || partition.ownerWalId !== asker.walId) return false;",
-    replace: "partition.term !== term || partition.ownerNodeId !== asker.nodeId) return false;",
+    find: "partition.leaderEpoch !== leaderEpoch || partition.ownerWalId !== asker.walId) return false;",
+    replace: "partition.leaderEpoch !== leaderEpoch || partition.ownerNodeId !== asker.nodeId) return false;",
     tests: CONTROLLER_TESTS,
   },
   {

@@ -3,7 +3,7 @@
  *
  *   metadata-damaged    the metadata log cannot be followed
  *   metadata-diverged   the newest snapshot and the log give another image than the snapshot before it and the log
- *   metadata-regressed  something that only rises has fallen: slot, terms, committed ends, log starts, WAL positions, producer ids
+ *   metadata-regressed  something that only rises has fallen: slot, leader epochs, committed ends, log starts, WAL positions, producer ids
  *   metadata-hole       a partition's committed ranges do not follow each other, through all pages
  *   missing-object      the image names an object that is not there
  *   stray-object        an object of an epoch that never was
@@ -120,8 +120,8 @@ export class BucketAudit {
       this.rise(`committed LSN of WAL ${walId}`, committed.lsn);
     }
     for (const { topicId, partitions } of parts.topicsById.values()) {
-      for (const [index, { term, logStartOffset, committedEndOffset }] of partitions.entries()) {
-        this.rise(`term of ${topicId}-${index}`, term);
+      for (const [index, { leaderEpoch, logStartOffset, committedEndOffset }] of partitions.entries()) {
+        this.rise(`leader epoch of ${topicId}-${index}`, leaderEpoch);
         this.rise(`log start of ${topicId}-${index}`, logStartOffset);
         this.rise(`committed end of ${topicId}-${index}`, committedEndOffset);
       }

@@ -10,7 +10,7 @@
  *   unexpected-error      an error code that the protocol does not allow there
  *   missed-wakeup         a long poll at the log's end that comes back long after a record for it was acknowledged
  *   late-answer           a batch whose answer takes seconds although nothing breaks
- *   two-owners            two brokers acknowledged records of a partition under one term
+ *   two-owners            two brokers acknowledged records of a partition under one leader epoch
  *   unserved              a broker that serves nobody keeps its partitions although others could serve them
  *   stuck                 an operation that does not end after the faults have
  */

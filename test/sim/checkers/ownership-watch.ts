@@ -1,7 +1,7 @@
 /**
  * Follows the metadata log as each slot is written, and knows at any moment who owns what. Several brokers must not break this:
  *
- *   two-owners    a partition has another owner under the same term, or a lower one
+ *   two-owners    a partition has another owner under the same leader epoch, or a lower one
  *   missing-tail  what was acknowledged above a partition's committed end does not lie in the WAL that the log names, or lies in another one as well
  */
 import { shardOfKey } from "../../../src/coordinator/shard-of-key.ts";
@@ -33,7 +33,7 @@ interface WatchedPartition extends PartitionState {
 }
 
 export interface Tenure {
-  readonly term: number;
+  readonly leaderEpoch: number;
   readonly nodeId: number;
   /** An image from this slot on has it. */
   readonly sinceSlot: number;
@@ -47,7 +47,7 @@ export class OwnershipWatch {
   private readonly find: Find;
   /** A partition has changed hands. */
   private readonly onMove: () => void;
-  /** Owner of each partition under its newest term. */
+  /** Owner of each partition under its newest leader epoch. */
   private readonly owners = new Map<string, Tenure>();
 
   constructor(bucket: WatchedBucket, observer: SimProcess, find: Find, onMove: () => void) {
@@ -95,7 +95,7 @@ export class OwnershipWatch {
   }
 
   private checkTail(watched: WatchedPartition, tails: ReadonlyMap<string, readonly RecoveredEntry[]>): void {
-    const { name, topicId, partition, acknowledgedEnd, committedEndOffset, ownerWalId, term } = watched;
+    const { name, topicId, partition, acknowledgedEnd, committedEndOffset, ownerWalId, leaderEpoch } = watched;
     for (const [walId, entries] of tails) {
       const own = entries.filter(
         ({ stream, lastOffset }) => stream.topicId === topicId && stream.partition === partition && lastOffset >= committedEndOffset,
@@ -110,7 +110,7 @@ export class OwnershipWatch {
         continue;
       }
       let end = committedEndOffset;
-      for (const entry of own) if (entry.term === term && entry.baseOffset <= end) end = Math.max(end, entry.lastOffset + 1);
+      for (const entry of own) if (entry.leaderEpoch === leaderEpoch && entry.baseOffset <= end) end = Math.max(end, entry.lastOffset + 1);
       if (end < acknowledgedEnd)
         this.find("missing-tail", `${name}: acknowledged to ${acknowledgedEnd}, committed to ${committedEndOffset}, in the WAL to ${end}`);
     }
@@ -137,20 +137,23 @@ export class OwnershipWatch {
 
   private follow(image: ClusterImage): void {
     this.image = image;
-    this.checkTerms(image);
+    this.checkLeaderEpochs(image);
     this.onImage(image);
   }
 
-  private checkTerms({ parts }: ClusterImage): void {
+  private checkLeaderEpochs({ parts }: ClusterImage): void {
     for (const { name, topicId, partitions } of parts.topicsById.values()) {
-      for (const [index, { term, ownerNodeId: nodeId }] of partitions.entries()) {
+      for (const [index, { leaderEpoch, ownerNodeId: nodeId }] of partitions.entries()) {
         const key = `${topicId}-${index}`;
         const before = this.owners.get(key);
-        if (before?.term === term && before.nodeId === nodeId) continue;
+        if (before?.leaderEpoch === leaderEpoch && before.nodeId === nodeId) continue;
         if (before !== undefined) this.onMove();
-        if (before !== undefined && term <= before.term)
-          this.find("two-owners", `${name}-${index}: broker ${nodeId} under term ${term} after ${before.nodeId} under ${before.term}`);
-        this.owners.set(key, { term, nodeId, sinceSlot: parts.slot });
+        if (before !== undefined && leaderEpoch <= before.leaderEpoch)
+          this.find(
+            "two-owners",
+            `${name}-${index}: broker ${nodeId} under leader epoch ${leaderEpoch} after ${before.nodeId} under ${before.leaderEpoch}`,
+          );
+        this.owners.set(key, { leaderEpoch, nodeId, sinceSlot: parts.slot });
       }
     }
   }

@@ -74,7 +74,9 @@ export const THROUGH_RELAY: SessionSpan = { confirmedMs: 0, end: "connection los
 export interface Exchange {
   readonly sentMs: number;
   readonly answeredMs: number;
-  /** Names the process and term that owned the partition all the time. Undefined: the owner changed, or another broker was asked. */
+  /**
+   * Names the process and leader epoch that owned the partition all the time. Undefined: the owner changed, or another broker was asked.
+   */
   readonly tenure: string | undefined;
 }
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { changeConfigs, topicResource } from "../../../src/client/admin/configs.ts";
 import { commitOffsets, readCommitted } from "../../../src/client/admin/groups/committed-offsets.ts";
 import { deleteTopic, growTopic } from "../../../src/client/admin/topic-changes.ts";
-import { LINKED_TOPICS, LINKS, PRODUCER_ID_FLOOR, TERM_DISTANCE } from "../../../src/metadata/links/link-tables.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, LINKS, PRODUCER_ID_FLOOR } from "../../../src/metadata/links/link-tables.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { createTopicRaw, readMetadata } from "../../support/raw-client.ts";
 import { type Region, TwoRegions } from "./two-regions.ts";
@@ -23,7 +23,7 @@ test("a link follows topics, partitions and settings, and never a deletion", () 
 
   const { topicId, configs } = west.image.getTopic("orders")!;
   expect([...configs]).toEqual([["retention.ms", "5000000"]]);
-  expect(west.image.getPartition(topicId, 1)!.term).toBeGreaterThanOrEqual(TERM_DISTANCE);
+  expect(west.image.getPartition(topicId, 1)!.leaderEpoch).toBeGreaterThanOrEqual(LEADER_EPOCH_DISTANCE);
   expect(LINKED_TOPICS.get(west.image, topicId)!.sourceTopicId).toBe(east.image.getTopic("orders")!.topicId);
   expect(PRODUCER_ID_FLOOR.get(west.image, null)).toBeWithin(2 ** 44, 2 ** 52);
   expect(listStates(west, east)).toEqual([expect.stringMatching(/^orders (copying|following)$/), "taken conflict"]);
@@ -39,7 +39,7 @@ test("a link follows topics, partitions and settings, and never a deletion", () 
   east.withClient((client) => growTopic(client, "orders", 3));
   west.run(TWO_POLLS_MS);
   expect(Object.fromEntries(west.image.getTopic("orders")!.configs)).toEqual({ "cleanup.policy": "compact", "weir.balance": "false" });
-  expect(west.image.getPartition(topicId, 2)!.term).toBeGreaterThanOrEqual(TERM_DISTANCE);
+  expect(west.image.getPartition(topicId, 2)!.leaderEpoch).toBeGreaterThanOrEqual(LEADER_EPOCH_DISTANCE);
 
   const { plan } = west.command({ verb: "update", name: "east", wish: { excludes: ["orders"] }, isDryRun: false });
   expect(plan.warnings.map(({ code }) => code)).toContain("link-topic-stays");

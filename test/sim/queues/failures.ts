@@ -41,7 +41,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
   },
   {
     failure: "The former owner writes after a move or a restart.",
-    closedBy: "The new owner's read stores its term and broker epoch. Lower ones are refused.",
+    closedBy: "The new owner's read stores its leader epoch and broker epoch. Lower ones are refused.",
     bugs: [],
     tests: [[SHARD, "the former owner is refused, also by the next load"]],
   },

@@ -111,11 +111,13 @@ export function decodeSimBatches(bytes: Uint8Array): SimRecord[] {
   return records;
 }
 
-/** First offset and term of each whole batch. */
-export function decodeTerms(bytes: Uint8Array): { readonly baseOffset: number; readonly term: number }[] {
-  const terms: { baseOffset: number; term: number }[] = [];
-  forEachBatch(bytes, (all, at) => terms.push({ baseOffset: Number(all.readBigInt64BE(at)), term: all.readInt32BE(at + 12) }));
-  return terms;
+/** First offset and leader epoch of each whole batch. */
+export function decodeLeaderEpochs(bytes: Uint8Array): { readonly baseOffset: number; readonly leaderEpoch: number }[] {
+  const leaderEpochs: { baseOffset: number; leaderEpoch: number }[] = [];
+  forEachBatch(bytes, (all, at) =>
+    leaderEpochs.push({ baseOffset: Number(all.readBigInt64BE(at)), leaderEpoch: all.readInt32BE(at + 12) }),
+  );
+  return leaderEpochs;
 }
 
 /** As `decodeSimBatches`, with what a read_committed consumer needs to know of each batch. */

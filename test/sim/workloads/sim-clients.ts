@@ -19,7 +19,7 @@ import type { History, LogModel } from "../checkers/history.ts";
 import type { Pace } from "../world/pace.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { SimNetwork } from "../world/sim-network.ts";
-import { decodeSimBatches, decodeTerms, encodeSimBatch } from "./sim-batch.ts";
+import { decodeLeaderEpochs, decodeSimBatches, encodeSimBatch } from "./sim-batch.ts";
 import { ConnectionLost, SimConnection } from "./sim-client.ts";
 import type { HostAndPort, SimRoutes, Target } from "./sim-routes.ts";
 
@@ -57,9 +57,12 @@ export interface ClientPlace {
   readonly routes?: SimRoutes | undefined;
   /** True when nobody else has taken over, `target` if it is given, from the process behind this host. A relay is current if it knows the owner. */
   isCurrent(host: string, target?: Target): boolean;
-  /** The partition's term, if this broker cannot be its relay under that term. */
-  findUnrelayedTerm(host: string, log: Pick<LogModel, "topic" | "partition">): number | undefined;
-  /** Names the process that owns the partition, and its term. Undefined: the broker at this host is not current. Only for one broker and for hosts. */
+  /** The partition's leader epoch, if this broker cannot be its relay under that leader epoch. */
+  findUnrelayedLeaderEpoch(host: string, log: Pick<LogModel, "topic" | "partition">): number | undefined;
+  /**
+   * Names the process that owns the partition, and its leader epoch. Undefined: the broker at this host is not current. Only for one broker
+   * and for hosts.
+   */
   findTenure(host: string, log: Pick<LogModel, "topic" | "partition">): string | undefined;
   /** A name for the broker at this host that stays when its address changes. */
   nameBroker(host: string): string;
@@ -446,7 +449,7 @@ export class SimConsumer {
     try {
       const next = log.poll(this.name, position, decodeSimBatches(part.records));
       if (this.place.routes !== undefined)
-        for (const { baseOffset, term } of decodeTerms(part.records)) log.releases.read(baseOffset, term);
+        for (const { baseOffset, leaderEpoch } of decodeLeaderEpochs(part.records)) log.releases.read(baseOffset, leaderEpoch);
       if (next === position) return;
       this.positions.set(log, next);
       moved.push(log);

@@ -178,16 +178,16 @@ export class SimHosts implements SimBrokers {
     return this.hasRelays && "topic" in target && this.#isCurrentRelay(address, target.topic, target.partition);
   }
 
-  /** See `ClientPlace.findUnrelayedTerm`. */
-  findUnrelayedTerm(address: string, topic: string, partition: number): number | undefined {
+  /** See `ClientPlace.findUnrelayedLeaderEpoch`. */
+  findUnrelayedLeaderEpoch(address: string, topic: string, partition: number): number | undefined {
     const tenure = this.#ownership.tryGetTenure(topic, partition);
-    return tenure === undefined || this.#mayRelay(address, tenure.nodeId) ? undefined : tenure.term;
+    return tenure === undefined || this.#mayRelay(address, tenure.nodeId) ? undefined : tenure.leaderEpoch;
   }
 
   /** See `ClientPlace.findTenure`. */
   nameTenure(topic: string, partition: number): string | undefined {
     const owner = this.tryFindOwner({ topic, partition })?.current?.process;
-    return owner && `${owner.name} in term ${this.#ownership.tryGetTenure(topic, partition)?.term}`;
+    return owner && `${owner.name} in leader epoch ${this.#ownership.tryGetTenure(topic, partition)?.leaderEpoch}`;
   }
 
   /** A relay that has not read of a move or a takeover asks the former owner. */
@@ -202,7 +202,7 @@ export class SimHosts implements SimBrokers {
     return this.hasRelays && this.#zones.get(address) !== this.image?.getBroker(ownerId)?.rack;
   }
 
-  /** A broker with a device-only WAL keeps its terms when its volume gets another address. */
+  /** A broker with a device-only WAL keeps its leader epochs when its volume gets another address. */
   nameBroker(address: string): string {
     return this.#volumeNames.get(address) ?? address;
   }

@@ -35,9 +35,9 @@ export const ZONE_FAILURES: readonly TestedFailure[] = [
   },
   {
     failure: "The partition moves away and back while a parcel waits.",
-    closedBy: "The owner refuses a request of an earlier term.",
+    closedBy: "The owner refuses a request of an earlier leader epoch.",
     bugs: ["relayed-term-unchecked"],
-    tests: [[WRITES, "the owner refuses a request of an earlier term"]],
+    tests: [[WRITES, "the owner refuses a request of an earlier leader epoch"]],
   },
   {
     failure: "A batch arrives after its transaction's marker.",
@@ -59,7 +59,7 @@ export const ZONE_FAILURES: readonly TestedFailure[] = [
   },
   {
     failure: "One owner answers a long poll, and another answers later.",
-    closedBy: "The late answer serves the next Fetch only for the same offset and term, within 1 s.",
+    closedBy: "The late answer serves the next Fetch only for the same offset and leader epoch, within 1 s.",
     bugs: ["late-answer-for-other-offset"],
     tests: [[READS, "a late answer does not serve a Fetch"]],
   },

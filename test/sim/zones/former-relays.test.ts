@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { listParts, listValues, NOT_LEADER, ScriptedZones, TOPIC } from "./scripted-zones.ts";
 
-const termOf = (cluster: ScriptedZones, partition: number): number =>
-  cluster.image.getPartition(cluster.image.getTopic(TOPIC)!.topicId, partition)!.term;
+const leaderEpochOf = (cluster: ScriptedZones, partition: number): number =>
+  cluster.image.getPartition(cluster.image.getTopic(TOPIC)!.topicId, partition)!.leaderEpoch;
 
 describe("a former relay", () => {
   test("names the owner as the replica to read from, because some clients ignore its error", () => {
@@ -24,14 +24,14 @@ describe("a former relay", () => {
   });
 });
 
-test("when a relay is lost, only the partitions whose consumers were sent there get a new term, and keep owner and records", () => {
+test("when a relay is lost, only the partitions whose consumers were sent there get a new leader epoch, and keep owner and records", () => {
   const cluster = new ScriptedZones({ mode: "reads" });
   expect(cluster.connect(1).produce(0, "one")()).toBe(0);
   expect(listParts(cluster.connect(1, "b").fetch({ 0: 0 })())).toMatchObject([{ errorCode: 0, preferredReadReplica: 2 }]);
-  const [redirected, other] = [termOf(cluster, 0), termOf(cluster, 2)];
+  const [redirected, other] = [leaderEpochOf(cluster, 0), leaderEpochOf(cluster, 2)];
   cluster.brokers.lose(cluster.getHost(2));
   cluster.run(30_000);
-  expect([termOf(cluster, 0), termOf(cluster, 2)]).toEqual([redirected + 1, other]);
+  expect([leaderEpochOf(cluster, 0), leaderEpochOf(cluster, 2)]).toEqual([redirected + 1, other]);
   expect(cluster.listOwners(TOPIC)[0]).toBe(1);
   expect(cluster.connect(1).produce(0, "two")()).toBe(1);
   const reader = cluster.connect(1);

@@ -85,7 +85,7 @@ test("a late answer does not serve a Fetch for another offset", () => {
 
 test.each([
   ["after a second", (cluster: ScriptedZones) => cluster.run(1_000)],
-  ["under another term", (cluster: ScriptedZones) => [1, 2].map((nodeId) => cluster.move(1, nodeId))],
+  ["under another leader epoch", (cluster: ScriptedZones) => [1, 2].map((nodeId) => cluster.move(1, nodeId))],
 ])("a late answer does not serve a Fetch %s", (_when, change) => {
   const { cluster, client } = startLateAnswer();
   change(cluster);

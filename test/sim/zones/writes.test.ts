@@ -115,7 +115,7 @@ test("a new producer's second batch does not overtake a first one that its relay
   cluster.finish();
 });
 
-test("the owner refuses a request of an earlier term, after the partition has moved away and back", () => {
+test("the owner refuses a request of an earlier leader epoch, after the partition has moved away and back", () => {
   const cluster = new ScriptedZones();
   const client = cluster.connect(2);
   const release = cluster.holdParcel("get");

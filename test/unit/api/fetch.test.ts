@@ -154,7 +154,7 @@ describe("Fetch", () => {
       expect(await code({ topic, partition: -1 })).toBe(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
     }
     expect(await code({ lastEpoch: 7, offset: 3n })).toBe(ErrorCodes.OFFSET_OUT_OF_RANGE);
-    api.metadata.setPartition(topicId, 1, { ownerNodeId: 2, term: 3 });
+    api.metadata.setPartition(topicId, 1, { ownerNodeId: 2, leaderEpoch: 3 });
     const moved = await fetch(api, ask([{ partition: 1 }]), 16);
     expect(moved.responses[0]?.topicId).toBeDefined();
     const unknownId = newFetchRequest({
@@ -174,7 +174,7 @@ describe("Fetch", () => {
     const api = await harness();
     const topicId = api.metadata.topics.get("t")?.topicId ?? "";
     await produce(api, 0, 3);
-    api.metadata.setPartition(topicId, 0, { term: 5 });
+    api.metadata.setPartition(topicId, 0, { leaderEpoch: 5 });
     await api.partitions.open(topicId, 0);
     await produce(api, 0, 2);
     const diverging = await fetch(api, ask([{ offset: 4n, lastEpoch: 0 }]));
@@ -250,7 +250,7 @@ describe("Fetch", () => {
     expect(rows(await mine)).toEqual([[0, 0, [0]]]);
     expect(api.waiters.size).toBe(10_000);
     const topicId = api.metadata.topics.get("t")?.topicId ?? "";
-    api.metadata.setPartition(topicId, 1, { ownerNodeId: 3, term: 1 });
+    api.metadata.setPartition(topicId, 1, { ownerNodeId: 3, leaderEpoch: 1 });
     const codes = new Set((await Promise.all(quiet)).map((response) => response.responses[0]?.partitions[0]?.errorCode));
     expect([...codes]).toEqual([ErrorCodes.NOT_LEADER_OR_FOLLOWER]);
     const left = api.call(fetchApi, 12, ask([{ offset: 1n }], { maxWaitMs: 60_000 }));

@@ -109,7 +109,7 @@ class Run {
     const ports = this.world.metadata;
     for (const { index, logStart } of this.models) {
       ports.add({ topicId, partition: index }, logStart, 1);
-      this.metadata.setPartition(topicId, index, { term: 1, logStartOffset: logStart, committedEndOffset: logStart });
+      this.metadata.setPartition(topicId, index, { leaderEpoch: 1, logStartOffset: logStart, committedEndOffset: logStart });
     }
     const commitObject = ports.commitObject.bind(ports);
     ports.commitObject = async (commit: ObjectCommit) => {

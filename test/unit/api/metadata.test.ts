@@ -55,7 +55,7 @@ describe("Metadata", () => {
       [0, 1].map((partitionIndex) => ({ partitionIndex, leaderId: 1, replicaNodes: [1], isrNodes: [1], offlineReplicas: [] })),
     );
     const { topicId } = api.metadata.topics.get("t") ?? { topicId: "" };
-    api.metadata.setPartition(topicId, 1, { ownerNodeId: -1, term: 4 });
+    api.metadata.setPartition(topicId, 1, { ownerNodeId: -1, leaderEpoch: 4 });
     const without = (await metadata(api, { topics: [newMetadataRequestTopic({ topicId, name: null })] })).topics[0]?.partitions[1];
     expect(without).toMatchObject({ errorCode: ErrorCodes.LEADER_NOT_AVAILABLE, leaderId: -1, leaderEpoch: 4 });
   });

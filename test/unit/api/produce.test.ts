@@ -371,7 +371,7 @@ describe("Produce", () => {
     api.storage.hasRoom = false;
     const held = api.call(produceApi, 9, request(makeBatch()));
     await settle();
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
     api.storage.grant();
     expect(first(await held).errorCode).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     expect(stream.nextOffset).toBe(0);
@@ -387,7 +387,7 @@ describe("Produce", () => {
     await settle();
     api.storage.fail();
     expect(first(await answer)).toMatchObject({ errorCode: ErrorCodes.REQUEST_TIMED_OUT, baseOffset: -1n });
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 4 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 4 });
     const moved = first(await api.call(produceApi, 10, request(makeBatch())));
     expect(moved).toMatchObject({ errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER, currentLeader: { leaderId: 2, leaderEpoch: 4 } });
   });

@@ -68,7 +68,7 @@ const fetchCode = (response: FetchResponse | undefined): number | undefined => r
 /** As `HandOver` does when another broker has taken the partition. */
 function moveAway(api: ApiHarness, topicId: string): void {
   const frozen = api.partitions.freeze([{ topicId, partition: 0 }]);
-  api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+  api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
   api.partitions.unfreeze(frozen);
 }
 
@@ -84,7 +84,7 @@ describe("M20: while a partition is frozen", () => {
     });
     await settle();
     expect(isAnswered).toBe(false);
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
     api.partitions.unfreeze(frozen);
     const answer = await waiting;
     expect(answer.responses[0]?.partitionResponses[0]).toMatchObject({
@@ -121,7 +121,7 @@ describe("M20: while a partition is frozen", () => {
     const polling = fetch(api, 1);
     await settle();
     expect(api.waiters.size).toBe(1);
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
     api.partitions.unfreeze(frozen);
     expect(fetchCode(await polling)).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
   });
@@ -131,14 +131,14 @@ describe("a new producer at the new owner", () => {
   test("is not overtaken by its own later batches while the first ones come again", async () => {
     const { api, topicId } = harness();
     moveAway(api, topicId);
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 1, term: 2 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 1, leaderEpoch: 2 });
     expect(codeOf(await produce(api, { producerId: 7, baseSequence: 1 }))).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     for (const baseSequence of [0, 1, 2]) expect(codeOf(await produce(api, { producerId: 7, baseSequence }))).toBe(ErrorCodes.NONE);
   });
 
   test("is not held up when the first request comes long after the move", async () => {
     const { api, topicId } = harness();
-    api.metadata.setPartition(topicId, 0, { term: 1 });
+    api.metadata.setPartition(topicId, 0, { leaderEpoch: 1 });
     await api.clock.advance(30_000);
     expect(codeOf(await produce(api, { producerId: 7, baseSequence: 5 }))).toBe(ErrorCodes.NONE);
   });
@@ -146,7 +146,7 @@ describe("a new producer at the new owner", () => {
   test("is guarded for 30 s from the move, however long the broker has run", async () => {
     const { api, topicId } = harness();
     await api.clock.advance(100_000);
-    api.metadata.setPartition(topicId, 0, { term: 1 });
+    api.metadata.setPartition(topicId, 0, { leaderEpoch: 1 });
     await api.clock.advance(29_000);
     expect(codeOf(await produce(api, { producerId: 7, baseSequence: 5 }))).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     await api.clock.advance(1_000);
@@ -158,15 +158,15 @@ describe("a new producer at the new owner", () => {
     const sendLater = async (producerId: number) => codeOf(await produce(api, { producerId, baseSequence: 1 }));
     await api.clock.advance(200_000);
     api.metadata.custodies = [TAKEN_OVER];
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
     await api.clock.advance(10_000);
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 1, term: 2 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 1, leaderEpoch: 2 });
     await api.clock.advance(109_000);
     expect(await sendLater(7)).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     expect(codeOf(await produce(api, { producerId: 7, baseSequence: 0 }))).toBe(ErrorCodes.NONE);
     await api.clock.advance(1_000);
     expect(await sendLater(8)).toBe(ErrorCodes.NONE);
-    api.metadata.setPartition(topicId, 1, { term: 1 });
+    api.metadata.setPartition(topicId, 1, { leaderEpoch: 1 });
     await api.clock.advance(30_000);
     expect(await api.partitions.open(topicId, 1).then((log) => (log as PartitionLog).expectsFirstBatches(api.clock.monotonicMs()))).toBe(
       false,
@@ -176,7 +176,7 @@ describe("a new producer at the new owner", () => {
   test("way 22: is guarded for 120 s by a broker that has started after the takeover", async () => {
     const metadata = new FakeMetadata();
     metadata.custodies = [TAKEN_OVER];
-    metadata.setPartition(metadata.addTopic("t").topicId, 0, { term: 1 });
+    metadata.setPartition(metadata.addTopic("t").topicId, 0, { leaderEpoch: 1 });
     const api = new ApiHarness({}, undefined, metadata);
     await api.clock.advance(119_000);
     expect(codeOf(await produce(api, { producerId: 7, baseSequence: 1 }))).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
@@ -184,7 +184,7 @@ describe("a new producer at the new owner", () => {
 
   test("may begin anywhere once nothing of it can be under way elsewhere", async () => {
     const { api, topicId } = harness();
-    api.metadata.setPartition(topicId, 0, { term: 1 });
+    api.metadata.setPartition(topicId, 0, { leaderEpoch: 1 });
     expect(codeOf(await produce(api, { producerId: 7, baseSequence: 5 }))).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     await api.clock.advance(30_000);
     expect(codeOf(await produce(api, { producerId: 7, baseSequence: 6 }))).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);

@@ -31,7 +31,7 @@ test.each([
 test("parts are in use until their records are deleted or newer checkpoints exist", async () => {
   const world = await AuditedWorld.open(2);
   const { topicId: id, broker } = world;
-  await world.drive(broker.advanceLogStarts([{ topicId: id, partition: 1, term: 0, offset: 10, releaseBelow: 0 }], DEADLINE_MS));
+  await world.drive(broker.advanceLogStarts([{ topicId: id, partition: 1, leaderEpoch: 0, offset: 10, releaseBelow: 0 }], DEADLINE_MS));
   await world.change(world.keys[0]!, (bytes) => {
     bytes[HEADER_BYTES + 1] = (bytes[HEADER_BYTES + 1] ?? 0) ^ 1;
     return bytes;

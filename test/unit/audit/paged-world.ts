@@ -35,17 +35,17 @@ export class PagedWorld {
   async append(topicId: string, count: number, hasTimestamps = true): Promise<void> {
     const { base, keys } = this;
     for (let done = 0; done < count; done++) {
-      const { committedEndOffset: baseOffset, term } = base.broker.image.getPartitionState(topicId, 0)!;
+      const { committedEndOffset: baseOffset, leaderEpoch } = base.broker.image.getPartitionState(topicId, 0)!;
       const [key, endOffset] = [base.broker.makeObjectKey(), baseOffset + 10];
       const maxTimestampMs = hasTimestamps ? baseOffset : -1;
-      const blocks = [finishBlock([{ baseOffset, lastOffset: endOffset - 1, maxTimestampMs, length: 100 }], term, true)];
+      const blocks = [finishBlock([{ baseOffset, lastOffset: endOffset - 1, maxTimestampMs, length: 100 }], leaderEpoch, true)];
       const bytes = writeSegment(
         [{ stream: { topicId, partition: 0 }, blocks, checkpoint: { bytes: new Uint8Array(4), endOffset } }],
         crc32c,
       );
       await base.store.put(key, bytes);
       keys.push(key);
-      const ranges = [commitRange(topicId, 0, baseOffset, endOffset, { hasCheckpoint: true, term })];
+      const ranges = [commitRange(topicId, 0, baseOffset, endOffset, { hasCheckpoint: true, leaderEpoch })];
       await base.drive(base.broker.commitObject({ ...objectCommit(key, keys.length, ranges), objectSizeBytes: bytes.length }));
     }
   }

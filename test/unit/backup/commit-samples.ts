@@ -40,11 +40,11 @@ export async function append(
   maxTimestampMs: number,
 ) {
   const { topicId } = image.getTopic(topic)!;
-  const { term, committedEndOffset } = image.getPartitionState(topicId, 0)!;
+  const { leaderEpoch, committedEndOffset } = image.getPartitionState(topicId, 0)!;
   const builder = makeBuilder(store, `w${image.slot}`);
   for (const [index, bytes] of batches.entries()) {
     const offset = committedEndOffset + index;
-    await builder.add({ topicId, partition: 0 }, term, { bytes, baseOffset: offset, lastOffset: offset, maxTimestampMs });
+    await builder.add({ topicId, partition: 0 }, leaderEpoch, { bytes, baseOffset: offset, lastOffset: offset, maxTimestampMs });
   }
   return applyAll(image, await builder.finish());
 }

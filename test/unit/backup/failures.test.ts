@@ -26,10 +26,10 @@ async function open() {
   const restore = (...call: Parameters<Vault["restore"]>) => base.drive(vault.restore(...call));
   /** Only the last object is needed afterwards. */
   const trim = () => {
-    const { term, committedEndOffset } = base.broker.image.getPartitionState(base.topicId, 0)!;
+    const { leaderEpoch, committedEndOffset } = base.broker.image.getPartitionState(base.topicId, 0)!;
     const offset = committedEndOffset - 10;
     return base.drive(
-      base.broker.advanceLogStarts([{ topicId: base.topicId, partition: 0, term, offset, releaseBelow: offset }], DEADLINE_MS),
+      base.broker.advanceLogStarts([{ topicId: base.topicId, partition: 0, leaderEpoch, offset, releaseBelow: offset }], DEADLINE_MS),
     );
   };
   return { ...paged, base, keys, vault, create, restore, trim, target: new MemoryStore(base.clock) };

@@ -61,7 +61,7 @@ class Cluster {
     const handed = partitions.map((partition, at) => ({
       topicId,
       partition,
-      term: before.getPartition(topicId, partition)!.term,
+      leaderEpoch: before.getPartition(topicId, partition)!.leaderEpoch,
       endOffset: 0,
       work: works[at],
     }));

@@ -39,7 +39,7 @@ async function thinPath(store: ObjectStore): Promise<void> {
     ["streams.version", 1],
   ]);
   expect(again.image.getTopic("words")).toMatchObject({ topicId, partitionCount: 3 });
-  expect(again.image.getPartition(topicId, 2)).toEqual({ ownerNodeId: 1, term: 0, logStartOffset: 0, committedEndOffset: 7 });
+  expect(again.image.getPartition(topicId, 2)).toEqual({ ownerNodeId: 1, leaderEpoch: 0, logStartOffset: 0, committedEndOffset: 7 });
   expect(again.committedRanges.getCheckpoint({ topicId, partition: 2 })).toEqual({ objectKey: "data/1-a", endOffset: 7 });
   expect(again.committedRanges.findRange({ topicId, partition: 0 }, 4)).toMatchObject({
     objectKey: "data/1-a",
@@ -131,7 +131,7 @@ describe("a cluster of one", () => {
     await broker.close();
   });
 
-  test("answers a commit range by range: gone for a deleted topic or another term, accepted for the rest", async () => {
+  test("answers a commit range by range: gone for a deleted topic or another leader epoch, accepted for the rest", async () => {
     const broker = await startBroker({ store: new MemoryStore(clock), clock });
     const [live, dead] = [await createTopic(broker, "live"), await createTopic(broker, "dead")];
     await broker.deleteTopics([dead], DEADLINE_MS);
@@ -139,7 +139,7 @@ describe("a cluster of one", () => {
       commitRange(dead, 0, 0, 3),
       commitRange(live, 0, 0, 4),
       commitRange(live, 0, 4, 6),
-      commitRange(live, 0, 6, 9, { term: 1 }),
+      commitRange(live, 0, 6, 9, { leaderEpoch: 1 }),
       commitRange(live, 1, 0, 1),
     ];
     const commit = objectCommit("data/1-a", 5, ranges);

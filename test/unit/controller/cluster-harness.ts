@@ -92,7 +92,7 @@ export function commitRange(
   more: Partial<CommitRange> = {},
 ): CommitRange {
   const sizes = { maxTimestampMs: 1_700_000_000_000 + endOffset, sizeBytes: 100 * (endOffset - baseOffset) };
-  return { stream: { topicId, partition }, term: 0, baseOffset, endOffset, hasCheckpoint: false, ...sizes, ...more };
+  return { stream: { topicId, partition }, leaderEpoch: 0, baseOffset, endOffset, hasCheckpoint: false, ...sizes, ...more };
 }
 
 export function objectCommit(objectKey: string, lsn: number, ranges: readonly CommitRange[], walId = "wal-1"): ObjectCommit {

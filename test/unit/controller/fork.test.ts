@@ -53,12 +53,12 @@ async function expectSameAfterRestart({ clock, store, broker }: Awaited<ReturnTy
   }
 }
 
-test("a fork has the source's ranges up to its end, in a higher term, and goes on by itself", async () => {
+test("a fork has the source's ranges up to its end, in a higher leader epoch, and goes on by itself", async () => {
   const world = await startWorld();
   const { broker, source, commit, mustFork } = world;
   const forked = await mustFork("fork", source, [25, 10]);
   const first = broker.image.getPartitionState(forked, 0)!;
-  expect(first).toMatchObject({ term: 1, committedEndOffset: 25, checkpoint: { endOffset: 20 } });
+  expect(first).toMatchObject({ leaderEpoch: 1, committedEndOffset: 25, checkpoint: { endOffset: 20 } });
   expect([...first.ranges].map(({ baseOffset, endOffset, sizeBytes }) => [baseOffset, endOffset, sizeBytes])).toEqual([
     [0, 10, 1_000],
     [10, 20, 1_000],
@@ -69,7 +69,7 @@ test("a fork has the source's ranges up to its end, in a higher term, and goes o
   expect(referencesOf(broker)).toEqual([2 + 2, 4 + 1 + 2, 2 + 1]);
   await commit(source, 3);
   expect(broker.image.getPartition(forked, 0)?.committedEndOffset).toBe(25);
-  const own = commitRange(forked, 0, 25, 27, { term: 1 });
+  const own = commitRange(forked, 0, 25, 27, { leaderEpoch: 1 });
   expect(await drive(world.clock, broker.commitObject(objectCommit("data/1-own", 50, [own])))).toEqual(["accepted"]);
   await expectSameAfterRestart(world);
 });
@@ -78,7 +78,7 @@ test("ranges name the topic under which their blocks are stored, also in a fork 
   const world = await startWorld();
   const { clock, broker, source, mustFork, remove, replace } = world;
   const first = await mustFork("first", source, [30, 30]);
-  await drive(clock, broker.commitObject(objectCommit("data/1-own", 50, [commitRange(first, 0, 30, 40, { term: 1 })])));
+  await drive(clock, broker.commitObject(objectCommit("data/1-own", 50, [commitRange(first, 0, 30, 40, { leaderEpoch: 1 })])));
   expect(await replace(first, "data/1-merged")).toEqual([true]);
   const second = await mustFork("second", first, [40, 30]);
   await remove(source);
@@ -105,7 +105,7 @@ test("a fork of a fork knows producers and transactions up to where the checkpoi
   // The source's checkpoint ends at 20.
   expect(endsOf(source)).toEqual([20, 20]);
   const first = await mustFork("first", source, [15, 30]);
-  const own = objectCommit("data/1-own", 50, [commitRange(first, 0, 15, 40, { term: 1 })]);
+  const own = objectCommit("data/1-own", 50, [commitRange(first, 0, 15, 40, { leaderEpoch: 1 })]);
   await drive(clock, broker.commitObject(own));
   const second = await mustFork("second", first, [40, 30]);
   expect([endsOf(first), endsOf(second)]).toEqual([
@@ -113,7 +113,7 @@ test("a fork of a fork knows producers and transactions up to where the checkpoi
     [15, 20],
   ]);
   // From its own checkpoint on, what came before does not matter.
-  const later = objectCommit("data/1-later", 60, [commitRange(first, 0, 40, 50, { term: 1, hasCheckpoint: true })]);
+  const later = objectCommit("data/1-later", 60, [commitRange(first, 0, 40, 50, { leaderEpoch: 1, hasCheckpoint: true })]);
   await drive(clock, broker.commitObject(later));
   const third = await mustFork("third", first, [45, 10]);
   expect([endsOf(first), endsOf(second), endsOf(third)]).toEqual([
@@ -154,7 +154,7 @@ test("a merge of the source leaves the fork where it is", async () => {
 
 test("a fork is refused where the source is not complete, and the first possible offset is said", async () => {
   const { clock, broker, source, fork } = await startWorld();
-  const starts = [{ topicId: source, partition: 1, term: 0, offset: 12, releaseBelow: 0 }];
+  const starts = [{ topicId: source, partition: 1, leaderEpoch: 0, offset: 12, releaseBelow: 0 }];
   await drive(clock, broker.advanceLogStarts(starts, DEADLINE_MS));
   const messageOf = async (...args: Parameters<typeof fork>): Promise<string> => {
     const outcome = await fork(...args);

@@ -9,7 +9,7 @@ const clock = new SystemClock();
 const BROKER = 4;
 
 function startAt(topicId: string, offset: number, releaseBelow = 0): LogStart {
-  return { topicId, partition: 0, term: 0, offset, releaseBelow };
+  return { topicId, partition: 0, leaderEpoch: 0, offset, releaseBelow };
 }
 
 describe("log starts", () => {
@@ -55,13 +55,13 @@ describe("log starts", () => {
     await broker.close();
   });
 
-  test("never fall, and belong to the owner's term", async () => {
+  test("never fall, and belong to the owner's leader epoch", async () => {
     const broker = await startBroker({ store: new MemoryStore(clock), clock });
     const topicId = await createTopic(broker, "t");
     const starts = [
       startAt(topicId, 7),
       startAt(topicId, 3),
-      { ...startAt(topicId, 9), term: 1 },
+      { ...startAt(topicId, 9), leaderEpoch: 1 },
       { ...startAt(topicId, 9), partition: 5 },
     ];
     expect(await broker.advanceLogStarts(starts, DEADLINE_MS)).toEqual([true, true, false, false]);

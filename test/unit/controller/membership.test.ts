@@ -74,8 +74,8 @@ function ownersOf(broker: BrokerMetadata, topicId: string): readonly number[] {
 /** As for a hand-over; nothing was written to them. */
 function listOwn(broker: BrokerMetadata, topicId: string, walId: string): readonly HandedPartition[] {
   const { partitions } = broker.image.parts.topicsById.get(topicId)!;
-  return partitions.flatMap(({ ownerWalId, term }, partition) =>
-    ownerWalId === walId ? [{ topicId, partition, term, endOffset: 0 }] : [],
+  return partitions.flatMap(({ ownerWalId, leaderEpoch }, partition) =>
+    ownerWalId === walId ? [{ topicId, partition, leaderEpoch, endOffset: 0 }] : [],
   );
 }
 
@@ -192,27 +192,27 @@ describe("partitions", () => {
     expect(ownersOf(first!, topicId).slice(4)).toEqual([1, 2]);
   });
 
-  test("are handed over only by the owner's WAL, at its term, with everything committed", async () => {
+  test("are handed over only by the owner's WAL, at its leader epoch, with everything committed", async () => {
     const bucket = new Bucket();
     const first = await bucket.start(1);
     const topicId = await bucket.drive(createTopic(first, "t", 3));
     await bucket.drive(first.commitObject(objectCommit("data/1-a", 1, [commitRange(topicId, 0, 0, 10)])));
-    const ends = [10, 0, 0].map((endOffset, partition) => ({ topicId, partition, term: 0, endOffset }));
+    const ends = [10, 0, 0].map((endOffset, partition) => ({ topicId, partition, leaderEpoch: 0, endOffset }));
     // Nobody else is there.
     expect(await bucket.drive(first.handOver(ends))).toEqual([false, false, false]);
     const second = await bucket.start(2);
     expect(await bucket.drive(second.handOver(ends))).toEqual([false, false, false]);
     const wrong = [
       { ...ends[0]!, endOffset: 11 },
-      { ...ends[1]!, term: 1 },
+      { ...ends[1]!, leaderEpoch: 1 },
       { ...ends[2]!, partition: 3 },
     ];
     expect(await bucket.drive(first.handOver(wrong))).toEqual([false, false, false]);
     expect(await bucket.drive(first.handOver(ends, 9))).toEqual([false, false, false]);
     expect(await bucket.drive(first.handOver(ends, 2))).toEqual([true, true, true]);
     expect(await bucket.drive(first.handOver(ends, 2))).toEqual([false, false, false]);
-    const { ownerNodeId, ownerWalId, term, committedEndOffset } = first.image.getPartitionState(topicId, 0)!;
-    expect([ownerNodeId, ownerWalId, term, committedEndOffset]).toEqual([2, "wal-2", 1, 10]);
+    const { ownerNodeId, ownerWalId, leaderEpoch, committedEndOffset } = first.image.getPartitionState(topicId, 0)!;
+    expect([ownerNodeId, ownerWalId, leaderEpoch, committedEndOffset]).toEqual([2, "wal-2", 1, 10]);
   });
 
   test("go to no broker that is absent: neither new ones nor those that are handed over", async () => {
@@ -223,7 +223,7 @@ describe("partitions", () => {
     absent.add(2);
     const topicId = await bucket.drive(createTopic(first, "t", 4));
     expect(ownersOf(first, topicId)).toEqual([1, 3, 1, 3]);
-    const own = [0, 2].map((partition) => ({ topicId, partition, term: 0, endOffset: 0 }));
+    const own = [0, 2].map((partition) => ({ topicId, partition, leaderEpoch: 0, endOffset: 0 }));
     expect(await bucket.drive(first.handOver(own, 2))).toEqual([false, false]);
     absent.add(3);
     expect(await bucket.drive(first.handOver(own))).toEqual([false, false]);
@@ -249,7 +249,7 @@ describe("partitions", () => {
     const topicId = await bucket.drive(createTopic(first!, "t", 2));
     const partition = ownersOf(first!, topicId).indexOf(1);
     const blank = await bucket.start(1, { walId: "wal-blank" });
-    expect(await bucket.drive(blank.handOver([{ topicId, partition, term: 0, endOffset: 0 }]))).toEqual([false]);
+    expect(await bucket.drive(blank.handOver([{ topicId, partition, leaderEpoch: 0, endOffset: 0 }]))).toEqual([false]);
     expect(blank.image.getPartitionState(topicId, partition)?.ownerWalId).toBe("wal-1");
   });
 
@@ -260,7 +260,7 @@ describe("partitions", () => {
     expect(await bucket.drive(first!.leave("drained"))).toContain("wal-1");
     expect(await bucket.drive(second!.removeBroker(1, DEADLINE_MS))).toContain("has not left");
     const own = ownersOf(first!, topicId).flatMap((owner, partition) =>
-      owner === 1 ? [{ topicId, partition, term: 0, endOffset: 0 }] : [],
+      owner === 1 ? [{ topicId, partition, leaderEpoch: 0, endOffset: 0 }] : [],
     );
     expect(await bucket.drive(first!.handOver(own))).toEqual([true, true]);
     expect(ownersOf(first!, topicId).toSorted()).toEqual([2, 2, 2, 3, 3, 3]);

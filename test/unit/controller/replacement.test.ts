@@ -66,7 +66,7 @@ test("ranges and checkpoints move, and a snapshot gives the same image as the lo
 
 test("each partition is judged by itself, and an object of which nothing was taken is written off", async () => {
   const { clock, broker, topicId, keys, replacementOf, replace } = await startWorld(4);
-  const starts = [{ topicId, partition: 0, term: 0, offset: 10, releaseBelow: 0 }];
+  const starts = [{ topicId, partition: 0, leaderEpoch: 0, offset: 10, releaseBelow: 0 }];
   expect(await drive(clock, broker.advanceLogStarts(starts, DEADLINE_MS))).toEqual([true]);
   expect(await replace("data/1-a", replacementOf(0, 0, 2), replacementOf(1, 0, 2))).toEqual([false, true]);
   // Others were faster; borders that are none; a topic that is gone; a checkpoint that was replaced.

@@ -248,7 +248,7 @@ class Run {
     const offset = model.start + 1 + this.#below(model.end - model.start);
     const releaseBelow = this.#below(3) === 0 ? this.#below(offset + 1) : 0;
     const advance = () =>
-      this.#broker.advanceLogStarts([{ topicId: topic.topicId, partition, term: 0, offset, releaseBelow }], DEADLINE_MS);
+      this.#broker.advanceLogStarts([{ topicId: topic.topicId, partition, leaderEpoch: 0, offset, releaseBelow }], DEADLINE_MS);
     const wasDone = () => this.#broker.image.getPartition(topic.topicId, partition)?.logStartOffset === offset;
     await this.#attempt(advance, wasDone, () => {
       model.start = offset;

@@ -141,7 +141,7 @@ test("a WAL with a remote side has one writer, and its node id gets another WAL 
   await cluster.run(evacuator.signOffEmpty());
   await expect(cluster.register(1)).rejects.toMatchObject(CHANGED);
   const next = await cluster.start(1, { walId: "wal-next" });
-  expect(next.image.getPartitionState(topicId, 0)).toMatchObject({ ownerWalId: "wal-next", term: 1 });
+  expect(next.image.getPartitionState(topicId, 0)).toMatchObject({ ownerWalId: "wal-next", leaderEpoch: 1 });
 });
 
 test("a WAL counts as empty without a side only while the log has not seen it opened, or no partition depends on it", async () => {
@@ -181,7 +181,7 @@ test("a takeover spreads each topic, also when one broker has far fewer partitio
   await cluster.run(createTopic(second, "other", 16));
   await cluster.start(3);
   const evacuator = await cluster.takeOver(owner.brokerEpoch);
-  const handed = topicIds.flatMap((topicId) => [0, 1, 2, 3].map((partition) => ({ topicId, partition, term: 0, endOffset: 0 })));
+  const handed = topicIds.flatMap((topicId) => [0, 1, 2, 3].map((partition) => ({ topicId, partition, leaderEpoch: 0, endOffset: 0 })));
   await cluster.run(evacuator.handOver(handed));
   const owners = handed.map(({ topicId, partition }) => evacuator.image.getPartition(topicId, partition)?.ownerNodeId);
   expect(owners).toEqual([3, 2, 3, 2, 3, 2, 3, 2]);

@@ -138,7 +138,7 @@ test("random uploads, merges, runs and log starts: a restore has nothing that a 
       const how = random.pick(["merge", "clean"] as const);
       const inheritedMs = Math.max(...some.map(({ object }) => compactedAtMs.get(object.key) ?? Number.NEGATIVE_INFINITY));
       compactedAtMs.set(await replace(how, some[0]!.baseOffset, some.at(-1)!.endOffset), how === "clean" ? clock.wallMs() : inheritedMs);
-      const start = { topicId, partition: 0, term: 0, offset: random.nextInt(all.at(-1)!.endOffset), releaseBelow: 0 };
+      const start = { topicId, partition: 0, leaderEpoch: 0, offset: random.nextInt(all.at(-1)!.endOffset), releaseBelow: 0 };
       if (random.chance(15)) await drive(clock, broker.advanceLogStarts([start], DEADLINE_MS));
       if (random.chance(25)) await wait(10);
       if ([...compactedAtMs.keys()].some(isRecent)) expect((await restore()).keys.filter(isRecent)).toEqual([]);

@@ -31,19 +31,19 @@ class Bucket {
 
 const CLEAN = { signOff: true, isWalEmpty: true };
 
-test("after a clean stop all partitions continue with the new WAL under the next term, and go back the same way", async () => {
+test("after a clean stop all partitions continue with the new WAL under the next leader epoch, and go back the same way", async () => {
   const bucket = new Bucket();
   const first = await bucket.start("wal-a");
   const topicId = await bucket.drive(createTopic(first, "orders", 2));
   await bucket.drive(first.close(CLEAN));
-  for (const [term, walId] of [
+  for (const [leaderEpoch, walId] of [
     [1, "wal-b"],
     [2, "wal-a"],
     [2, "wal-a"],
   ] as const) {
     const broker = await bucket.start(walId);
     for (const partition of [0, 1])
-      expect(broker.image.getPartitionState(topicId, partition)).toMatchObject({ ownerNodeId: 1, ownerWalId: walId, term });
+      expect(broker.image.getPartitionState(topicId, partition)).toMatchObject({ ownerNodeId: 1, ownerWalId: walId, leaderEpoch });
     await bucket.drive(broker.close(CLEAN));
   }
 });
@@ -73,7 +73,7 @@ test("after a kill, or a stop that left records in the WAL, the partitions wait 
     // What the clean stop said is over with the next start.
     await bucket.drive((await bucket.start("wal-a")).close(end));
     const other = await bucket.start("wal-b");
-    expect(other.image.getPartitionState(topicId, 0)).toMatchObject({ ownerWalId: "wal-a", term: 0 });
+    expect(other.image.getPartitionState(topicId, 0)).toMatchObject({ ownerWalId: "wal-a", leaderEpoch: 0 });
     expect(other.image.getPartition(topicId, 0)?.ownerNodeId).toBe(-1);
     await bucket.drive(other.close(CLEAN));
     expect((await bucket.start("wal-a")).image.getPartition(topicId, 0)?.ownerNodeId).toBe(1);
@@ -86,7 +86,7 @@ test("what the last broker left in the object store is found by the next one to 
   const topicId = await bucket.drive(createTopic(first, "orders"));
   await bucket.drive(first.close(CLEAN));
   const other = await bucket.startOther();
-  expect(other.image.getPartitionState(topicId, 0)).toMatchObject({ ownerNodeId: 2, ownerWalId: "wal-2", term: 1 });
+  expect(other.image.getPartitionState(topicId, 0)).toMatchObject({ ownerNodeId: 2, ownerWalId: "wal-2", leaderEpoch: 1 });
 });
 
 test("what lies in the WAL of another broker waits for it", async () => {
@@ -95,7 +95,7 @@ test("what lies in the WAL of another broker waits for it", async () => {
     const first = await bucket.start("wal-a");
     const topicId = await bucket.drive(createTopic(first, "orders"));
     await bucket.drive(first.close(end));
-    expect((await bucket.startOther()).image.getPartitionState(topicId, 0)).toMatchObject({ ownerWalId: "wal-a", term: 0 });
+    expect((await bucket.startOther()).image.getPartitionState(topicId, 0)).toMatchObject({ ownerWalId: "wal-a", leaderEpoch: 0 });
   }
 });
 
@@ -108,5 +108,5 @@ test("a lost WAL is abandoned by its own broker under another one, and by nobody
   const other = await bucket.start("wal-b");
   await expect(bucket.drive(other.abandonWal("wal-x"))).rejects.toMatchObject({ code: "wal-not-lost" });
   await bucket.drive(other.abandonWal("wal-a"));
-  expect(other.image.getPartitionState(topicId, 0)).toMatchObject({ ownerNodeId: 1, ownerWalId: "wal-b", term: 1 });
+  expect(other.image.getPartitionState(topicId, 0)).toMatchObject({ ownerNodeId: 1, ownerWalId: "wal-b", leaderEpoch: 1 });
 });

@@ -42,7 +42,7 @@ function place(scene: Scene, count: number, grownTopic?: string): number[] {
 function drain(scene: Scene): number[] {
   const { placer, first } = open(scene);
   const own = Object.entries(scene.topics!).flatMap(([topicId, owners]) =>
-    owners.flatMap((owner, partition) => (owner === 1 ? [{ topicId, partition, term: 0, endOffset: 0 }] : [])),
+    owners.flatMap((owner, partition) => (owner === 1 ? [{ topicId, partition, leaderEpoch: 0, endOffset: 0 }] : [])),
   );
   const work = scene.uses && (scene.uses[0]! * MB) / own.length;
   return own.map((handed) => placer.pickOther({ ...handed, work }, first, undefined)!.nodeId);

@@ -36,9 +36,9 @@ export class CrashingLog {
     const { storage, logger } = this;
     storage.stored.set(`${ID.topicId}-${ID.partition}`, [...batches]);
     storage.isDurableAtOnce = false;
-    this.log = new PartitionLog({ ...ID, term: 0, logStartOffset, crc32c: tableCrc32c, isVerificationEnabled: () => false });
+    this.log = new PartitionLog({ ...ID, leaderEpoch: 0, logStartOffset, crc32c: tableCrc32c, isVerificationEnabled: () => false });
     const committedEndOffset = Math.max(logStartOffset, ...batches.map(({ lastOffset }) => lastOffset + 1));
-    this.log.attachStream(storage.openStream(ID, { term: 0, committedEndOffset, logStartOffset, checkpointSource: this.log }));
+    this.log.attachStream(storage.openStream(ID, { leaderEpoch: 0, committedEndOffset, logStartOffset, checkpointSource: this.log }));
     for (const { bytes } of batches) {
       forEachBatch(bytes, viewOf(bytes), (batch) => this.log.replayBatch(batch, bytes, clock.wallMs()));
     }

@@ -49,7 +49,7 @@ const RECORDS: readonly MetadataRecord[] = [
       { nodeId: 2, walId: "v", count: 1 },
     ],
   },
-  { type: "partition-owner", topicId, partition: 3, nodeId: 2, walId: "wal-2", term: 2 ** 31 - 1 },
+  { type: "partition-owner", topicId, partition: 3, nodeId: 2, walId: "wal-2", leaderEpoch: 2 ** 31 - 1 },
   committed(1, "a", 2 ** 31, 2 ** 32 + 1, 2 ** 40),
   { type: "object-committed", objectKey: "data/1-x", sizeBytes: 0, nodeId: 1, walId: "w", walCommitted: undefined, ranges: [] },
   {
@@ -223,7 +223,7 @@ describe("fixtures of version 1", () => {
     expect([image.slot, image.hashText]).toEqual([4, FIXTURE_IMAGE_HASH]);
     expect(image.getTopic("t0")).toMatchObject({ topicId: uuid(0), partitionCount: 3, replicationFactor: 3 });
     expect(image.getTopic("t0")?.configs.get("cleanup.policy")).toBe("compact");
-    expect(image.getPartition(uuid(0), 0)).toEqual({ ownerNodeId: 1, term: 0, logStartOffset: 0, committedEndOffset: 2 ** 33 });
+    expect(image.getPartition(uuid(0), 0)).toEqual({ ownerNodeId: 1, leaderEpoch: 0, logStartOffset: 0, committedEndOffset: 2 ** 33 });
     expect(image.getWal("wal-1")?.committed.lsn).toBe(8);
     const manifest = decodeManifest((await store.get(manifestKey(2)))!, "manifest", tableCrc32c);
     expect([manifest.slot, manifest.chunks.length]).toEqual([2, 3]);

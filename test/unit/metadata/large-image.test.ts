@@ -14,7 +14,7 @@ const clock = new SystemClock();
 /** The `number`th range of each of these partitions of topic 1. */
 function commit(number: number, partitions: readonly number[]): MetadataRecord {
   const offsets = { baseOffset: number, endOffset: number + 1, maxTimestampMs: 0, sizeBytes: 1, hasCheckpoint: true };
-  const ranges = partitions.map((partition) => ({ topicId: uuid(1), partition, term: 0, ...offsets }));
+  const ranges = partitions.map((partition) => ({ topicId: uuid(1), partition, leaderEpoch: 0, ...offsets }));
   return {
     type: "object-committed",
     objectKey: `data/1-${number}`,

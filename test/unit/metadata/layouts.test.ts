@@ -34,7 +34,7 @@ const object = { number: 7, key: "k", sizeBytes: 8, nodeId: 9, walId: "w" };
 const partition = {
   ownerNodeId: 2,
   ownerWalId: "w",
-  term: 3,
+  leaderEpoch: 3,
   logStartOffset: 4,
   committedEndOffset: 5,
   checkpoint: { object, endOffset: 6 },
@@ -50,8 +50,12 @@ const RECORDS: RecordBodies = {
   "topic-created": { topicId, name: "t", replicationFactor: 3, isInternal: true, configs, placements },
   "topic-deleted": { topicId },
   "partitions-added": { topicId, placements },
-  "partition-owner": { topicId, partition: 1, nodeId: 2, walId: "w", term: 3 },
-  "object-committed": { ...written, walCommitted: position, ranges: [{ topicId, partition: 1, term: 2, ...span, hasCheckpoint: false }] },
+  "partition-owner": { topicId, partition: 1, nodeId: 2, walId: "w", leaderEpoch: 3 },
+  "object-committed": {
+    ...written,
+    walCommitted: position,
+    ranges: [{ topicId, partition: 1, leaderEpoch: 2, ...span, hasCheckpoint: false }],
+  },
   "objects-removed": { objectKeys: ["a", "b"] },
   "object-written-off": { objectKey: "k", nodeId: 1, walId: "w" },
   "log-start-offset": { topicId, partition: 1, offset: 2 },

@@ -45,7 +45,7 @@ export function committed(topic: number, object: string, baseOffset: number, end
   const range = {
     topicId: uuid(topic),
     partition: 0,
-    term: 0,
+    leaderEpoch: 0,
     baseOffset,
     endOffset,
     maxTimestampMs: 1_000 + endOffset,

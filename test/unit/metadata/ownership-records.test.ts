@@ -16,7 +16,7 @@ function apply(...records: MetadataRecord[]): ImageDraft {
   return draft;
 }
 
-const MOVED = { type: "partition-owner", topicId: uuid(1), partition: 0, nodeId: 2, walId: "wal-2", term: 1 } as const;
+const MOVED = { type: "partition-owner", topicId: uuid(1), partition: 0, nodeId: 2, walId: "wal-2", leaderEpoch: 1 } as const;
 const ENDED = { type: "broker-ended", nodeId: 1, brokerEpoch: 1, reason: "drained" } as const;
 const REMOVED = { type: "broker-removed", nodeId: 1 } as const;
 const STARTED = {
@@ -28,8 +28,8 @@ const STARTED = {
   listeners: LISTENERS,
 } as const;
 
-test("a new owner has a higher term and a WAL of its own", () => {
-  expect(() => apply({ ...MOVED, term: 0 })).toThrow("term 0");
+test("a new owner has a higher leader epoch and a WAL of its own", () => {
+  expect(() => apply({ ...MOVED, leaderEpoch: 0 })).toThrow("leader epoch 0");
   expect(() => apply({ ...MOVED, walId: "wal-1" })).toThrow("has no WAL wal-1");
 });
 

@@ -18,8 +18,15 @@ test("way 10: a copy with a table keeps what the table lacks, although the sourc
   for (const topicId of topicIds) {
     const entry = { link: "l", state: "copying", revision: 0, changedAtMs: 0, sourceTopicId: topicId, firstTerm: 1 } as const;
     await metadata.alterConfigs(LINKED_TOPICS.planChanges(metadata.image, [[topicId, entry]]));
-    const { term } = metadata.image.getPartition(topicId, 0)!;
-    const log = { topicId, partition: 0, term, logStartOffset: 0, copy: { sourceLogStartOffset: 50 }, stream: { committedEndOffset: 100 } };
+    const { leaderEpoch } = metadata.image.getPartition(topicId, 0)!;
+    const log = {
+      topicId,
+      partition: 0,
+      leaderEpoch,
+      logStartOffset: 0,
+      copy: { sourceLogStartOffset: 50 },
+      stream: { committedEndOffset: 100 },
+    };
     upkeep.add(log as unknown as PartitionLog);
   }
   await clock.advance(6_000);

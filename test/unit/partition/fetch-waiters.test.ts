@@ -8,7 +8,7 @@ import { tableCrc32c } from "../support/table-crc32c.ts";
 const NEVER = new AbortController().signal;
 
 function makeLog(partition: number): PartitionLog {
-  return new PartitionLog({ topicId: "t", partition, term: 0, logStartOffset: 0, crc32c: tableCrc32c });
+  return new PartitionLog({ topicId: "t", partition, leaderEpoch: 0, logStartOffset: 0, crc32c: tableCrc32c });
 }
 
 function watch(wait: Promise<void>): { isDone: boolean } {

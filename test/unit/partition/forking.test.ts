@@ -53,7 +53,7 @@ test("a checkpoint from behind the cut tells of what was before it", () => {
 function makeFork() {
   const metadata = new FakeMetadata();
   const topic = metadata.addTopic("t");
-  metadata.setPartition(topic.topicId, 0, { term: 5 });
+  metadata.setPartition(topic.topicId, 0, { leaderEpoch: 5 });
   const place: CheckpointPlace = { objectKey: "k", endOffset: 2, storedAs: { topicId: "s", partition: 0 } };
   const ranges: CommittedRangesPort = {
     ...NO_PAGES,

@@ -31,7 +31,7 @@ describe("a hand-over", () => {
     expect(a.partitions.find(topicId, 0)).toBe("not-owner");
     await cluster.drive(b.metadata.reach(slot + 1));
     expect(await write(cluster, b, topicId, 0, 1)).toBe(1);
-    expect(b.ownership.termOf(topicId, 0)).toBe(1);
+    expect(b.ownership.leaderEpochOf(topicId, 0)).toBe(1);
   });
 
   test("costs one slot and no object when everything was uploaded before; what was never opened moves too", async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { findCopyRefusal } from "../../../src/metadata/links/copy-refusals.ts";
-import { LINKED_TOPICS, type LinkedState, TERM_DISTANCE } from "../../../src/metadata/links/link-tables.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedState } from "../../../src/metadata/links/link-tables.ts";
 import { patchOffsetAndEpoch, viewOf } from "../../../src/partition/batch/batch-layout.ts";
 import { makeMarker } from "../../../src/partition/batch/control-batch.ts";
 import { checkCopiedBatch } from "../../../src/partition/copies/copied-batch.ts";
@@ -43,7 +43,7 @@ async function startCopy() {
     producerIdFloor: 2 ** 44,
   });
   const topic = { name: "t", partitionCount: 2, replicationFactor: 1, configs: new Map<string, string>() };
-  await edit({ op: "add-topic", topicId, topic, nowMs: 0, link: "l", sourceTopicId: null, firstTerm: TERM_DISTANCE });
+  await edit({ op: "add-topic", topicId, topic, nowMs: 0, link: "l", sourceTopicId: null, firstTerm: LEADER_EPOCH_DISTANCE });
   const log = await cluster.drive(broker.open(topicId, 0));
   const withRoom = async <Outcome>(write: (room: NonNullable<ReturnType<typeof broker.storage.tryReserve>>) => Outcome) => {
     const room = await cluster.drive(broker.storage.reserve(4096, 1));
@@ -104,7 +104,7 @@ test("a bad batch is a refusal, and mutated batches reach no assertion", async (
   expect(await copy(changed(9, 1))).toBe("batch-too-large");
   expect(await copy(changed(0, 1))).toBe("offset-unsupported");
   expect(await copy(withCrc(changed(PRODUCER_ID_AT, 1)))).toBe("producer-id-unsupported");
-  expect(await copy(batchAt(0, TERM_DISTANCE))).toBe("epoch-too-high");
+  expect(await copy(batchAt(0, LEADER_EPOCH_DISTANCE))).toBe("epoch-too-high");
   expect(await copy(batchAt(0).subarray(0, 40))).toBe("incomplete");
   const random = new SeededRandom(43);
   let appended = 0;
@@ -144,7 +144,7 @@ test("a promotion ends the copy, its refusals and its last epoch", async () => {
   await copy(batchAt(9));
   expect(findRefusal()).toContain("the link l");
   await setState("promoted");
-  expect([await copy(batchAt(10)), findRefusal(), log.epochOf(10)]).toEqual(["not-owner", undefined, log.term]);
+  expect([await copy(batchAt(10)), findRefusal(), log.epochOf(10)]).toEqual(["not-owner", undefined, log.leaderEpoch]);
   expect(log.endOfEpoch(3)).toEqual({ epoch: 3, endOffset: 10 });
 });
 
@@ -155,7 +155,7 @@ test("a failover adds one gap and the aborts, also to a partition that is opened
   await edit({ op: "delete", name: "l" });
   await cluster.drive(broker.storage.whenDurable());
   const end = 10 + SKIPPED_OFFSETS + 1;
-  expect([log.isCopy, log.lastStableOffset, log.epochOf(10), log.listAborted(0, end).length]).toEqual([false, end, log.term - 1, 1]);
+  expect([log.isCopy, log.lastStableOffset, log.epochOf(10), log.listAborted(0, end).length]).toEqual([false, end, log.leaderEpoch - 1, 1]);
   const again = await restart();
   expect((await cluster.drive(again.open(topicId, 0))).logEndOffset).toBe(end);
   expect((await cluster.drive(again.open(topicId, 1))).logEndOffset).toBe(SKIPPED_OFFSETS);
@@ -184,7 +184,7 @@ test.each([
 ])("a consumer beyond the end of a %s topic gets code %d", async (state, errorCode) => {
   const harness = new ApiHarness();
   const { topicId } = harness.metadata.addTopic("t");
-  const entry = JSON.stringify({ link: "l", state, firstTerm: TERM_DISTANCE });
+  const entry = JSON.stringify({ link: "l", state, firstTerm: LEADER_EPOCH_DISTANCE });
   harness.metadata.configs.set(`${LINKED_TOPICS.layout.type}:${topicId}`, new Map([["entry", entry]]));
   const topics = [newFetchTopic({ topic: "t", partitions: [newFetchPartition({ fetchOffset: 100n, partitionMaxBytes: 4096 })] })];
   const answer = await harness.call(fetchApi, 12, newFetchRequest({ maxWaitMs: 0, minBytes: 1, sessionEpoch: -1, topics }));

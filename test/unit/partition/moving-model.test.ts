@@ -49,7 +49,9 @@ class Model {
 
   /** As a client: whoever a broker names as the leader, if it says so itself. */
   findOwner(partition: number): MovingBroker | undefined {
-    const owners = [...this.cluster.brokers.values()].filter((broker) => broker.ownership.termOf(this.topicId, partition) !== undefined);
+    const owners = [...this.cluster.brokers.values()].filter(
+      (broker) => broker.ownership.leaderEpochOf(this.topicId, partition) !== undefined,
+    );
     return owners[0];
   }
 

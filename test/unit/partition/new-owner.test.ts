@@ -106,8 +106,8 @@ test("R3: an owner that was paused while its partition changed hands appends not
     return submit(...asked);
   };
   const moving = one.handOver.handOver([{ topicId, partition: 0 }], { toNodeId: 2 });
-  while (two.ownership.termOf(topicId, 0) === undefined) await cluster.drive(cluster.clock.sleep(50));
-  expect(one.ownership.termOf(topicId, 0)).toBe(0);
+  while (two.ownership.leaderEpochOf(topicId, 0) === undefined) await cluster.drive(cluster.clock.sleep(50));
+  expect(one.ownership.leaderEpochOf(topicId, 0)).toBe(0);
   expect(await send(stage, two, 1)).toBe("appended 1");
   // What waited in its sockets.
   expect(tryAppend(one, log, checkedBatch(PRODUCER + 1, 0, "another value"))?.kind).toBe("not-owner");

@@ -101,7 +101,7 @@ class World {
   knownFrom = 0;
   logStart = FIRST_OFFSET;
   durableEnd = FIRST_OFFSET;
-  term = 0;
+  leaderEpoch = 0;
   checkpoint: { readonly bytes: Uint8Array; readonly endOffset: number; readonly knownFrom: number } | undefined;
   log: PartitionLog;
   readonly seen = { appended: 0, duplicates: 0, refused: 0, aborted: 0, crashes: 0, forgotten: 0 };
@@ -122,10 +122,10 @@ class World {
   // --- life ---
 
   open(): PartitionLog {
-    const { term, logStart, checkpoint } = this;
-    const log = new PartitionLog({ ...ID, term, logStartOffset: logStart, crc32c: tableCrc32c });
+    const { leaderEpoch, logStart, checkpoint } = this;
+    const log = new PartitionLog({ ...ID, leaderEpoch, logStartOffset: logStart, crc32c: tableCrc32c });
     const stream = this.storage.openStream(ID, {
-      term,
+      leaderEpoch,
       committedEndOffset: FIRST_OFFSET,
       logStartOffset: logStart,
       checkpointSource: log,
@@ -180,7 +180,7 @@ class World {
     this.storage.stored.set(KEY, batches);
     this.storage.streams.delete(KEY);
     this.log.close();
-    this.term += 1 + this.random.nextInt(2);
+    this.leaderEpoch += 1 + this.random.nextInt(2);
     this.log = this.open();
     this.seen.crashes += 1;
   }
@@ -264,7 +264,7 @@ class World {
     const epoch = (known?.epoch ?? 0) + (transactionVersion === 2 ? 1 : 0) - (random.chance(5) ? 2 : 0);
     if (epoch < 0) return;
     const isCommit = random.chance(50);
-    const marker = { producerId, producerEpoch: epoch, isCommit, coordinatorEpoch: this.term, transactionVersion };
+    const marker = { producerId, producerEpoch: epoch, isCommit, coordinatorEpoch: this.leaderEpoch, transactionVersion };
     const outcome = this.log.appendMarker(marker, { bytes: 96, release: () => undefined }, BASE_TIME);
     if (known !== undefined && epoch < known.epoch) {
       expect(outcome.kind).toBe("stale-epoch");

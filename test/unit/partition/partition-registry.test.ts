@@ -79,15 +79,15 @@ describe("opening", () => {
     expect(await again.partitions.open(topicId, 0)).toBeInstanceOf(PartitionLog);
   });
 
-  test("a topic deleted, or a term that moved on, while it opens", async () => {
+  test("a topic deleted, or a leader epoch that moved on, while it opens", async () => {
     const { api, topicId } = harness();
     const opening = api.partitions.open(topicId, 0);
     await api.metadata.deleteTopics([topicId]);
     expect(await opening).toBe("unknown-partition");
     const second = api.metadata.addTopic("u");
     const moving = api.partitions.open(second.topicId, 0);
-    api.metadata.setPartition(second.topicId, 0, { term: 4 });
-    expect(await moving).toMatchObject({ term: 4 });
+    api.metadata.setPartition(second.topicId, 0, { leaderEpoch: 4 });
+    expect(await moving).toMatchObject({ leaderEpoch: 4 });
     expect(api.storage.streams.size).toBe(1);
   });
 
@@ -98,14 +98,14 @@ describe("opening", () => {
     if (!(log instanceof PartitionLog)) throw new Error("not open");
     api.metadata.setPartition(topicId, 0, { logStartOffset: 2 });
     expect([log.logStartOffset, api.storage.stream(topicId, 0).trimmedTo]).toEqual([2, 2]);
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
     expect(log.isServing).toBe(false);
     expect(api.storage.streams.size).toBe(0);
     expect((await send(api, -1, -1))?.code).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
   });
 });
 
-describe("a broker whose place was taken under the same term, and which does not know it yet", () => {
+describe("a broker whose place was taken under the same leader epoch, and which does not know it yet", () => {
   test("gives up a log that begins above its own end: another has written there and cut it off", async () => {
     const { api, topicId } = harness();
     await send(api, -1, -1);
@@ -173,7 +173,7 @@ describe("producer state over a restart", () => {
     expect(log.takeCheckpoint(true)).toBeUndefined();
     for (let id = 0; id < CHECKPOINT_NEW_PRODUCERS; id++) await send(api, id, 0);
     expect(log.takeCheckpoint(false)).toBeDefined();
-    const unopened = new PartitionLog({ topicId, partition: 1, term: 0, logStartOffset: 0, crc32c: tableCrc32c });
+    const unopened = new PartitionLog({ topicId, partition: 1, leaderEpoch: 0, logStartOffset: 0, crc32c: tableCrc32c });
     unopened.attachStream(log.stream);
     unopened.replayBatch(readStoredBatch(viewOf(makeBatch()), 0), makeBatch(), 0);
     expect(unopened.takeCheckpoint(true)).toBeUndefined();
@@ -202,7 +202,7 @@ describe("producer state over a restart", () => {
     const { api, topicId } = harness();
     await send(api, -1, -1);
     const { stream } = api.partitions.find(topicId, 0) as PartitionLog;
-    const log = new PartitionLog({ topicId, partition: 1, term: 0, logStartOffset: 0, crc32c: tableCrc32c, checkpointBatches: 2 });
+    const log = new PartitionLog({ topicId, partition: 1, leaderEpoch: 0, logStartOffset: 0, crc32c: tableCrc32c, checkpointBatches: 2 });
     log.attachStream(stream);
     log.startServing(0);
     for (const isDue of [false, true]) {
@@ -238,9 +238,9 @@ describe("producer state over a restart", () => {
     const api = new ApiHarness({}, storage);
     const { topicId } = api.metadata.addTopic("t");
     const base = 2 ** 33;
-    api.metadata.setPartition(topicId, 0, { committedEndOffset: base, logStartOffset: base, term: 1 });
+    api.metadata.setPartition(topicId, 0, { committedEndOffset: base, logStartOffset: base, leaderEpoch: 1 });
     expect(await send(api, 7, 0, 3)).toEqual({ code: 0, offset: base });
-    api.metadata.setPartition(topicId, 0, { term: 2 });
+    api.metadata.setPartition(topicId, 0, { leaderEpoch: 2 });
     expect(await send(api, 7, 0, 3)).toEqual({ code: 0, offset: base });
     expect(await send(api, 7, 3, 3)).toEqual({ code: 0, offset: base + 3 });
     const log = api.partitions.find(topicId, 0);

@@ -77,7 +77,7 @@ async function openHugeLog(): Promise<{ world: World; gate: GateStore; log: Part
   partition.ranges = [...before, ...partition.ranges, ...after];
   partition.committedEnd += RANGES_AFTER * RECORDS_PER_RANGE;
   const world = await openWorld({ from: writer, deviceBlocks: 64, wal: { getCommittedPosition: () => undefined } });
-  const log = new PartitionLog({ ...STREAM_A, term: 3, logStartOffset: 0, crc32c: tableCrc32c });
+  const log = new PartitionLog({ ...STREAM_A, leaderEpoch: 3, logStartOffset: 0, crc32c: tableCrc32c });
   log.attachStream(openStream(world, STREAM_A));
   log.startServing(0);
   gate.rangedReads = 0;
@@ -91,7 +91,7 @@ test("ListOffsets by time over the metadata of a 100 GB log: the exact record, i
     const timestampMs = RANGES_BEFORE * 1000 + ordinal;
     // Each look-up by a broker that has nothing in its cache.
     const cold = await openWorld({ from: world, deviceBlocks: 64, wal: { getCommittedPosition: () => undefined } });
-    const coldLog = new PartitionLog({ ...STREAM_A, term: 3, logStartOffset: 0, crc32c: tableCrc32c });
+    const coldLog = new PartitionLog({ ...STREAM_A, leaderEpoch: 3, logStartOffset: 0, crc32c: tableCrc32c });
     coldLog.attachStream(openStream(cold, STREAM_A));
     coldLog.startServing(0);
     gate.rangedReads = 0;

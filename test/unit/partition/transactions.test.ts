@@ -272,14 +272,14 @@ describe("transactions over a restart", () => {
     api.storage.hasRoom = false;
     const waiting = produce(api, { producerId: 7, sequence: 1, isTransactional: false });
     await settle();
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
     api.storage.grant();
     expect((await waiting).errorCode).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     expect(endTransaction(api, log, { producerId: 8, producerEpoch: 1, isCommit: true })).toBe("not-owner");
     const next = new ApiHarness({}, api.storage, api.metadata, new ScriptedGate());
-    api.metadata.setPartition(topicId, 0, { ownerNodeId: 1, term: 2 });
+    api.metadata.setPartition(topicId, 0, { ownerNodeId: 1, leaderEpoch: 2 });
     const moved = await open(next, topicId);
-    expect([moved.term, moved.logEndOffset, moved.lastStableOffset]).toEqual([2, 2, 1]);
+    expect([moved.leaderEpoch, moved.logEndOffset, moved.lastStableOffset]).toEqual([2, 2, 1]);
     expect((await produce(next, { producerId: 7, sequence: 0, isTransactional: false })).baseOffset).toBe(0n);
     expect((await produce(next, { producerId: 7, sequence: 1, isTransactional: false })).baseOffset).toBe(2n);
     expect((await produce(next, { producerId: 8, sequence: 1 })).errorCode).toBe(0);

@@ -114,7 +114,7 @@ const CHANGES: EachKind<Change> = {
     kind: "commit-object",
     ...object,
     walCommitted: { lsn: 8192, predecessorChecksum: 77, walEpoch: 1 },
-    ranges: [{ ...range, term: 4, hasCheckpoint: true }],
+    ranges: [{ ...range, leaderEpoch: 4, hasCheckpoint: true }],
   },
   "replace-ranges": {
     kind: "replace-ranges",
@@ -126,7 +126,7 @@ const CHANGES: EachKind<Change> = {
   "release-uncleaned": { kind: "release-uncleaned", releases: [{ ...stream, lastSlot: 7 }] },
   "write-off-object": { kind: "write-off-object", objectKey: "object-3", walId: "wal-1" },
   "remove-objects": { kind: "remove-objects", objectKeys: ["object-1"] },
-  "advance-log-starts": { kind: "advance-log-starts", starts: [{ ...stream, term: 4, offset: 10, releaseBelow: 5 }] },
+  "advance-log-starts": { kind: "advance-log-starts", starts: [{ ...stream, leaderEpoch: 4, offset: 10, releaseBelow: 5 }] },
   "alter-configs": { kind: "alter-configs", change: { resource: { kind: "topic", topicId }, sets } },
   "update-features": { kind: "update-features", updates: [{ name: "transaction.version", expected: 1, level: 2 }] },
   "raise-format": { kind: "raise-format", level: 5 },
@@ -156,7 +156,7 @@ const CHANGES: EachKind<Change> = {
   "open-wal": { kind: "open-wal", walId: "wal-1", walEpoch: 2, sealedLsn: 8192 },
   "hand-over": {
     kind: "hand-over",
-    partitions: [{ ...stream, term: 4, endOffset: 20, work: 10_000 }],
+    partitions: [{ ...stream, leaderEpoch: 4, endOffset: 20, work: 10_000 }],
     toNodeId: 2,
     cause: { kind: "operator", pinUntilMs: 1_700_000_003_000 },
   },
@@ -190,7 +190,7 @@ const OUTCOMES: EachKind<ChangeOutcome> = {
 };
 
 const shareKey = { groupId: "g", ...stream };
-const shareHolder = { term: 4, brokerEpoch: 9 };
+const shareHolder = { leaderEpoch: 4, brokerEpoch: 9 };
 const shareVersion = { stateEpoch: 2, createdMs: 1_700_000_000_000 };
 const shareChange = { startOffset: 5, ranges: [7, 2, 2, 1] };
 
@@ -301,7 +301,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
   asked(WORK, null, [{ ...stream, ...averages, writes: 31, reads: 5, hasWaited: true }]),
   asked(INFLOW, null, [{ topicId: stream.topicId, local: 700, all: 900 }]),
   told(AVERAGES, { slot: 9, partitions: [{ ...stream, ...averages, writes: 31, reads: 5, hasWaited: true }], listeners: ["PLAINTEXT"] }),
-  asked(GIVE, [{ fromNodeId: 1, toNodeId: 2, ...move, partitions: [{ ...stream, term: 4 }] }], [1]),
+  asked(GIVE, [{ fromNodeId: 1, toNodeId: 2, ...move, partitions: [{ ...stream, leaderEpoch: 4 }] }], [1]),
   asked(SHARE, { asked: 3 }, undefined),
   asked(
     BALANCE,

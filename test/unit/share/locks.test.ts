@@ -79,7 +79,7 @@ test("way 6: a frozen partition takes acknowledgements and acquires nothing, and
   expect(await a.ack([0, 0, RELEASE])).toBe(0);
   world.api.partitions.markHandedOver(frozen);
   expect([await a.ack([1, 1, ACCEPT]), Bun.peek.status(waiting)]).toEqual([0, "pending"]);
-  world.api.metadata.setPartition(world.topicId, 0, { ownerNodeId: 2, term: 7 });
+  world.api.metadata.setPartition(world.topicId, 0, { ownerNodeId: 2, leaderEpoch: 7 });
   const { error, response } = await world.run(waiting);
   expect([error, response.responses[0]?.partitions[0]?.currentLeader]).toEqual([NOT_LEADER_OR_FOLLOWER, { leaderId: 2, leaderEpoch: 7 }]);
   expect(await a.ack([0, 0, ACCEPT])).toBe(NOT_LEADER_OR_FOLLOWER);

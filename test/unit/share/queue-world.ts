@@ -116,14 +116,14 @@ export class QueueWorld {
     return typeof summary === "string" ? NO_START : summary.startOffset;
   }
 
-  /** The partition comes back under a new term, as at a new owner. */
+  /** The partition comes back under a new leader epoch, as at a new owner. */
   async reopen(): Promise<void> {
     const { storage, metadata } = this.api;
     const { batches, nextOffset } = this.stream;
-    const { term } = this.log;
+    const { leaderEpoch } = this.log;
     const key = [...storage.streams].find(([, stream]) => stream === this.stream)![0];
     storage.stored.set(key, batches);
-    metadata.setPartition(this.topicId, 0, { term: term + 1, committedEndOffset: nextOffset });
+    metadata.setPartition(this.topicId, 0, { leaderEpoch: leaderEpoch + 1, committedEndOffset: nextOffset });
     await this.advance(0);
   }
 

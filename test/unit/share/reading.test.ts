@@ -75,7 +75,7 @@ test("way 14: the empty offsets of a lost WAL are passed and never acquired", as
   const { world, a } = await start([1]);
   const { stream } = world;
   for (const baseOffset of [1, 1 + MAX_EMPTY_OFFSETS]) {
-    const bytes = makeEmptyBatch({ baseOffset, offsets: MAX_EMPTY_OFFSETS, term: 0 }, tableCrc32c);
+    const bytes = makeEmptyBatch({ baseOffset, offsets: MAX_EMPTY_OFFSETS, leaderEpoch: 0 }, tableCrc32c);
     stream.batches.push({ baseOffset, lastOffset: baseOffset + MAX_EMPTY_OFFSETS - 1, maxTimestampMs: -1, bytes });
   }
   const next = 1 + 2 * MAX_EMPTY_OFFSETS;

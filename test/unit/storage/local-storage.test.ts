@@ -45,7 +45,7 @@ test("a batch is appended, durable, uploaded, committed, and read back from ring
   expect(world.metadata.commits).toHaveLength(1);
   const commit = world.metadata.commits[0];
   expect(commit?.ranges).toEqual([
-    { stream: STREAM_A, term: 3, baseOffset: 0, endOffset: 6, maxTimestampMs: 100, sizeBytes: 700, hasCheckpoint: false },
+    { stream: STREAM_A, leaderEpoch: 3, baseOffset: 0, endOffset: 6, maxTimestampMs: 100, sizeBytes: 700, hasCheckpoint: false },
   ]);
   expect(commit?.walCommitted.lsn).toBe(world.wal.headLsn);
   const object = await world.store.get(commit?.objectKey ?? "");
@@ -208,7 +208,7 @@ test("a slice of the tail is copied in pieces, in any order, across batches", as
 async function openRecovered(count: number) {
   const recovered = Array.from({ length: count }, (_, offset): RecoveredEntry => {
     const location = { lsn: 0 as Lsn, ringBlock: -1, offset: 100 * offset, length: 100 };
-    const batch = { baseOffset: offset, lastOffset: offset, maxTimestampMs: 1, term: 3 };
+    const batch = { baseOffset: offset, lastOffset: offset, maxTimestampMs: 1, leaderEpoch: 3 };
     return { ...batch, stream: STREAM_A, kind: BATCH_ENTRY_KIND, location, commitEndLsn: 1 as Lsn };
   });
   const options: { storage?: { readonly recovered: readonly RecoveredEntry[] } } = { storage: { recovered } };

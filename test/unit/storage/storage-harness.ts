@@ -42,7 +42,7 @@ const isBatchCompressed = (bytes: Uint8Array, start: number): boolean => bytes[s
 
 interface FakePartition {
   readonly id: StreamId;
-  term: number;
+  leaderEpoch: number;
   committedEnd: number;
   isGone: boolean;
   /** Default: the one WAL that the test has. */
@@ -73,8 +73,8 @@ export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, Co
     this.random = random;
   }
 
-  add(id: StreamId, committedEnd = 0, term = 3): void {
-    this.partitions.set(streamKey(id), { id, term, committedEnd, isGone: false, ranges: [], checkpoint: undefined });
+  add(id: StreamId, committedEnd = 0, leaderEpoch = 3): void {
+    this.partitions.set(streamKey(id), { id, leaderEpoch, committedEnd, isGone: false, ranges: [], checkpoint: undefined });
   }
 
   get(id: StreamId): FakePartition {
@@ -114,7 +114,12 @@ export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, Co
     return commit.ranges.map((range) => {
       const partition = this.partitions.get(streamKey(range.stream));
       expect(range.endOffset).toBeGreaterThan(range.baseOffset);
-      if (partition === undefined || partition.isGone || partition.term !== range.term || partition.committedEnd !== range.baseOffset)
+      if (
+        partition === undefined ||
+        partition.isGone ||
+        partition.leaderEpoch !== range.leaderEpoch ||
+        partition.committedEnd !== range.baseOffset
+      )
         return "gone";
       partition.committedEnd = range.endOffset;
       partition.ranges.push({ ...range, objectKey: commit.objectKey });
@@ -176,11 +181,13 @@ export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, Co
   }
   getOwner(stream: StreamId): StreamOwner | undefined {
     const partition = this.partitions.get(streamKey(stream));
-    return partition === undefined || partition.isGone ? undefined : { walId: partition.walId ?? this.walId, term: partition.term };
+    return partition === undefined || partition.isGone
+      ? undefined
+      : { walId: partition.walId ?? this.walId, leaderEpoch: partition.leaderEpoch };
   }
   /** A stream that begins with the log of another one, up to the border of a batch, in the same objects. */
   fork(source: StreamId, id: StreamId, endOffset: number): void {
-    this.add(id, endOffset, this.get(source).term + 1);
+    this.add(id, endOffset, this.get(source).leaderEpoch + 1);
     const below = this.get(source).ranges.filter(({ baseOffset }) => baseOffset < endOffset);
     this.get(id).ranges = below.map((range) => ({ storedAs: source, ...range, endOffset: Math.min(range.endOffset, endOffset) }));
   }
@@ -294,7 +301,7 @@ export const NO_CHECKPOINT = { takeCheckpoint: () => undefined };
 export function openStream(world: World, id: StreamId, overrides: Partial<Parameters<LocalStorage["openStream"]>[1]> = {}): Stream {
   const partition = world.metadata.get(id);
   return world.storage.openStream(id, {
-    term: partition.term,
+    leaderEpoch: partition.leaderEpoch,
     committedEndOffset: partition.committedEnd,
     logStartOffset: 0,
     checkpointSource: NO_CHECKPOINT,
@@ -324,11 +331,11 @@ export interface ModelBatch {
 }
 
 /** Appends one batch; false when there is no room now. */
-export function tryAppendBatch(world: World, stream: Stream, batch: ModelBatch, term = 3): boolean {
+export function tryAppendBatch(world: World, stream: Stream, batch: ModelBatch, leaderEpoch = 3): boolean {
   const reservation = world.storage.tryReserve(batch.bytes.length, 1);
   if (reservation === undefined) return false;
   const { baseOffset, lastOffset, maxTimestampMs, bytes } = batch;
-  stream.append({ baseOffset, lastOffset, maxTimestampMs, term, source: bytes, start: 0, end: bytes.length }, reservation);
+  stream.append({ baseOffset, lastOffset, maxTimestampMs, leaderEpoch, source: bytes, start: 0, end: bytes.length }, reservation);
   reservation.release();
   return true;
 }

@@ -119,7 +119,7 @@ export class FakeMetadata implements ClusterMetadata {
     const isInternal = name === "__consumer_offsets";
     const topic = { name, topicId, partitionCount, replicationFactor, configs: new Map(Object.entries(configs)), isInternal };
     this.topics.set(name, topic);
-    const view = { ownerNodeId: this.nodeId, term: 0, logStartOffset: 0, committedEndOffset: 0 };
+    const view = { ownerNodeId: this.nodeId, leaderEpoch: 0, logStartOffset: 0, committedEndOffset: 0 };
     this.partitions.set(
       topicId,
       Array.from({ length: partitionCount }, () => view),
@@ -152,7 +152,7 @@ export class FakeMetadata implements ClusterMetadata {
   }
 
   #assign(topicId: string, firstPartition: number, lists: readonly (readonly number[])[] = []): void {
-    const edits = lists.map((replicas, index) => ({ topicId, partition: firstPartition + index, term: 0, replicas }));
+    const edits = lists.map((replicas, index) => ({ topicId, partition: firstPartition + index, leaderEpoch: 0, replicas }));
     for (const change of planAssignments(this.image, edits)) this.#alterConfig(change);
   }
 
@@ -177,7 +177,7 @@ export class FakeMetadata implements ClusterMetadata {
         if (topic === undefined || views === undefined) return { kind: "unknown-topic" };
         while (views.length < totalCount) {
           const ownerNodeId = owners?.[views.length - topic.partitionCount] ?? this.nodeId;
-          views.push({ ownerNodeId, term: 0, logStartOffset: 0, committedEndOffset: 0 });
+          views.push({ ownerNodeId, leaderEpoch: 0, logStartOffset: 0, committedEndOffset: 0 });
         }
         this.#assign(topicId, topic.partitionCount, assignments);
         const grown = { ...topic, partitionCount: totalCount };
@@ -240,9 +240,9 @@ export class FakeMetadata implements ClusterMetadata {
   advanceLogStarts(starts: readonly LogStart[]): Promise<readonly boolean[]> {
     if (this.failure !== undefined) return Promise.reject(this.failure);
     return Promise.resolve(
-      starts.map(({ topicId, partition, term, offset }) => {
+      starts.map(({ topicId, partition, leaderEpoch, offset }) => {
         const view = this.partitions.get(topicId)?.[partition];
-        if (view === undefined || view.term !== term) return false;
+        if (view === undefined || view.leaderEpoch !== leaderEpoch) return false;
         if (offset > view.logStartOffset) this.setPartition(topicId, partition, { logStartOffset: offset });
         return true;
       }),

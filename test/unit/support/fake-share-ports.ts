@@ -22,7 +22,7 @@ export class FakeShareState implements ShareStatePort {
     return this.#change(key, () => {
       const storedEpoch = this.states.get(nameOfKey(key))?.stateEpoch ?? -1;
       if (storedEpoch < stateEpoch)
-        this.states.set(nameOfKey(key), { stateEpoch, createdMs: ++this.#created, startOffset, term: 0, finishedCount: 0 });
+        this.states.set(nameOfKey(key), { stateEpoch, createdMs: ++this.#created, startOffset, leaderEpoch: 0, finishedCount: 0 });
       return storedEpoch > stateEpoch ? "version-fenced" : "done";
     });
   }

@@ -19,7 +19,7 @@ export interface ImagePlan {
   /** By the topic's name. */
   readonly topicConfigs?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Of a partition. The default is 0. */
-  readonly getTerm?: (topic: string, partition: number) => number;
+  readonly getLeaderEpoch?: (topic: string, partition: number) => number;
   readonly committedEndOffset?: number;
   readonly brokers: readonly BrokerPlan[];
   /** The owner of each partition, by the topic's name, which is also its id. A name that begins with `__` makes the topic internal. */
@@ -83,12 +83,16 @@ function makeBroker({ member: _member, ...given }: BrokerPlan): BrokerState {
   };
 }
 
-function makeTopic(name: string, owners: readonly number[], { topicConfigs, getTerm, committedEndOffset = 0 }: ImagePlan): TopicState {
+function makeTopic(
+  name: string,
+  owners: readonly number[],
+  { topicConfigs, getLeaderEpoch, committedEndOffset = 0 }: ImagePlan,
+): TopicState {
   const partitions = owners.map(
     (ownerNodeId, partition): PartitionState => ({
       ownerNodeId,
       ownerWalId: walOf(ownerNodeId),
-      term: getTerm?.(name, partition) ?? 0,
+      leaderEpoch: getLeaderEpoch?.(name, partition) ?? 0,
       logStartOffset: 0,
       committedEndOffset,
       ranges: RangeRun.EMPTY,

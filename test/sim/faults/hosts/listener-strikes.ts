@@ -24,20 +24,21 @@ export const LISTENER_STRIKES = {
     const { hosts, network, random, clients } = stage;
     const writer = startWriter(stage);
     if (clients.scenario.hosts?.takesTurns === true) await stage.sleep(REMEMBERED_MS - STEADY_MS);
-    const termOf = ({ topic, partition }: LogModel): number =>
-      stage.image.getPartition(stage.image.getTopic(topic)!.topicId, partition)!.term;
-    const termsBefore = writer.logs.map(termOf);
+    const leaderEpochOf = ({ topic, partition }: LogModel): number =>
+      stage.image.getPartition(stage.image.getTopic(topic)!.topicId, partition)!.leaderEpoch;
+    const leaderEpochsBefore = writer.logs.map(leaderEpochOf);
     await stage.sleep(STEADY_MS);
     const unserved = writer.listUnserved(stage.nowMs - 1_000);
-    const steady = writer.logs.filter((log, index) => termOf(log) === termsBefore[index] && !unserved.includes(log));
+    const steady = writer.logs.filter((log, index) => leaderEpochOf(log) === leaderEpochsBefore[index] && !unserved.includes(log));
     const log = steady.find((each) => hosts.tryFindOwner(each) !== host);
     const { address, current } = host;
     if (log !== undefined && isFit(stage, host) && hasFitOther(stage, host)) {
       // The operator may move the partition on, or end the marks. A restart ends them too.
       const countCommands = (): number => ["reassign", "mark"].reduce((sum, name) => sum + (clients.history.operations.get(name) ?? 0), 0);
       const commandCount = countCommands();
-      const movedTerm = termOf(log) + 1;
-      const isExcused = (): boolean => (countCommands() > commandCount && termOf(log) > movedTerm) || host.current !== current;
+      const movedLeaderEpoch = leaderEpochOf(log) + 1;
+      const isExcused = (): boolean =>
+        (countCommands() > commandCount && leaderEpochOf(log) > movedLeaderEpoch) || host.current !== current;
       const withinMs = Math.round(WITHIN.leastMs + WITHIN.pauses * writer.getLongestPauseMs(log));
       network.shutOutClients(address, random.pick(["refuse", "drop"]));
       if (await move(stage, log, host)) await expectService(stage, { host, writer, withinMs }, isExcused);

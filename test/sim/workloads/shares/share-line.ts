@@ -260,7 +260,7 @@ export class ShareLine {
 
   #isRelayedUnderFaults({ log }: Queue): boolean {
     const { place, connection } = this.#parts;
-    return place.routes !== undefined && !place.history.isCalm && place.findUnrelayedTerm(connection.host, log) === undefined;
+    return place.routes !== undefined && !place.history.isCalm && place.findUnrelayedLeaderEpoch(connection.host, log) === undefined;
   }
 
   #findTenure({ log }: Queue): string | undefined {

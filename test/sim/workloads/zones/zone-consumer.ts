@@ -17,7 +17,7 @@ import {
   type PartitionData,
 } from "../../../../src/protocol/messages/fetch.ts";
 import type { LogModel } from "../../checkers/history.ts";
-import { decodeTerms, decodeTransactionalBatches } from "../sim-batch.ts";
+import { decodeLeaderEpochs, decodeTransactionalBatches } from "../sim-batch.ts";
 import type { SimConnection } from "../sim-client.ts";
 import { type ClientPlace, RETRIABLE } from "../sim-clients.ts";
 import { ClusterView, skipLoss } from "./cluster-view.ts";
@@ -244,13 +244,13 @@ export class ZoneConsumer {
       const all = batches.flatMap((batch) => batch.records);
       const next = log.poll(name, offset, all);
       if (next > highWatermark) log.find("unstable-read", `${name} was given offsets up to ${next}, and the log ends at ${highWatermark}`);
-      const terms = decodeTerms(records);
-      for (const { baseOffset, term } of terms) log.releases.read(baseOffset, term);
+      const leaderEpochs = decodeLeaderEpochs(records);
+      for (const { baseOffset, leaderEpoch } of leaderEpochs) log.releases.read(baseOffset, leaderEpoch);
       reading.reached = Math.max(reading.reached, next);
       if (reading.position !== offset) return;
       reading.position = next;
       this.#readings.push(...this.#readings.splice(this.#readings.indexOf(reading), 1));
-      reading.lastEpoch = terms.at(-1)?.term ?? reading.lastEpoch;
+      reading.lastEpoch = leaderEpochs.at(-1)?.leaderEpoch ?? reading.lastEpoch;
     } catch (error) {
       log.find("corrupt-value", `${name} at ${offset}: ${error instanceof Error ? error.message : String(error)}`);
     }

@@ -35,7 +35,7 @@ interface Batch {
   tries: number;
   /** At its last try. */
   wasFirst: boolean;
-  unrelayedTerm: number | undefined;
+  unrelayedLeaderEpoch: number | undefined;
 }
 
 /** A producer of the model. */
@@ -102,7 +102,7 @@ export class ZoneProducer {
     if (queue.length >= MAX_IN_FLIGHT) return;
     const largest = process.random.chance(2) ? 14_000 : 200;
     const fillers = Array.from({ length: 1 + process.random.nextInt(3) }, () => process.random.nextInt(largest));
-    queue.push({ log, fillers, madeMs: history.nowMs, state: "waiting", tries: 0, wasFirst: false, unrelayedTerm: undefined });
+    queue.push({ log, fillers, madeMs: history.nowMs, state: "waiting", tries: 0, wasFirst: false, unrelayedLeaderEpoch: undefined });
   }
 
   #send(): void {
@@ -148,7 +148,7 @@ export class ZoneProducer {
     batch.state = "sent";
     batch.tries++;
     batch.wasFirst = this.#queues.get(log)?.[0] === batch;
-    batch.unrelayedTerm = this.#place.findUnrelayedTerm(connection.host, log);
+    batch.unrelayedLeaderEpoch = this.#place.findUnrelayedLeaderEpoch(connection.host, log);
     if (batch.content !== undefined) return batch.content.bytes;
     const key = this.#isIdempotent ? "all" : connection;
     const numbering = this.#numberings.get(key) ?? { producer: this.#place.history.takeProducerNumber(), nextCounters: new Map() };
@@ -195,14 +195,19 @@ export class ZoneProducer {
   }
 
   #acknowledge(batch: Batch, { errorCode, baseOffset }: PartitionProduceResponse, host: string): void {
-    const { history, findUnrelayedTerm, nameBroker } = this.#place;
-    const { log, fillers, madeMs, tries, unrelayedTerm } = batch;
+    const { history, findUnrelayedLeaderEpoch, nameBroker } = this.#place;
+    const { log, fillers, madeMs, tries, unrelayedLeaderEpoch } = batch;
     const { producer, firstCounter } = batch.content!;
     const waitedMs = history.nowMs - madeMs;
     if (history.isCalm && waitedMs > MAX_ACKNOWLEDGED_MS)
       log.find("late-acknowledgement", `producer ${producer}'s batch at ${firstCounter} had to wait for ${waitedMs.toFixed(0)} ms`);
     // A relay passes on the acknowledgement of another broker.
-    if (errorCode === 0 && tries === 1 && unrelayedTerm !== undefined && unrelayedTerm === findUnrelayedTerm(host, log))
+    if (
+      errorCode === 0 &&
+      tries === 1 &&
+      unrelayedLeaderEpoch !== undefined &&
+      unrelayedLeaderEpoch === findUnrelayedLeaderEpoch(host, log)
+    )
       log.releases.acknowledged(Number(baseOffset), nameBroker(host));
     log.acknowledge(producer, firstCounter, fillers.length, errorCode === 0 ? Number(baseOffset) : -1);
   }

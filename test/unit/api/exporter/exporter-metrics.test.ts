@@ -28,7 +28,7 @@ async function scrape({ partitionCount = 2, ownerOf = () => 1, committedTopicId 
     getConfigs: () => NO_CONFIGS,
     getPartition: (_: string, partition: number) => ({
       ownerNodeId: ownerOf(partition),
-      term: 0,
+      leaderEpoch: 0,
       logStartOffset: 0,
       committedEndOffset: 10,
     }),

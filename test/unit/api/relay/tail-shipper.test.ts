@@ -19,7 +19,7 @@ const bytesOf = (first: number, end: number): Uint8Array => new Uint8Array(Buffe
 
 function setUp() {
   const clock = new ManualClock();
-  const state = { committedEnd: 0, term: 1, isFailing: false };
+  const state = { committedEnd: 0, leaderEpoch: 1, isFailing: false };
   const parcels: Uint8Array[] = [];
   const add = async (_: number, bytes: Uint8Array): Promise<ParcelPlace | undefined> => {
     if (state.isFailing) return undefined;
@@ -30,7 +30,7 @@ function setUp() {
   const shipper = new TailShipper({ clock, ranges }, { writer: { add }, buffers: new RelayBuffers(clock) });
   /** What the relay would read. */
   const ship = async (first: number, end: number): Promise<Uint8Array> => {
-    const log = { topicId: "t", partition: 0, term: state.term } as PartitionLog;
+    const log = { topicId: "t", partition: 0, leaderEpoch: state.leaderEpoch } as PartitionLog;
     const { content } = await shipper.ship(log, new PrivateSlice(2 * first, 2 * end, bytesOf(first, end), undefined), false);
     if (content instanceof Uint8Array) return content;
     return new Uint8Array(Buffer.concat(content.map(({ number, at, sizeBytes }) => parcels[number]!.subarray(at, at + sizeBytes))));
@@ -64,7 +64,7 @@ describe("the tail for relays", () => {
   });
 
   test.each([
-    ["under another term", { term: 2 }, 0],
+    ["under another leader epoch", { leaderEpoch: 2 }, 0],
     ["once it is committed, where compaction may change it", { committedEnd: 2 }, 0],
     ["when its parcel is old", {}, 10_000],
   ])("is not shared %s", async (_, change, afterMs) => {

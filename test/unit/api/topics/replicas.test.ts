@@ -78,7 +78,7 @@ class Cluster {
   handOver(ownerNodeId: number): void {
     const { metadata, admin } = this.api;
     const { topicId } = metadata.topics.get("t")!;
-    metadata.setPartition(topicId, 0, { ownerNodeId, term: metadata.image.getPartition(topicId, 0)!.term + 1 });
+    metadata.setPartition(topicId, 0, { ownerNodeId, leaderEpoch: metadata.image.getPartition(topicId, 0)!.leaderEpoch + 1 });
     admin.moves = [];
   }
 

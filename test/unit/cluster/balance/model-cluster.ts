@@ -96,7 +96,7 @@ export class ModelCluster {
   /** The part of a topic's records that comes from the owner's zone. Undefined: the zones of its producers are unknown. */
   getLocalShare: (topic: string, zone: string | undefined) => number | undefined = () => undefined;
   readonly #options: ModelOptions;
-  readonly #terms = new Map<string, number>();
+  readonly #leaderEpochs = new Map<string, number>();
   readonly #notes: RecordBodies["config"][] = [];
   readonly #listeners: (() => void)[] = [];
   #image: ClusterImage | undefined;
@@ -121,7 +121,7 @@ export class ModelCluster {
         member: { formatLevel: isOld ? formatLevel : NEWEST_FORMAT },
       })),
       configs: this.#notes,
-      getTerm: (topic, partition) => this.#terms.get(`${topic}:${partition}`) ?? 0,
+      getLeaderEpoch: (topic, partition) => this.#leaderEpochs.get(`${topic}:${partition}`) ?? 0,
     });
     return this.#image;
   }
@@ -241,12 +241,12 @@ export class ModelCluster {
       from.owned.delete(key);
       this.#own(to, id);
       this.owners[id.topicId]![id.partition] = to;
-      this.#terms.set(key, (this.#terms.get(key) ?? 0) + 1);
+      this.#leaderEpochs.set(key, (this.#leaderEpochs.get(key) ?? 0) + 1);
       this.moved.push({ ...id, atMs: this.clock.monotonicMs(), from: from.nodeId, to });
     }
     this.#changed();
-    for (const listener of this.get(to).ownershipListeners) listener({ gained: ids, lost: [], newTerm: [] });
-    for (const listener of from.ownershipListeners) listener({ gained: [], lost: ids, newTerm: [] });
+    for (const listener of this.get(to).ownershipListeners) listener({ gained: ids, lost: [], newLeaderEpoch: [] });
+    for (const listener of from.ownershipListeners) listener({ gained: [], lost: ids, newLeaderEpoch: [] });
     return { moved: ids, kept: [], pauseMs: HAND_OVER_MS };
   }
 
@@ -283,8 +283,8 @@ export class ModelCluster {
     };
     const ownership = {
       onChange: (listener: (change: OwnershipChange) => void) => broker.ownershipListeners.push(listener),
-      termOf: (topicId: string, partition: number) =>
-        broker.owned.has(`${topicId}:${partition}`) ? (this.#terms.get(`${topicId}:${partition}`) ?? 0) : undefined,
+      leaderEpochOf: (topicId: string, partition: number) =>
+        broker.owned.has(`${topicId}:${partition}`) ? (this.#leaderEpochs.get(`${topicId}:${partition}`) ?? 0) : undefined,
     };
     const handOver: MoveQueueOptions["handOver"] = { handOver: (ids, destination) => this.#handOver(broker, ids, destination!.toNodeId!) };
     broker.moves = new MoveQueue({

@@ -20,7 +20,7 @@ class Stage {
   readonly pinned: StreamId[] = [];
   #pending: PromiseWithResolvers<HandOverResult> | undefined;
   readonly queue = new MoveQueue({
-    ownership: { termOf: (_topicId, partition) => (this.owned.has(partition) ? 1 : undefined) },
+    ownership: { leaderEpochOf: (_topicId, partition) => (this.owned.has(partition) ? 1 : undefined) },
     handOver: {
       handOver: (ids, { toNodeId: to, cause } = {}) => {
         this.causes.push(cause?.kind);
@@ -129,7 +129,7 @@ test("a partition stays when its target has left the cluster", async () => {
   expect(stage.logger.names()).toEqual(["partition.move-dropped"]);
 });
 
-const planned = (...partitions: number[]) => partitions.map((partition) => ({ ...id(partition), term: 1 }));
+const planned = (...partitions: number[]) => partitions.map((partition) => ({ ...id(partition), leaderEpoch: 1 }));
 
 test("the balancer's moves are not listed, cannot be cancelled, and are tried once", async () => {
   const stage = new Stage();
@@ -155,9 +155,9 @@ test("a requested move replaces the balancer's, and never shares its batch", asy
   expect([stage.causes, await giving]).toEqual([["operator", "operator", "balancer"], [id(2)]]);
 });
 
-test("a planned move is dropped after 10 s, under another term, and when the broker drains", async () => {
+test("a planned move is dropped after 10 s, under another leader epoch, and when the broker drains", async () => {
   const stage = new Stage();
-  expect(await stage.queue.give([{ ...id(5), term: 0 }], 2)).toEqual([]);
+  expect(await stage.queue.give([{ ...id(5), leaderEpoch: 0 }], 2)).toEqual([]);
   await stage.start(2, 0);
   const late = stage.queue.give(planned(2), 3);
   await stage.clock.advance(10_001);

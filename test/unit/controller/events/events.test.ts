@@ -84,7 +84,7 @@ test("a takeover is one failure, whatever the number of its attempts, and names 
   await cluster.run((await cluster.actAs(3)).close({ signOff: true }));
   expect((await cluster.report()).failures).toMatchObject([{ broker: 3, status: "lost", takeover: null }]);
   const actor = await cluster.actAs(3, { witness: { nodeId: 2, silentMs: 0 } });
-  await cluster.run(actor.handOver([0, 1].map((partition) => ({ topicId, partition, term: 0, endOffset: 0 }))));
+  await cluster.run(actor.handOver([0, 1].map((partition) => ({ topicId, partition, leaderEpoch: 0, endOffset: 0 }))));
   await cluster.run(actor.leave("evacuated"));
   const { story, failures, attention } = await cluster.report(0, 3);
   expect(story).toEqual(["3 joined", "3 failed", "3 takeover-failed", "3 taken-over"]);

@@ -4,19 +4,19 @@ import { randomUuid } from "../../../../src/base/random.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
 import {
+  LEADER_EPOCH_DISTANCE,
   LINKED_TOPICS,
   LINKS,
   type Link,
   type LinkedState,
   PRODUCER_ID_FLOOR,
-  TERM_DISTANCE,
 } from "../../../../src/metadata/links/link-tables.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { DEADLINE_MS, drive, openCluster, startBroker } from "../cluster-harness.ts";
 
 const FLOOR = 2 ** 51 + 7;
-const FIRST_TERM = TERM_DISTANCE + 3;
+const FIRST_LEADER_EPOCH = LEADER_EPOCH_DISTANCE + 3;
 const LINK: Link = {
   ...{ name: "old", from: "kafka:9092", sourceClusterId: "c", topics: [], excludes: [], forwards: false, acls: "once" },
   ...{ createdAtMs: 1, hasCopiedRights: true, hasSwitched: false },
@@ -30,7 +30,10 @@ async function setUp() {
   const addTopic = async (name: string, link = "old") => {
     const topic = { name, partitionCount: 2, replicationFactor: 1, configs: new Map() };
     const topicId = randomUuid(new SystemRandom());
-    return { topicId, code: await edit({ op: "add-topic", topicId, topic, link, sourceTopicId: null, firstTerm: FIRST_TERM, nowMs: 2 }) };
+    return {
+      topicId,
+      code: await edit({ op: "add-topic", topicId, topic, link, sourceTopicId: null, firstTerm: FIRST_LEADER_EPOCH, nowMs: 2 }),
+    };
   };
   const setState = (state: LinkedState, revision: number, ...topicIds: string[]) =>
     edit({ op: "change-topics", nowMs: 3, edits: topicIds.map((topicId) => ({ topicId, revision, set: { state } })) });
@@ -47,12 +50,14 @@ test("the first link moves the producer ids, also those of a block that a broker
   expect(PRODUCER_ID_FLOOR.get(image, null)).toBe(FLOOR);
 });
 
-test("every partition of a copy begins with its first term, also one that is added later", async () => {
+test("every partition of a copy begins with its first leader epoch, also one that is added later", async () => {
   const { clock, broker, create, addTopic } = await setUp();
   await create();
   const { topicId } = await addTopic("a");
   await drive(clock, broker.createPartitions([{ topicId, totalCount: 3 }], DEADLINE_MS));
-  expect([0, 1, 2].map((partition) => broker.image.getPartition(topicId, partition)?.term)).toEqual(Array(3).fill(FIRST_TERM));
+  expect([0, 1, 2].map((partition) => broker.image.getPartition(topicId, partition)?.leaderEpoch)).toEqual(
+    Array(3).fill(FIRST_LEADER_EPOCH),
+  );
   expect([(await addTopic("a")).code, (await addTopic("b", "none")).code]).toEqual(["link-topic-exists", "link-unknown"]);
   expect(broker.image.getTopic("b")).toBeUndefined();
 });

@@ -110,8 +110,8 @@ export class JudgedCluster {
   /** Two offsets for each topic. */
   commit(objectKey: string, topicIds: readonly string[], hasCheckpoint = false, nodeId = 1): ChangeOutcome {
     const ranges = topicIds.map((topicId) => {
-      const { committedEndOffset: end, term } = this.getLog(topicId);
-      return commitRange(topicId, 0, end, end + 2, { term, hasCheckpoint });
+      const { committedEndOffset: end, leaderEpoch } = this.getLog(topicId);
+      return commitRange(topicId, 0, end, end + 2, { leaderEpoch, hasCheckpoint });
     });
     const { walId, walCommitted } = objectCommit(objectKey, 1, ranges, `wal-${nodeId}`);
     return this.ask({ kind: "commit-object", objectKey, sizeBytes: 1_000, walId, walCommitted, ranges }, nodeId);
@@ -126,8 +126,8 @@ export class JudgedCluster {
   }
 
   trim(topicId: string, offset: number, releaseBelow = offset): void {
-    const { term, ownerNodeId } = this.getLog(topicId);
-    this.ask({ kind: "advance-log-starts", starts: [{ topicId, partition: 0, term, offset, releaseBelow }] }, ownerNodeId);
+    const { leaderEpoch, ownerNodeId } = this.getLog(topicId);
+    this.ask({ kind: "advance-log-starts", starts: [{ topicId, partition: 0, leaderEpoch, offset, releaseBelow }] }, ownerNodeId);
   }
 
   /** Without a topic, the members are objects without references. */

@@ -63,7 +63,7 @@ test("a group is not stuck at a record whose partition is offline", async () => 
   await world.commit(0);
   await join(world);
   await world.sample();
-  world.h.metadata.setPartition(world.topicId, 1, { ownerNodeId: 2, term: 1 });
+  world.h.metadata.setPartition(world.topicId, 1, { ownerNodeId: 2, leaderEpoch: 1 });
   await world.run(6 * MINUTE_MS);
   expect(await findAll(world)).toEqual([]);
 });
@@ -105,7 +105,7 @@ test("a transaction hangs only if every coordinator has answered", async () => {
   const listStates = async () => (await world.ask(OPEN_TRANSACTIONS_CALL, { topics: ["t"] })).transactions.map(({ state }) => state);
   await world.h.clock.advance(2 * MINUTE_MS);
   expect(await listStates()).toEqual(["ongoing"]);
-  world.h.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+  world.h.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
   expect(await listStates()).toEqual(["unknown"]);
   await world.h.metadata.deleteTopics([topicId]);
   expect([await listStates(), await findCodes(world)]).toEqual([["hanging"], ["transaction-hanging"]]);

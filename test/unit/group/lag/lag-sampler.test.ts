@@ -86,7 +86,7 @@ test("an owner that no longer answers gives no lag of 0, and a lag that it has t
   await world.produce(HOUR_MS);
   await world.commit(0);
   expect(await world.sample()).toEqual([1, HOUR_MS]);
-  world.h.metadata.setPartition(world.topicId, 1, { ownerNodeId: 2, term: 1 });
+  world.h.metadata.setPartition(world.topicId, 1, { ownerNodeId: 2, leaderEpoch: 1 });
   expect(await world.sample()).toEqual([1, HOUR_MS]);
   await world.commit(1);
   expect(await world.sample()).toEqual([undefined, undefined]);

@@ -5,7 +5,7 @@ import { FollowingTimes } from "../../../../src/link/copy/following-times.ts";
 import { OwnedCopies } from "../../../../src/link/copy/owned-copies.ts";
 import { GoneTopics } from "../../../../src/link/keeper/gone-topics.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
-import { LINKED_TOPICS, type LinkedTopic, TERM_DISTANCE } from "../../../../src/metadata/links/link-tables.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedTopic } from "../../../../src/metadata/links/link-tables.ts";
 import { OwnResourceType } from "../../../../src/metadata/own-resources.ts";
 import { Ownership } from "../../../../src/partition/ownership.ts";
 import { PartitionLog } from "../../../../src/partition/partition-log.ts";
@@ -59,15 +59,23 @@ export class CopyWorld {
     const { topicId } = this.metadata.addTopic(TOPIC, partitions, topicConfigs);
     this.topicId = topicId;
     this.logs = Array.from({ length: partitions }, (_, partition) => {
-      const log = new PartitionLog({ topicId, partition, term: TERM_DISTANCE, logStartOffset: 0, crc32c });
-      log.attachStream(this.storage.openStream(log, { term: log.term, committedEndOffset: 0, logStartOffset: 0, checkpointSource: log }));
-      log.beginCopy(TERM_DISTANCE);
+      const log = new PartitionLog({ topicId, partition, leaderEpoch: LEADER_EPOCH_DISTANCE, logStartOffset: 0, crc32c });
+      log.attachStream(
+        this.storage.openStream(log, { leaderEpoch: log.leaderEpoch, committedEndOffset: 0, logStartOffset: 0, checkpointSource: log }),
+      );
+      log.beginCopy(LEADER_EPOCH_DISTANCE);
       log.startServing(0);
       return log;
     });
     const link = { name: "old", from: "source:1", sourceClusterId: "c", topics: [], excludes: [], forwards: true, acls: "none" } as const;
     this.#store(OwnResourceType.LINK, "old", { ...link, createdAtMs: 0, hasCopiedRights: true, hasSwitched: false });
-    const entry = { link: "old", state: "copying", revision: 0, changedAtMs: this.clock.wallMs(), firstTerm: TERM_DISTANCE } as const;
+    const entry = {
+      link: "old",
+      state: "copying",
+      revision: 0,
+      changedAtMs: this.clock.wallMs(),
+      firstTerm: LEADER_EPOCH_DISTANCE,
+    } as const;
     this.#store(OwnResourceType.LINKED_TOPIC, topicId, { ...entry, sourceTopicId: isOld ? null : SOURCE_TOPIC_ID });
     this.copies = this.#start();
   }

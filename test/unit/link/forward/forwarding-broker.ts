@@ -11,12 +11,12 @@ import type { LocalCopies } from "../../../../src/link/link-ports.ts";
 import type { LinkCommands } from "../../../../src/link/link-services.ts";
 import {
   EARLY_PRODUCER_IDS,
+  LEADER_EPOCH_DISTANCE,
   LINKED_TOPICS,
   LINKS,
   type Link,
   type LinkedTopic,
   PRODUCER_ID_FLOOR,
-  TERM_DISTANCE,
 } from "../../../../src/metadata/links/link-tables.ts";
 import type { MetadataTable } from "../../../../src/metadata/tables/metadata-table.ts";
 import { patchOffsetAndEpoch, readStoredBatch, viewOf } from "../../../../src/partition/batch/batch-layout.ts";
@@ -85,7 +85,7 @@ export class ForwardingBroker extends ApiHarness {
     this.#set(EARLY_PRODUCER_IDS, null, EARLY_IDS);
     this.setLink({});
     this.setTopic({});
-    metadata.setPartition(this.topicId, 0, { term: TERM_DISTANCE });
+    metadata.setPartition(this.topicId, 0, { leaderEpoch: LEADER_EPOCH_DISTANCE });
     const copies: LocalCopies = {
       isFollowing: () => this.isFollowing,
       noteForwarding: () => {},
@@ -113,7 +113,14 @@ export class ForwardingBroker extends ApiHarness {
 
   /** Undefined: the link was deleted. */
   setTopic(fields: Partial<LinkedTopic> | undefined): void {
-    const entry = { link: "old", state: "copying", revision: 0, changedAtMs: 0, sourceTopicId: null, firstTerm: TERM_DISTANCE } as const;
+    const entry = {
+      link: "old",
+      state: "copying",
+      revision: 0,
+      changedAtMs: 0,
+      sourceTopicId: null,
+      firstTerm: LEADER_EPOCH_DISTANCE,
+    } as const;
     this.#set(LINKED_TOPICS, this.topicId, fields && { ...entry, ...fields });
   }
 
@@ -153,7 +160,7 @@ export class ForwardingBroker extends ApiHarness {
     patchOffsetAndEpoch(source, log.logEndOffset, 0);
     const stored = readStoredBatch(viewOf(source), 0);
     const reservation = storage.tryReserve(source.length, 1)!;
-    log.stream.append({ ...stored, term: log.term, source }, reservation);
+    log.stream.append({ ...stored, leaderEpoch: log.leaderEpoch, source }, reservation);
     log.replayBatch(stored, source, this.clock.wallMs());
     reservation.release();
     storage.release();

@@ -294,7 +294,7 @@ describe("way 14: a move", () => {
     expect(Bun.peek.status(holding)).toBe("pending");
     await broker.copy(plain());
     const endHold = await holding;
-    broker.metadata.setPartition(broker.topicId, 0, { ownerNodeId: 2, term: broker.log.term + 1 });
+    broker.metadata.setPartition(broker.topicId, 0, { ownerNodeId: 2, leaderEpoch: broker.log.leaderEpoch + 1 });
     endHold();
     await broker.runPromises();
     expect([codeOf(first), codeOf(second), broker.requests.length]).toEqual([NONE, ErrorCodes.NOT_LEADER_OR_FOLLOWER, 1]);
@@ -346,7 +346,7 @@ test("after a failover, a producer does not wait for a refused batch that anothe
   const first = await broker.produce({ t: numbered(0) });
   await broker.requests[0]!.answer({ errorCode: NOT_ENOUGH_REPLICAS });
   await broker.copy(numbered(0));
-  await broker.copy(makeEmptyBatch({ baseOffset: 0, offsets: MAX_EMPTY_OFFSETS, term: 0 }, tableCrc32c));
+  await broker.copy(makeEmptyBatch({ baseOffset: 0, offsets: MAX_EMPTY_OFFSETS, leaderEpoch: 0 }, tableCrc32c));
   broker.setTopic({ state: "failed-over" });
   const next = await broker.produce({ t: numbered(1) }, {}, reconnect(broker));
   broker.storage.release();
@@ -358,7 +358,7 @@ test("after a gap, a producer waits only 30 s for a refused batch that may be lo
   const broker = await ForwardingBroker.start();
   await broker.produce({ t: numbered(0) });
   await broker.requests[0]!.answer({ errorCode: NOT_ENOUGH_REPLICAS });
-  await broker.copy(makeEmptyBatch({ baseOffset: 0, offsets: MAX_EMPTY_OFFSETS, term: 0 }, tableCrc32c));
+  await broker.copy(makeEmptyBatch({ baseOffset: 0, offsets: MAX_EMPTY_OFFSETS, leaderEpoch: 0 }, tableCrc32c));
   broker.setTopic({ state: "failed-over" });
   const codes = [];
   for (const waitMs of [29_000, 2_000]) {

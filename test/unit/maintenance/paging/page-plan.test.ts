@@ -37,7 +37,15 @@ function logOf(topicId: string, shape: string, own: Partial<PartitionState> = {}
   const ranges = rangesOf(shape).reduce((run, range) => run.append(range), RangeRun.EMPTY);
   const endOffset = shape.length * SPAN;
   const checkpoint = { object: { number: FORK_NUMBER, key: "checkpoint", sizeBytes: 1, nodeId: 1, walId: "wal" }, endOffset };
-  const partition = { ownerNodeId: 1, ownerWalId: "wal", term: 0, logStartOffset: 0, committedEndOffset: endOffset, ranges, checkpoint };
+  const partition = {
+    ownerNodeId: 1,
+    ownerWalId: "wal",
+    leaderEpoch: 0,
+    logStartOffset: 0,
+    committedEndOffset: endOffset,
+    ranges,
+    checkpoint,
+  };
   const partitions = [{ ...partition, ...own }];
   return { topicId, name: topicId, partitionCount: 1, replicationFactor: 1, isInternal: false, configs: new Map(), partitions, ...topic };
 }

@@ -192,7 +192,7 @@ describe("image = snapshot + log (M8)", () => {
     };
     await propose(log, 1, registered(1), registered(2), topicCreated(1, 3), topicCreated(2, 2));
     expect(await count()).toEqual([5, 0]);
-    const move = { type: "partition-owner", topicId: uuid(1), nodeId: 2, walId: "wal-2", term: 1 } as const;
+    const move = { type: "partition-owner", topicId: uuid(1), nodeId: 2, walId: "wal-2", leaderEpoch: 1 } as const;
     await propose(log, 1, { ...move, partition: 0 }, { ...move, partition: 2 });
     expect(await count()).toEqual([3, 2]);
     await propose(log, 1, { type: "partitions-added", topicId: uuid(1), placements: [{ nodeId: 2, walId: "wal-2", count: 4 }] });

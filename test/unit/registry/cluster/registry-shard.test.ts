@@ -61,7 +61,7 @@ test("an owner that loses the partition while the decoder works writes nothing",
   await world.register("s", A);
   const stream = world.storage.stream(world.topicId, 0);
   spyOn(world.decoder, "compare").mockImplementation(async () => {
-    world.metadata.setPartition(world.topicId, 0, { ownerNodeId: -1, term: 1 });
+    world.metadata.setPartition(world.topicId, 0, { ownerNodeId: -1, leaderEpoch: 1 });
     return [];
   });
   expect(await world.errorOf("POST /subjects/s/versions", { schema: AB })).toBe(50002);

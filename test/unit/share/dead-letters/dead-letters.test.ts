@@ -65,7 +65,7 @@ function start({ group = {}, target = CONSENT, broker = {}, source = "jobs", par
   const listBatches = (at = api, partition = 1) => at.storage.streams.get(`${getTargetId()}-${partition}`)?.batches ?? [];
   return {
     ...{ api, other, port, metadata, peers, key, life, listBatches },
-    moveTarget: (ownerNodeId: number) => metadata.setPartition(getTargetId(), 1, { ownerNodeId, term: ownerNodeId + 10 }),
+    moveTarget: (ownerNodeId: number) => metadata.setPartition(getTargetId(), 1, { ownerNodeId, leaderEpoch: ownerNodeId + 10 }),
     send: (firstOffset: number, lastOffset = firstOffset, cause: DeadLetterCause = "rejected", deliveryCount = 1) =>
       port.send(key, { firstOffset, lastOffset, state: 3, deliveryCount }, cause, life.signal),
     async produce(values: readonly string[], codec = 0) {

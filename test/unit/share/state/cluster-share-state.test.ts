@@ -27,7 +27,7 @@ test("the calls of one turn share a request and a batch, and each gets its own a
   const before = world.stream.batches.length;
   const answers = Promise.all([
     port.write(key, HOLDER, version, { startOffset: 2, ranges: [range(3, 4, 2, 1), range(2 ** 40, 2 ** 41, 4, 0)] }),
-    port.write(key, { term: 2, brokerEpoch: 1 }, version, { startOffset: 9, ranges: [] }),
+    port.write(key, { leaderEpoch: 2, brokerEpoch: 1 }, version, { startOffset: 9, ranges: [] }),
     port.write(key, HOLDER, version, { startOffset: 2, ranges: [range(5, 5, 0, 2)] }),
     port.summarize({ ...key, partition: 1 }),
     port.read(key, HOLDER),

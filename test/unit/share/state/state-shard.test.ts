@@ -18,7 +18,7 @@ test("way 1: a write is answered when it is durable, and is there after a crash"
   await world.settle();
   expect(answers.map((answer) => Bun.peek.status<unknown>(answer))).toEqual(["pending", "pending", "pending"]);
   world.storage.release();
-  expect(await Promise.all(answers)).toMatchObject(["done", { startOffset: 5, finishedCount: 2, term: 3 }, ACKED]);
+  expect(await Promise.all(answers)).toMatchObject(["done", { startOffset: 5, finishedCount: 2, leaderEpoch: 3 }, ACKED]);
   const lost = world.port.write(world.key, HOLDER, version, { startOffset: 9, ranges: [] });
   await world.settle();
   await world.crash();
@@ -67,8 +67,8 @@ test("the writes of one turn share a batch, and those of one share-partition a r
 });
 
 test.each([
-  ["a move", { term: 4, brokerEpoch: 2 }],
-  ["a restart", { term: 3, brokerEpoch: 11 }],
+  ["a move", { leaderEpoch: 4, brokerEpoch: 2 }],
+  ["a restart", { leaderEpoch: 3, brokerEpoch: 11 }],
 ])("way 5: after %s the former owner is refused, also by the next load", async (_, next) => {
   const world = new StateWorld();
   const version = await world.begin();

@@ -8,7 +8,7 @@ import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { FakeStorage, type FakeStream } from "../../support/fake-storage.ts";
 import { onBug } from "../../support/on-bug.ts";
 
-export const HOLDER = { term: 3, brokerEpoch: 10 };
+export const HOLDER = { leaderEpoch: 3, brokerEpoch: 10 };
 
 export function range(firstOffset: number, lastOffset: number, state: DeliveryState, deliveryCount: number): StateRange {
   return { firstOffset, lastOffset, state, deliveryCount };

@@ -229,7 +229,7 @@ test("a fork reads its source's blocks up to any batch, also when they were merg
     // Within a batch, its beginning is the border.
     const within = Math.floor((cut.baseOffset + cut.lastOffset + 1) / 2);
     expect(await drive(world.clock, world.storage.findBorder(source, within))).toBe(cut.baseOffset);
-    const stream = openStream(world, id, { term: 4 });
+    const stream = openStream(world, id, { leaderEpoch: 4 });
     const own = makeBatch(stream.nextOffset, 2, 99, 40);
     expect(tryAppendBatch(world, stream, own, 4)).toBe(true);
     await drive(world.clock, world.storage.flushToObjects());

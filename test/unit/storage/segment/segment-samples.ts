@@ -29,7 +29,7 @@ export const SAMPLE_B: readonly (readonly SampleBatch[])[] = [
   ],
 ];
 
-export function finishBlock(batches: readonly SampleBatch[], term: number, isCompressed: boolean): FinishedBlock {
+export function finishBlock(batches: readonly SampleBatch[], leaderEpoch: number, isCompressed: boolean): FinishedBlock {
   const payloadBytes = batches.reduce((sum, batch) => sum + batch.length, 0);
   const block = DataBlock.create(batches.length, payloadBytes);
   const best = batches.reduce((a, b) => (b.maxTimestampMs > a.maxTimestampMs ? b : a));
@@ -41,7 +41,7 @@ export function finishBlock(batches: readonly SampleBatch[], term: number, isCom
     stored: isCompressed ? new Uint8Array(Bun.zstdCompressSync(block.bytes as Uint8Array<ArrayBuffer>, { level: 1 })) : block.bytes,
     codec: isCompressed ? CODEC_ZSTD : CODEC_NONE,
     rawBytes: block.bytes.length,
-    term,
+    leaderEpoch,
     baseOffset: batches[0]?.baseOffset ?? 0,
     endOffset: (batches.at(-1)?.lastOffset ?? 0) + 1,
     maxTimestampMs: best.maxTimestampMs,

@@ -37,7 +37,7 @@ async function expectSample(bytes: Uint8Array): Promise<void> {
   const summary = await verifySegment("k", bytes, crc32c, syncJobs);
   expect(summary).toMatchObject({ streams: 3, blocks: 3, batches: 6, checkpoints: 2 });
   const index = SegmentIndex.open("k", bytes.slice(-SEGMENT_TAIL_BYTES), bytes.length, crc32c);
-  for (const [stream, sample, terms] of [
+  for (const [stream, sample, leaderEpochs] of [
     [STREAM_A, SAMPLE_A, [3, 4]],
     [STREAM_B, SAMPLE_B, [9]],
   ] as const) {
@@ -46,7 +46,7 @@ async function expectSample(bytes: Uint8Array): Promise<void> {
     expect(entry.blockCount).toBe(sample.length);
     for (const [i, batches] of sample.entries()) {
       const block = index.getBlock(entry.firstBlock + i);
-      expect(block.term).toBe(terms[i] ?? -1);
+      expect(block.leaderEpoch).toBe(leaderEpochs[i] ?? -1);
       const stored = bytes.slice(block.position, block.position + block.storedBytes);
       const opened = await openBlock(stream, { objectKey: index.objectKey, entry: block, stored }, syncJobs);
       for (const [n, batch] of batches.entries()) {

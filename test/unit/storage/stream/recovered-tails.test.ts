@@ -12,9 +12,9 @@ import { FakeMetadata, NO_CHECKPOINT, STREAM_A, STREAM_B } from "../storage-harn
 const TERM = 3;
 const WAL = "wal-1";
 
-function entry(stream: StreamId, baseOffset: number, lastOffset: number, lsn: number, term = TERM): RecoveredEntry {
+function entry(stream: StreamId, baseOffset: number, lastOffset: number, lsn: number, leaderEpoch = TERM): RecoveredEntry {
   const location = { lsn: lsn as Lsn, ringBlock: -1, offset: 100, length: 50 };
-  return { stream, kind: 0, term, baseOffset, lastOffset, maxTimestampMs: 1, location, commitEndLsn: (lsn + 1) as Lsn };
+  return { stream, kind: 0, leaderEpoch, baseOffset, lastOffset, maxTimestampMs: 1, location, commitEndLsn: (lsn + 1) as Lsn };
 }
 
 function make(entries: readonly RecoveredEntry[], committedEnd: number, gaps: DamageReport["gaps"] = []): RecoveredTails {
@@ -25,7 +25,7 @@ function make(entries: readonly RecoveredEntry[], committedEnd: number, gaps: Da
 }
 
 const options = (committedEndOffset: number, logStartOffset = 0) => ({
-  term: TERM,
+  leaderEpoch: TERM,
   committedEndOffset,
   logStartOffset,
   checkpointSource: NO_CHECKPOINT,
@@ -69,7 +69,7 @@ describe("entries of the present ownership", () => {
   const entries = [entry(STREAM_A, 100, 149, 1, 1), entry(STREAM_A, 200, 209, 2, 3)];
 
   test("of a stream that went away and came back, only the last part counts", () => {
-    expect(find(entries, { walId: WAL, term: 3 })).toEqual([200]);
+    expect(find(entries, { walId: WAL, leaderEpoch: 3 })).toEqual([200]);
     const metadata = new FakeMetadata(new ManualClock(), new SeededRandom(1));
     metadata.add(STREAM_A, 200);
     metadata.walId = WAL;
@@ -78,12 +78,12 @@ describe("entries of the present ownership", () => {
   });
 
   test("of a stream that is elsewhere now, or was deleted, none counts", () => {
-    expect(find(entries, { walId: "wal-2", term: 4 })).toEqual([]);
-    expect(find(entries, { walId: WAL, term: 5 })).toEqual([]);
+    expect(find(entries, { walId: "wal-2", leaderEpoch: 4 })).toEqual([]);
+    expect(find(entries, { walId: WAL, leaderEpoch: 5 })).toEqual([]);
     expect(find(entries, undefined)).toEqual([]);
   });
 
   test("one that is newer than the metadata log ends the start: the bucket is an older copy", () => {
-    expect(() => find(entries, { walId: WAL, term: 2 })).toThrow("the metadata log has only come to term 2");
+    expect(() => find(entries, { walId: WAL, leaderEpoch: 2 })).toThrow("the metadata log has only come to leader epoch 2");
   });
 });

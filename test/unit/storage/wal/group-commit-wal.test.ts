@@ -257,16 +257,20 @@ describe("ring and reads", () => {
     }
     expect(offset).toBeGreaterThan(10);
     expect(wal.isOnDevice(location.lsn)).toBe(true);
-    expect(await readRecovered(wal, { location, stream: STREAM_B, term: 3, baseOffset: 0 })).toEqual(payload);
-    await expect(readRecovered(wal, { location, stream: STREAM_B, term: 4, baseOffset: 0 })).rejects.toMatchObject({ code: "wal-damaged" });
-    await expect(readRecovered(wal, { location, stream: STREAM_A, term: 3, baseOffset: 0 })).rejects.toMatchObject({ code: "wal-damaged" });
+    expect(await readRecovered(wal, { location, stream: STREAM_B, leaderEpoch: 3, baseOffset: 0 })).toEqual(payload);
+    await expect(readRecovered(wal, { location, stream: STREAM_B, leaderEpoch: 4, baseOffset: 0 })).rejects.toMatchObject({
+      code: "wal-damaged",
+    });
+    await expect(readRecovered(wal, { location, stream: STREAM_A, leaderEpoch: 3, baseOffset: 0 })).rejects.toMatchObject({
+      code: "wal-damaged",
+    });
   });
 
   test("a trimmed range stays readable until it is overwritten", async () => {
     const { wal, clock } = await openTestWal(new MemoryWalDevice(deviceBytes(64)));
     const payload = makePayload(1, 2_000);
     const location = appendOne(wal, entryOf(STREAM_A, 0, payload));
-    const who = { location, stream: STREAM_A, term: 3, baseOffset: 0 };
+    const who = { location, stream: STREAM_A, leaderEpoch: 3, baseOffset: 0 };
     let offset = 1;
     await clock.endTurn();
     wal.trimTo(await wal.cut().durable);
@@ -293,7 +297,7 @@ describe("ring and reads", () => {
     expect(position.walEpoch).toBe(wal.walEpoch);
     await wal.close();
     const again = await openTestWal(device, { getCommittedPosition: () => position });
-    expect(again.recovered.map((entry) => [entry.stream, entry.baseOffset, entry.term, entry.maxTimestampMs])).toEqual([
+    expect(again.recovered.map((entry) => [entry.stream, entry.baseOffset, entry.leaderEpoch, entry.maxTimestampMs])).toEqual([
       [STREAM_B, 9, 3, 4],
     ]);
     expect(await readRecovered(again.wal, again.recovered[0]!)).toEqual(after);

@@ -30,7 +30,7 @@ async function fill(count: number, payloadBytes: number, capacityBlocks = 1024, 
   const places: PayloadPlace[] = [];
   for (let offset = 0; offset < count; offset++) {
     const location = appendOne(opened.wal, entryOf(STREAM, offset, makePayload(offset, payloadBytes)));
-    places.push({ location, stream: STREAM, term: 3, baseOffset: offset });
+    places.push({ location, stream: STREAM, leaderEpoch: 3, baseOffset: offset });
     await opened.clock.endTurn();
     if (options.volume !== undefined) await opened.clock.advance(10);
   }
@@ -86,7 +86,7 @@ describe("payloads from the device", () => {
     const places: PayloadPlace[] = [];
     for (let offset = 0; offset < 30; offset++) {
       const location = appendOne(wal, entryOf(STREAM, offset, makePayload(offset, 9_000)));
-      places.push({ location, stream: STREAM, term: 3, baseOffset: offset });
+      places.push({ location, stream: STREAM, leaderEpoch: 3, baseOffset: offset });
       await clock.endTurn();
       wal.trimTo(await wal.cut().durable);
     }
@@ -102,7 +102,7 @@ describe("payloads from the device", () => {
 
   test("one that is not what the caller knows rejects, when nothing is under way any more", async () => {
     const { wal, device, places } = await fill(40, 3_000);
-    const wrong = places.flatMap((place, index) => (index % 12 === 0 ? [{ ...place, term: index === 0 ? 4 : 3 }] : []));
+    const wrong = places.flatMap((place, index) => (index % 12 === 0 ? [{ ...place, leaderEpoch: index === 0 ? 4 : 3 }] : []));
     await expect(wal.readAll(wrong, () => undefined)).rejects.toMatchObject({ code: "wal-damaged" });
     expect(device.underWay).toBe(0);
     expect(device.lengths.length).toBeLessThan(wrong.length + 1);
@@ -113,7 +113,7 @@ describe("payloads from the device", () => {
     const { payload, memory } = await wal.readOne(places[1]!);
     expect(payload).toEqual(makePayload(1, 3_000));
     expect(payload.buffer).toBe(memory.buffer);
-    await expect(wal.readOne({ ...places[1]!, term: 4 })).rejects.toMatchObject({ code: "wal-damaged" });
+    await expect(wal.readOne({ ...places[1]!, leaderEpoch: 4 })).rejects.toMatchObject({ code: "wal-damaged" });
   });
 
   test("bytes hold during the call only", async () => {

@@ -35,7 +35,7 @@ async function openWithRecord() {
   await clock.endTurn();
   await durable;
   device.headerReads = 0;
-  const place = { location, stream: STREAM, term: 3, baseOffset: 0 };
+  const place = { location, stream: STREAM, leaderEpoch: 3, baseOffset: 0 };
   const read = (): Promise<"read" | "failed"> =>
     wal
       .readAll([place], () => {})

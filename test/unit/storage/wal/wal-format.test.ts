@@ -66,7 +66,7 @@ describe("round trips", () => {
     const entry = {
       kind: 255,
       stream: { topicId: TOPIC_B, partition: 2 ** 31 - 1 },
-      term: 2 ** 31 - 1,
+      leaderEpoch: 2 ** 31 - 1,
       baseOffset: 2 ** 53 - 1,
       lastOffset: 2 ** 53 - 1,
     };
@@ -140,8 +140,8 @@ describe("format version 1 is read for ever", () => {
     expect(recovered.length).toBe(fixture.entries.length);
     expect(wal.headLsn as number).toBe(fixture.endLsn);
     for (const [index, entry] of recovered.entries()) {
-      const { payloadBytes, lsn, ...fields } = fixture.entries[index]!;
-      expect(entry).toMatchObject({ ...fields, kind: 0, lastOffset: fields.baseOffset });
+      const { payloadBytes, lsn, term: leaderEpoch, ...fields } = fixture.entries[index]!;
+      expect(entry).toMatchObject({ ...fields, leaderEpoch, kind: 0, lastOffset: fields.baseOffset });
       expect(entry.location.lsn as number).toBe(lsn);
       expect(await readRecovered(wal, entry)).toEqual(new Uint8Array(payloadBytes).map((_, at) => fields.baseOffset + at * 7));
     }

@@ -52,11 +52,11 @@ export function makePayload(seed: number, length: number): Uint8Array {
   return new SeededRandom(seed).fillBytes(new Uint8Array(length));
 }
 
-export function entryOf(stream: StreamId, baseOffset: number, payload: Uint8Array, term = 3): WalEntryInput {
+export function entryOf(stream: StreamId, baseOffset: number, payload: Uint8Array, leaderEpoch = 3): WalEntryInput {
   return {
     stream,
     kind: 0,
-    term,
+    leaderEpoch,
     baseOffset,
     lastOffset: baseOffset,
     maxTimestampMs: baseOffset - 5,

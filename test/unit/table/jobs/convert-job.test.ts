@@ -61,7 +61,7 @@ test("a job begins inside a compacted batch, and passes holes and empty batches 
   const rig = new JobRig();
   await rig.store(makeBatch([0, 3, 4, 9].map((offsetDelta) => [null, `v${offsetDelta}`, { offsetDelta }])));
   await rig.store(makeBatch(["v30"]), 0, 20);
-  await rig.store(makeEmptyBatch({ baseOffset: 31, offsets: 100, term: 0 }, tableCrc32c));
+  await rig.store(makeEmptyBatch({ baseOffset: 31, offsets: 100, leaderEpoch: 0 }, tableCrc32c));
   await rig.upload();
   rig.starts[0] = { partition: 0, from: 4 };
   expect((await rig.run()).partitions).toEqual([{ partition: 0, from: 4, to: 131, hasMore: false }]);
@@ -209,7 +209,8 @@ test("a table that is ahead of its log stops, but only when the metadata is know
     retryable: false,
     remedy: expect.stringContaining("`weir table drop t`"),
   });
-  rig.api.metadata.onReadOn = () => rig.api.metadata.setPartition(rig.table.topicId, 0, { ownerNodeId: 2, term: 1, committedEndOffset: 9 });
+  rig.api.metadata.onReadOn = () =>
+    rig.api.metadata.setPartition(rig.table.topicId, 0, { ownerNodeId: 2, leaderEpoch: 1, committedEndOffset: 9 });
   expect((await rig.run()).partitions).toEqual([]);
 });
 
@@ -217,7 +218,7 @@ test("way 3: a move ends the partition's part of a job with a valid result", asy
   const rig = new JobRig("append", { partitions: 2 });
   for (const value of ["a", "b", "c"]) await rig.produce([large(value)]);
   await rig.produce(["other"], 1);
-  await rig.duringRead(2, () => rig.api.metadata.setPartition(rig.table.topicId, 0, { ownerNodeId: 2, term: 1 }));
+  await rig.duringRead(2, () => rig.api.metadata.setPartition(rig.table.topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 }));
   expect((await rig.run()).partitions).toMatchObject([
     { partition: 0, to: 1, hasMore: true },
     { partition: 1, to: 1, hasMore: false },

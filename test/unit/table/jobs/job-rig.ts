@@ -107,7 +107,7 @@ export class JobRig {
     stream.nextOffset += skippedOffsets;
     setInt64Number(bytes, 0, stream.nextOffset);
     const batch = readStoredBatch(viewOf(bytes), 0);
-    stream.append({ ...batch, term: 0, source: bytes }, { bytes: 0, release: () => {} });
+    stream.append({ ...batch, leaderEpoch: 0, source: bytes }, { bytes: 0, release: () => {} });
     log.replayBatch(batch, bytes, TIME_MS);
     this.api.storage.release();
   }

@@ -141,8 +141,8 @@ test("a tail that is larger than the cache is scanned with one read of each obje
   expect(offsetsOf(taken)).toEqual(upTo(40));
   expect(world.bucket.of("get").filter(({ sizeBytes }) => sizeBytes === undefined)).toHaveLength(1 + 40);
   world.bucket.requests.length = 0;
-  const { location, term, baseOffset } = taken.recovered[7]!;
-  expect(await world.run(readRecovered(taken.wal, { location, term, baseOffset, stream: STREAM }))).toEqual(makePayload(7, 30_000));
+  const { location, leaderEpoch, baseOffset } = taken.recovered[7]!;
+  expect(await world.run(readRecovered(taken.wal, { location, leaderEpoch, baseOffset, stream: STREAM }))).toEqual(makePayload(7, 30_000));
   expect(world.bucket.requests).toMatchObject([{ operation: "get", sizeBytes: 64 + 30_000 }]);
 });
 

@@ -153,7 +153,7 @@ export class VolumeRig {
     const cut = baseOffset % Math.ceil((4 * MEBIBYTE) / payload.length) === 0 ? this.#wal.cut() : undefined;
     void cut?.durable.then((position) => this.#wal.trimTo(position));
     await this.#wal.whenDurable();
-    this.#places.push({ location, stream: STREAM, term: 3, baseOffset });
+    this.#places.push({ location, stream: STREAM, leaderEpoch: 3, baseOffset });
     if (this.#places.length > 20_000) this.#places = this.#places.slice(-10_000);
   }
 
