@@ -4,7 +4,7 @@ import { Trouble } from "../base/trouble.ts";
 import { MIN_DEADLINE_MS } from "../config/limits.ts";
 import type { BrokerView, ImageView } from "../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
-import { VISIT_LISTENER, visitPlaceOf } from "./visit-endpoint.ts";
+import { HTTP_USER_LISTENER, toHttpUserAddress } from "./http-user-addresses.ts";
 
 export interface ApiError {
   readonly code: number;
@@ -37,7 +37,7 @@ export interface Endpoint {
 
 /** Where clients of this listener reach a broker; undefined when the broker does not have the listener. */
 export function findEndpoint(broker: BrokerView, listenerName: string): Endpoint | undefined {
-  if (listenerName === VISIT_LISTENER) return visitPlaceOf(broker.nodeId);
+  if (listenerName === HTTP_USER_LISTENER) return toHttpUserAddress(broker.nodeId);
   return broker.listeners.find((listener) => listener.name === listenerName);
 }
 

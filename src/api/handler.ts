@@ -40,7 +40,7 @@ export interface ConnectionView extends Who {
    * stored names. It may still be a member, so rights never depend on this.
    */
   namePrefix?: string;
-  /** Set for `weir`, which asks for it in ApiVersions, and for visitors of the HTTP API. */
+  /** Set for `weir`, which asks for it in ApiVersions, and for users of the HTTP API. */
   usesStoredNames?: boolean;
   /** Missing where the listener asks for no login. */
   readonly login?: LoginPort | undefined;

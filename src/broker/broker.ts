@@ -193,15 +193,15 @@ export class Broker {
     };
     let isWalEmpty = false;
     const work = async (): Promise<"done"> => {
-      const endVisits = http && (() => this.parts.stopGate.close(Math.min(HTTP_CHANGES_MS, plannedMs / 10)));
+      const endUserStreams = http && (() => this.parts.stopGate.close(Math.min(HTTP_CHANGES_MS, plannedMs / 10)));
       const { groups } = this.parts.coordinators;
       const beforeLeaving = async (): Promise<void> => {
-        await endVisits?.();
+        await endUserStreams?.();
         await groups.whenMovesTold(Math.min(GROUP_MOVES_MS, plannedMs / 10));
       };
       const othersMs = plannedMs * OTHERS_SHARE;
       const hasLeft = await cluster.depart(othersMs, relay?.drain(othersMs), beforeLeaving, () => groups.hasStrays);
-      if (endVisits !== undefined) await endVisits();
+      if (endUserStreams !== undefined) await endUserStreams();
       // The others are about to refuse us.
       if (hasLeft) await peers.close();
       services.reach("handed-over");

@@ -1,4 +1,7 @@
-/** Gives the HTTP listeners the console, the registry, the catalog and the REST Proxy, and lets the visitors of other brokers reach this one's handlers. */
+/**
+ * Gives the HTTP listeners the console, the registry, the catalog and the REST Proxy, and lets the users of other brokers reach this one's
+ * handlers.
+ */
 
 import { stackOf } from "../base/trouble.ts";
 import { listPeers } from "../cluster/membership.ts";
@@ -10,8 +13,8 @@ import { answerCatalogRefusal, answerRefusal, answerRegistryRefusal, CONSOLE_OFF
 import type { StopGate } from "../console/access/stop-gate.ts";
 import type { ConsoleServices } from "../console/console-services.ts";
 import { type HttpHandler, isForCatalog, isForRegistry, isForRestProxy } from "../console/http-listener.ts";
-import { serveVisits } from "../console/visits/serve-visits.ts";
-import type { AcceptVisitor } from "../console/visits/visitor.ts";
+import type { AcceptHttpUser } from "../console/users/http-user.ts";
+import { serveUserStreams } from "../console/users/serve-user-streams.ts";
 import type { RegistryPort } from "../registry/registry.ts";
 import type { RegisteredParts } from "./parts.ts";
 import { enableHttpLogins, type HttpHandlers, makeAuthenticator } from "./wire-http.ts";
@@ -20,7 +23,7 @@ import type { Security } from "./wire-security.ts";
 /** The applications of many users may start at once. So many passwords are hashed within a few seconds. */
 const FLEET_PENDING_LOGINS = 500;
 
-/** Each part's code is loaded for its first visitor, so a broker without one starts as fast and stays as small. */
+/** Each part's code is loaded for its first user, so a broker without one starts as fast and stays as small. */
 export function wireConsole(
   parts: RegisteredParts & Pick<ConsoleServices, "loadCatalog">,
   security: Security,
@@ -28,8 +31,8 @@ export function wireConsole(
   stopGate: StopGate,
 ): HttpHandlers {
   const { config, world, metadata, peers, server, loadCatalog } = parts;
-  const accept: AcceptVisitor = (connection, principal, groups) => server.acceptVisitor(connection, principal, groups);
-  serveVisits(peers, world.clock, accept);
+  const accept: AcceptHttpUser = (connection, principal, groups) => server.acceptHttpUser(connection, principal, groups);
+  serveUserStreams(peers, world.clock, accept);
   const services: ConsoleServices = { ...world, config, metadata, peers, accept, registry, loadCatalog, authorizer: security.authorizer };
   const endedSessions = new EndedSessions(peers, () => listPeers(metadata.image, config.nodeId).map(({ nodeId }) => nodeId));
   const makeLoginParts = (listener: HttpListenerName, maxPending?: number): LoginParts => {

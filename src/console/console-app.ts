@@ -1,4 +1,4 @@
-/** The one HTTP application behind HTTP and HTTPS: the API and the pages. It is loaded for the first visitor. */
+/** The one HTTP application behind HTTP and HTTPS: the API and the pages. It is loaded for the first user. */
 
 import { Hono } from "hono";
 import { readConsoleUrl } from "../config/security/console-url.ts";

@@ -1,4 +1,4 @@
-/** What the console and its API know of their broker. Whatever ACLs protect comes through `visits`, never from `metadata` alone. */
+/** What the console and its API know of their broker. Whatever ACLs protect comes through `userClients`, never from `metadata` alone. */
 
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
@@ -13,9 +13,9 @@ import type { SchemaDecoder } from "../schema/schema-decoder.ts";
 import type { Authorizer } from "../security/authorizer.ts";
 import type { BuiltInCatalog } from "../table/catalog/built-in-catalog.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
-import type { VisitsOptions } from "./visits/visits.ts";
+import type { UserClientsOptions } from "./users/user-clients.ts";
 
-export interface ConsoleServices extends Pick<VisitsOptions, "version" | "peers" | "accept"> {
+export interface ConsoleServices extends Pick<UserClientsOptions, "version" | "peers" | "accept"> {
   readonly commit: string;
   readonly config: Config;
   readonly clock: Clock;

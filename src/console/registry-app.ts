@@ -1,5 +1,5 @@
 /**
- * The schema registry over HTTP, on either listener. `../registry/` answers the requests, and checks the visitor's rights. This file loads
+ * The schema registry over HTTP, on either listener. `../registry/` answers the requests, and checks the user's rights. This file loads
  * neither the API nor the pages.
  *
  * A fleet of applications shares one principal, and may start at once. So requests beyond the limit wait for their turn.

@@ -49,7 +49,7 @@ export interface ListenerIdentity {
   readonly login?: ListenerLogin;
   readonly toName?: PrincipalMapping;
   readonly isTls?: boolean;
-  /** Of a visitor of the HTTP API, whose bytes do not cross the network here. */
+  /** Of a user of the HTTP API, whose bytes do not cross the network here. */
   readonly principal?: string;
   readonly groups?: readonly string[] | undefined;
 }
@@ -73,7 +73,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   usesStoredNames: boolean;
 
   private readonly transport: TransportConnection;
-  private readonly isVisit: boolean;
+  private readonly isHttpUser: boolean;
   private readonly meter: ConnectionMeter | undefined;
   private readonly shared: ServerShared<Connection>;
   /** Of strangers until the login. */
@@ -126,8 +126,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.transport = transport;
     this.shared = shared;
     this.throttle = new Throttle(shared, () => this.readOn());
-    this.isVisit = identity.principal !== undefined;
-    this.usesStoredNames = this.isVisit;
+    this.isHttpUser = identity.principal !== undefined;
+    this.usesStoredNames = this.isHttpUser;
     if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
     else [this.principal, this.groups] = [identity.principal, identity.groups];
     const { logins, limits, clock } = shared;
@@ -376,7 +376,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.progressMarkMs = this.lastActivityMs;
     this.clientId = request.clientId ?? this.clientId;
     this.isProducing = leavesNothing(request);
-    if (request.kind === "routed" && !this.isVisit)
+    if (request.kind === "routed" && !this.isHttpUser)
       this.shared.reached.note(this.listenerName, request.handler.api.key, this.lastActivityMs);
     this.line.add(request, lease);
   }

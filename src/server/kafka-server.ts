@@ -3,7 +3,7 @@
  */
 
 import type { ApiHandler } from "../api/handler.ts";
-import { VISIT_LISTENER } from "../api/visit-endpoint.ts";
+import { HTTP_USER_LISTENER } from "../api/http-user-addresses.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
@@ -223,7 +223,7 @@ export class KafkaServer {
     const { excess } = this.accepting;
     if (excess === 0) return;
     const bySilence = [...this.connections]
-      .filter(({ listenerName }) => listenerName !== VISIT_LISTENER)
+      .filter(({ listenerName }) => listenerName !== HTTP_USER_LISTENER)
       .sort((left, right) => left.lastActiveMs - right.lastActiveMs);
     for (const connection of bySilence.slice(0, excess)) {
       this.closes.get("excess")?.add(1);
@@ -256,9 +256,9 @@ export class KafkaServer {
     this.serve();
   }
 
-  /** A connection of the HTTP API, whose visitor has logged in there. The HTTP listener bounds their number. */
-  acceptVisitor(socket: TransportConnection, principal: string, groups?: readonly string[]): ConnectionEvents {
-    const connection = new Connection(this.nextConnectionId++, VISIT_LISTENER, socket, this.shared, { principal, groups });
+  /** A connection of the HTTP API, whose user has logged in there. The HTTP listener bounds their number. */
+  acceptHttpUser(socket: TransportConnection, principal: string, groups?: readonly string[]): ConnectionEvents {
+    const connection = new Connection(this.nextConnectionId++, HTTP_USER_LISTENER, socket, this.shared, { principal, groups });
     this.connections.add(connection);
     if (this.isDraining) connection.drain();
     return connection;
@@ -316,9 +316,9 @@ export class KafkaServer {
     return this.shared.reached.list();
   }
 
-  /** The connections of the HTTP API's visitors are left out. */
+  /** The connections of the HTTP API's users are left out. */
   countClients(): number {
-    return [...this.connections].filter(({ listenerName }) => listenerName !== VISIT_LISTENER).length;
+    return [...this.connections].filter(({ listenerName }) => listenerName !== HTTP_USER_LISTENER).length;
   }
 
   get connectionCount(): number {
@@ -469,7 +469,7 @@ export class KafkaServer {
 
   private forget(connection: Connection): void {
     this.connections.delete(connection);
-    if (connection.listenerName !== VISIT_LISTENER) this.accepting.closed(connection.listenerName, connection.remoteAddress);
+    if (connection.listenerName !== HTTP_USER_LISTENER) this.accepting.closed(connection.listenerName, connection.remoteAddress);
     if (this.connections.size === 0) this.onEmpty?.();
   }
 

@@ -1,6 +1,6 @@
 /**
  * What an open Overview costs a broker: its CPU time with an event stream and the page's reloads of the history, beside a twin without a
- * visitor. Both have the same topics. With traffic, each also receives a record for one of 100 topics every 100 ms.
+ * user. Both have the same topics. With traffic, each also receives a record for one of 100 topics every 100 ms.
  *
  *   bun test/bench/console-cost.ts [--topics 10000] [--seconds 60] [--warm-up 20]
  */
@@ -58,7 +58,7 @@ async function measure(load: string) {
   const percent = (share: number) => `${share.toFixed(2)} %`;
   return {
     load,
-    "no visitor": percent(alone),
+    "no user": percent(alone),
     "open Overview": percent(watched),
     cost: percent(watched - alone),
     events: events - eventsBefore,

@@ -163,7 +163,7 @@ async function measure(row: string) {
       await weir.stop();
       weir = await startBroker(1);
     }
-    // The console's code is loaded for its first visitor.
+    // The console's code is loaded for its first user.
     await new HttpRecords(weir).read("timed", "order=newest");
     await using producer = await startProducer(weir);
     await producer.take();

@@ -46,7 +46,7 @@ export interface ClusterFacts {
   readonly missing: readonly { readonly id: number; readonly reason: string }[];
   /** About groups, transactions and tables. They need no right on the cluster. */
   readonly findings?: readonly Attention[];
-  /** Undefined: the visitor may not describe the cluster. */
+  /** Undefined: the user may not describe the cluster. */
   readonly cluster:
     | {
         readonly oldFormat?: VitalFields["oldFormat"];

@@ -33,7 +33,7 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
     // A browser may still send an old password that it was once given for /metrics.
     const login = await logins.identify(request, isSession && request.method !== "GET" ? { ...caller, authorization: undefined } : caller);
     if (!isSession && !login.isValid()) throw logins.askForLogin(request);
-    context.set("visitor", login);
+    context.set("user", login);
 
     const who = login.by === "nothing" ? hostOf(login.remoteAddress) : login.principal;
     const taken = [(isSession ? sessionRequests : requests).take(who)];

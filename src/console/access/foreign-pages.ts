@@ -64,7 +64,7 @@ export class ForeignPages {
       code: "unknown-proxy",
       title: "The console is not open to a proxy",
       message: `with console.access=auto ${this.#what} is open only to this machine, and this request came through a proxy`,
-      remedy: "set console.access=login, or name the proxy in console.hosts if it checks its visitors itself",
+      remedy: "set console.access=login, or name the proxy in console.hosts if it checks its users itself",
     };
   }
 

@@ -15,7 +15,7 @@ import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { ANONYMOUS, type HttpAuthenticator, type HttpCaller, type Refused } from "../http-authenticator.ts";
 import { ATTEMPT_MS, SingleSignOn } from "../sso/single-sign-on.ts";
-import type { Visitor } from "../visits/visitor.ts";
+import type { HttpUser } from "../users/http-user.ts";
 import type { EndedSessions } from "./ended-sessions.ts";
 import { type Session, SessionCookies } from "./session-cookies.ts";
 
@@ -27,7 +27,7 @@ export interface LoginParts {
   readonly endedSessions: EndedSessions;
 }
 
-export interface Login extends Visitor {
+export interface Login extends HttpUser {
   readonly by: "nothing" | "cookie" | "password" | "token" | "certificate";
   readonly session?: Session;
 }

@@ -1,4 +1,4 @@
-/** Bounds how much of something visitors hold at once, each and together. */
+/** Bounds how much of something users hold at once, each and together. */
 import type { Clock } from "../../base/clock.ts";
 import { ApiProblem } from "../api/problems.ts";
 
@@ -8,7 +8,7 @@ export class Places {
   readonly #what: string;
   readonly #most: { readonly each: number; readonly all: number };
   readonly #held = new Map<string, number>();
-  /** By visitor. The one that was served last is at the end. */
+  /** By user. The one that was served last is at the end. */
   readonly #waiting = new Map<string, Set<() => void>>();
   #total = 0;
 
@@ -19,57 +19,57 @@ export class Places {
   }
 
   /** Throws an ApiProblem. The caller gives the places back once, by the returned function. */
-  take(visitor: string, count = 1): () => void {
+  take(user: string, count = 1): () => void {
     const { each, all } = this.#most;
-    if ((this.#held.get(visitor) ?? 0) + count > each) {
-      throw new ApiProblem(429, "too-many-requests", `one visitor may have ${each} ${this.#what} at a broker`, RETRY);
+    if ((this.#held.get(user) ?? 0) + count > each) {
+      throw new ApiProblem(429, "too-many-requests", `one user may have ${each} ${this.#what} at a broker`, RETRY);
     }
     if (this.#total + count > all) throw new ApiProblem(503, "broker-busy", `this broker has its limit of ${all} ${this.#what}`, RETRY);
-    this.#add(visitor, count);
+    this.#add(user, count);
     return () => {
-      this.#add(visitor, -count);
+      this.#add(user, -count);
       this.#passOn();
     };
   }
 
   /** As `take` of one place, but it waits up to `withinMs` for it. The caller bounds how many wait. */
-  async wait(visitor: string, clock: Clock, withinMs: number): Promise<() => void> {
-    if (this.#hasRoom(visitor)) return this.take(visitor);
+  async wait(user: string, clock: Clock, withinMs: number): Promise<() => void> {
+    if (this.#hasRoom(user)) return this.take(user);
     const taken = Promise.withResolvers<() => void>();
-    const line = this.#waiting.get(visitor) ?? new Set();
+    const line = this.#waiting.get(user) ?? new Set();
     const end = (): void => {
       timer.cancel();
       line.delete(end);
-      if (line.size === 0) this.#waiting.delete(visitor);
+      if (line.size === 0) this.#waiting.delete(user);
       try {
-        taken.resolve(this.take(visitor));
+        taken.resolve(this.take(user));
       } catch (error) {
         taken.reject(error);
       }
     };
     const timer = clock.schedule(withinMs, end);
-    this.#waiting.set(visitor, line.add(end));
+    this.#waiting.set(user, line.add(end));
     return taken.promise;
   }
 
-  #hasRoom(visitor: string): boolean {
-    return (this.#held.get(visitor) ?? 0) < this.#most.each && this.#total < this.#most.all;
+  #hasRoom(user: string): boolean {
+    return (this.#held.get(user) ?? 0) < this.#most.each && this.#total < this.#most.all;
   }
 
   #passOn(): void {
-    for (const [visitor, line] of this.#waiting) {
-      if (!this.#hasRoom(visitor)) continue;
-      this.#waiting.delete(visitor);
-      this.#waiting.set(visitor, line);
+    for (const [user, line] of this.#waiting) {
+      if (!this.#hasRoom(user)) continue;
+      this.#waiting.delete(user);
+      this.#waiting.set(user, line);
       line.values().next().value?.();
       return;
     }
   }
 
-  #add(visitor: string, count: number): void {
-    const held = (this.#held.get(visitor) ?? 0) + count;
+  #add(user: string, count: number): void {
+    const held = (this.#held.get(user) ?? 0) + count;
     this.#total += count;
-    if (held === 0) this.#held.delete(visitor);
-    else this.#held.set(visitor, held);
+    if (held === 0) this.#held.delete(user);
+    else this.#held.set(user, held);
   }
 }

@@ -3,7 +3,7 @@ import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpCaller } from "../http-authenticator.ts";
-import type { Visitor } from "../visits/visitor.ts";
+import type { HttpUser } from "../users/http-user.ts";
 import { ApiProblem } from "./problems.ts";
 import { refuseUnknownInput } from "./unknown-input.ts";
 
@@ -11,8 +11,8 @@ export interface ApiEnv {
   readonly Bindings: { readonly caller: HttpCaller };
   readonly Variables: {
     readonly services: ConsoleServices;
-    readonly visitor: Visitor;
-    /** Acts as the visitor. It is closed when the route returns. */
+    readonly user: HttpUser;
+    /** Acts as the user. It is closed when the route returns. */
     readonly kafka: KafkaClient;
     /** For an answer that is streamed after the route has returned. The client is closed when `signal` aborts. */
     readonly openKafka: (signal: AbortSignal) => KafkaClient;

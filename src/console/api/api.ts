@@ -3,7 +3,7 @@ import type { MiddlewareHandler } from "hono";
 import { readConsoleUrl } from "../../config/security/console-url.ts";
 import type { Logins } from "../access/logins.ts";
 import type { ConsoleServices } from "../console-services.ts";
-import { Visits } from "../visits/visits.ts";
+import { UserClients } from "../users/user-clients.ts";
 import { type ApiEnv, type ApiRouter, makeRouter } from "./api-router.ts";
 import { addBrokerRoutes } from "./cluster/broker-routes.ts";
 import { addClusterRoutes } from "./cluster/cluster-routes.ts";
@@ -46,10 +46,10 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   addTenantRoutes,
 ];
 
-/** `identify` sets the visitor, or refuses the request. */
+/** `identify` sets the user, or refuses the request. */
 export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<ApiEnv>, logins: Logins): ApiRouter {
   const api = makeRouter();
-  api.use(identify, openVisit(services));
+  api.use(identify, openUserClient(services));
   addSessionRoutes(api, logins);
   for (const addRoutes of PARTS) addRoutes(api, services);
   api.doc31("/openapi.json", {
@@ -80,10 +80,10 @@ function refuseOtherMethods({ router }: ApiRouter, method: string, path: string)
   throw new ApiProblem(405, "method-not-allowed", `this path has no ${method}`, { remedy: `use ${allow}`, headers: { allow } });
 }
 
-function openVisit(services: ConsoleServices): MiddlewareHandler<ApiEnv> {
-  const visits = new Visits({ ...services, nodeId: services.config.nodeId });
+function openUserClient(services: ConsoleServices): MiddlewareHandler<ApiEnv> {
+  const userClients = new UserClients({ ...services, nodeId: services.config.nodeId });
   return async (context, next) => {
-    const openKafka = (signal: AbortSignal) => visits.openClient(context.var.visitor, signal);
+    const openKafka = (signal: AbortSignal) => userClients.openClient(context.var.user, signal);
     const returned = new AbortController();
     context.set("services", services);
     context.set("openKafka", openKafka);

@@ -1,6 +1,6 @@
 /** Turns what a route throws into an answer: a status, and JSON with a stable code, a message and perhaps a remedy. */
 import { HTTPException } from "hono/http-exception";
-import { nameVisitedBrokers } from "../../api/visit-endpoint.ts";
+import { nameAddressedBrokers } from "../../api/http-user-addresses.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
 import { hasTimedOut, KafkaTrouble } from "../../client/client-troubles.ts";
@@ -52,8 +52,8 @@ export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleService
     return new ApiProblem(error.status, "invalid-request", error.message, remedy);
   }
   if (error instanceof Trouble && error.code === "broker-unreachable") {
-    // The client's own words suspect the settings of a listener, which a visitor does not use.
-    const who = /\bbroker \d+/.exec(nameVisitedBrokers(error.message))?.[0] ?? "a broker";
+    // The client's own words suspect the settings of a listener, which a user does not use.
+    const who = /\bbroker \d+/.exec(nameAddressedBrokers(error.message))?.[0] ?? "a broker";
     const remedy = hasTimedOut(error)
       ? "the broker may be waiting for the object store: see the cluster's health. A change can still take effect"
       : "try again; the cluster's health says whether it has stopped. If it serves Kafka clients, it needs an upgrade to a release with the HTTP API";
@@ -61,7 +61,7 @@ export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleService
   }
   if (error instanceof Trouble) {
     const status = STATUSES.find(([pattern]) => pattern.test(error.code))?.[1] ?? (error.retryable ? 503 : 400);
-    return new ApiProblem(status, error.code, nameVisitedBrokers(error.message), remedyOf(error));
+    return new ApiProblem(status, error.code, nameAddressedBrokers(error.message), remedyOf(error));
   }
   if (error instanceof AssertionFailure) onBug(error);
   else logger.error("request.failed", "an HTTP request failed", { error: stackOf(error) });

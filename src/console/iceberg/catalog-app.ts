@@ -58,10 +58,10 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
     if (path === TOKENS_PATH) return issueToken(request, caller);
     const { principal, groups, remoteAddress, by } = await logins.identify(request, caller);
     const who = { principal, groups, host: hostOf(remoteAddress) };
-    const visitor = by === "nothing" ? who.host : principal;
-    const taken = [open.take(visitor)];
+    const user = by === "nothing" ? who.host : principal;
+    const taken = [open.take(user)];
     try {
-      taken.push(await running.wait(visitor, clock, TURN_WITHIN_MS));
+      taken.push(await running.wait(user, clock, TURN_WITHIN_MS));
       await readBody(request, { clock, maxBytes: BODY_BYTES, charge: () => {} });
       return await answerRoute(services, who, request, path);
     } finally {

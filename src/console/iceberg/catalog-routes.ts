@@ -1,5 +1,5 @@
 /**
- * The routes of Iceberg's REST API that read. A table has the rights of its topic: DESCRIBE to be seen, and READ to be loaded. For a visitor
+ * The routes of Iceberg's REST API that read. A table has the rights of its topic: DESCRIBE to be seen, and READ to be loaded. For a user
  * without DESCRIBE it does not exist.
  *
  * Snapshot ids need 64 bits, so a table's metadata is passed on as text.

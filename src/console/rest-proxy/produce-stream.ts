@@ -92,14 +92,14 @@ export function produceStream(call: ProxyCall, target: Target, body: ReadableStr
 }
 
 async function* listReports(call: ProxyCall, target: Target, input: ReadAhead, bounds: StreamBounds): AsyncGenerator<string, undefined> {
-  const { services, limits, visitor } = call;
+  const { services, limits, user } = call;
   const cutter = new ObjectCutter();
   const expectOpen = (): void => {
     if (bounds.signal.aborted) throw new ApiProblem(STOPPING.status, STOPPING.code, STOPPING.message, { remedy: STOPPING.remedy });
-    if (!visitor.isValid()) throw new ApiProblem(401, "login-required", "the login of this stream is no longer valid");
+    if (!user.isValid()) throw new ApiProblem(401, "login-required", "the login of this stream is no longer valid");
   };
   const write = async (objects: readonly Buffer[]): Promise<string> => {
-    const throttleMs = limits.getThrottleMs(visitor.principal);
+    const throttleMs = limits.getThrottleMs(user.principal);
     if (throttleMs > 0) await services.clock.sleep(throttleMs);
     expectOpen();
     return printReports(await produceObjects(call, target, objects));

@@ -16,7 +16,7 @@ import { RecordLimits, throttled } from "../api/records/record-limits.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpCaller } from "../http-authenticator.ts";
 import type { HttpHandler } from "../http-listener.ts";
-import { Visits } from "../visits/visits.ts";
+import { UserClients } from "../users/user-clients.ts";
 import { addMetadataRoutes, type ProxyEnv, V3_ROOTS } from "./metadata-routes.ts";
 import { produceStream, type StreamBounds } from "./produce-stream.ts";
 import { produceV2 } from "./produce-v2.ts";
@@ -43,7 +43,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
   const { config, clock } = services;
   const logins = new Logins(services, parts);
   const foreignPages = new ForeignPages(config, parts.listener, "the REST Proxy API");
-  const visits = new Visits({ ...services, nodeId: config.nodeId });
+  const userClients = new UserClients({ ...services, nodeId: config.nodeId });
   const limits = new RecordLimits(clock, config.requestMemoryBytes);
   const maxBytes = getRecordsBodyBytes(config);
   const bodiesBytes = Math.max(maxBytes, config.requestMemoryBytes);
@@ -54,9 +54,9 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
   const routes = makeRoutes(services);
 
   async function respond(request: Request, caller: HttpCaller): Promise<Response> {
-    const visitor = await logins.identify(request, caller);
-    if (!visitor.isValid()) throw logins.askForLogin(request, "the REST Proxy API needs");
-    const who = visitor.by === "nothing" ? hostOf(visitor.remoteAddress) : visitor.principal;
+    const user = await logins.identify(request, caller);
+    if (!user.isValid()) throw logins.askForLogin(request, "the REST Proxy API needs");
+    const who = user.by === "nothing" ? hostOf(user.remoteAddress) : user.principal;
     const [places, charges] = [[open.take(who)], [] as (() => void)[]];
     const ended = new AbortController();
     const release = (): void => {
@@ -74,13 +74,13 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
     const call: ProxyCall & Admission = {
       services,
       limits,
-      visitor,
-      kafka: visits.openClient(visitor, AbortSignal.any([ended.signal, request.signal])),
+      user,
+      kafka: userClients.openClient(user, AbortSignal.any([ended.signal, request.signal])),
       charge,
       async readBody() {
         const body = (await readBody(request, { clock, maxBytes, charge })) ?? new Uint8Array();
         await takeTurn();
-        const throttleMs = limits.getThrottleMs(visitor.principal);
+        const throttleMs = limits.getThrottleMs(user.principal);
         if (throttleMs > 0) throw throttled(throttleMs);
         return Buffer.from(body.buffer, body.byteOffset, body.length);
       },

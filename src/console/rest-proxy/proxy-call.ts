@@ -6,13 +6,13 @@ import type { RecordHeader } from "../../protocol/records.ts";
 import type { RecordLimits } from "../api/records/record-limits.ts";
 import { RecordWriter } from "../api/records/write-records.ts";
 import type { ConsoleServices } from "../console-services.ts";
-import type { Visitor } from "../visits/visitor.ts";
+import type { HttpUser } from "../users/http-user.ts";
 import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
 
 export interface ProxyCall {
   readonly services: ConsoleServices;
   readonly limits: RecordLimits;
-  readonly visitor: Visitor;
+  readonly user: HttpUser;
   /** Acts as the user. */
   readonly kafka: KafkaClient;
   /** Counts memory until the request ends. Throws an ApiProblem beyond the limit. */
@@ -47,7 +47,7 @@ export function findPartitionError({ name, partitions }: TopicInfo, partition: n
 
 /** The records' partitions exist. Keys always follow Java's partitioner, because the REST Proxy is a Java producer. */
 export async function writeRecords(call: ProxyCall, topic: TopicInfo, records: readonly NewRecord[]): Promise<(Stored | ProxyError)[]> {
-  const { services, limits, kafka, visitor } = call;
+  const { services, limits, kafka, user } = call;
   const count = topic.partitions.length;
   const anyPartition = services.random.nextInt(count);
   const nowMs = BigInt(services.clock.latestWallMs());
@@ -63,7 +63,7 @@ export async function writeRecords(call: ProxyCall, topic: TopicInfo, records: r
     services,
     limits,
     kafka,
-    principal: visitor.principal,
+    principal: user.principal,
     topic,
     sequence: undefined,
     skipsRejected: true,

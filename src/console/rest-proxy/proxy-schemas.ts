@@ -8,7 +8,7 @@ import type { SchemaType } from "../../schema/schema.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import { RECORDS_AT_ONCE } from "../api/records/decode-records.ts";
 import { openCodec } from "../api/records/encode-records.ts";
-import { askAsVisitor } from "../api/schemas/visit-registry.ts";
+import { askAsUser } from "../api/schemas/user-registry.ts";
 import type { ProxyCall } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
@@ -46,7 +46,7 @@ export class ProxySchemas {
   constructor(call: ProxyCall, topic: string) {
     this.#call = call;
     this.#topic = topic;
-    this.#registry = new RegistryClient(askAsVisitor(call));
+    this.#registry = new RegistryClient(askAsUser(call));
     this.#codec = openCodec(call);
   }
 

@@ -43,7 +43,7 @@ export class SingleSignOn {
     );
   }
 
-  /** Returns the provider's login page, and the cookie that `finish` needs. Throws an ApiProblem. `host`: of the visitor. */
+  /** Returns the provider's login page, and the cookie that `finish` needs. Throws an ApiProblem. `host`: of the user. */
   begin(host: string): Promise<{ url: string; cookie: string }> {
     return this.#logRefusal(host, async () => {
       const { random, clock } = this.#parts;

@@ -56,7 +56,7 @@ check("a user logs in by keyboard after a wrong password, comes to the page aske
   await page.waitForURL(`${broker.url}/`);
 });
 
-check("the pages that refuse a visitor name the setting", async () => {
+check("the pages that refuse a user name the setting", async () => {
   await using closed = await start("login");
   await using tab = await Tab.open(browser, originOf(closed), { width: 390, scheme: "dark", expectedStatuses: [401] });
   await tab.page.goto("/login");

@@ -30,7 +30,7 @@ async function tabTo(page: Page, text: string): Promise<void> {
   throw new Error(`Tab does not reach "${text}"`);
 }
 
-check("a new cluster welcomes its visitor, and shows the first records without a reload", async () => {
+check("a new cluster welcomes its user, and shows the first records without a reload", async () => {
   await using tab = await open();
   const { page } = tab;
   await page.goto("/");

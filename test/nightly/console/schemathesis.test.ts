@@ -3,7 +3,7 @@
 import { expect } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CLIENT_ID } from "../../../src/console/visits/visits.ts";
+import { CLIENT_ID } from "../../../src/console/users/user-clients.ts";
 import { listOperations } from "../../support/api-operations.ts";
 import { FakeConnect } from "../../support/fake-connect.ts";
 import { schemathesis, whyNoSchemathesis } from "../../support/installed-tools.ts";

@@ -1,4 +1,4 @@
-// Watches: src/security/sasl/token-groups.ts src/security/acl-authorizer.ts src/zones/lanes src/api/relay/lane-server.ts src/console/visits
+// Watches: src/security/sasl/token-groups.ts src/security/acl-authorizer.ts src/zones/lanes src/api/relay/lane-server.ts src/console/users
 /** The groups of tokens at two brokers in two zones. Broker 1 owns every partition, and all clients ask broker 2. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { writeFileSync } from "node:fs";

@@ -28,8 +28,8 @@ export function addBrokerRoutes(api: ApiRouter): void {
       responses: { 200: answers(BrokerList, "By node id."), ...PROBLEMS },
     }),
     async (context) => {
-      const { kafka, openKafka, services, visitor } = context.var;
-      return context.json(await readBrokers(kafka, openKafka, services, visitor), 200);
+      const { kafka, openKafka, services, user } = context.var;
+      return context.json(await readBrokers(kafka, openKafka, services, user), 200);
     },
   );
   api.openapi(

@@ -44,7 +44,7 @@ export function addClusterRoutes(api: ApiRouter): void {
       description: "Older steps have the mean of a longer time: for topics, of a minute after five minutes, and of an hour after an hour.",
       tags: ["Cluster"],
       request: { query: z.object({ topic: TopicName.optional(), range: HistoryRange }) },
-      responses: { 200: answers(History, "Of the topic, or of all topics that the visitor may describe."), ...PROBLEMS },
+      responses: { 200: answers(History, "Of the topic, or of all topics that the user may describe."), ...PROBLEMS },
     }),
     async (context) => {
       const { topic, range } = context.req.valid("query");

@@ -70,7 +70,7 @@ export const ClusterOverview = z
     }),
     attention: z.array(Attention).openapi({ description: "The most severe first." }),
     events: orNull(ClusterEventList).openapi({ description: "The newest few." }),
-    totals: orNull(TopicFigures).openapi({ description: "Of the topics that the visitor may describe, without internal topics." }),
+    totals: orNull(TopicFigures).openapi({ description: "Of the topics that the user may describe, without internal topics." }),
     latency: Latency.nullable(),
     counts: z.object({
       topics: count.nullable(),
@@ -84,7 +84,7 @@ export const ClusterOverview = z
     busiestTopics: z.array(NamedTopicFigures),
     missing: z.array(MissingBroker),
   })
-  .openapi("ClusterOverview", { description: "What the visitor may not describe is null." });
+  .openapi("ClusterOverview", { description: "What the user may not describe is null." });
 export type ClusterOverview = z.infer<typeof ClusterOverview>;
 
 export const WalSide = z
@@ -156,7 +156,7 @@ export const BrokerList = z
     brokers: z.array(Broker),
     removed: z.array(Broker).openapi({ description: "Lost brokers that have left `brokers` after their takeover, and are still missed." }),
     failures: z.array(Attention).openapi({ description: "Of the last day, also of brokers that are no longer listed." }),
-    mayAlter: z.boolean().openapi({ description: "The visitor may drain and forget brokers." }),
+    mayAlter: z.boolean().openapi({ description: "The user may drain and forget brokers." }),
     balance: z
       .object({
         mode: z.enum(["load", "joins", "off", "single", "unknown"]).openapi({
@@ -177,7 +177,7 @@ export type BrokerList = z.infer<typeof BrokerList>;
 export const DrainStart = z
   .object({
     moving: count.openapi({ description: "Partitions whose moves have begun." }),
-    hidden: count.openapi({ description: "Partitions that were not moved, because ACLs hide their topics from the visitor." }),
+    hidden: count.openapi({ description: "Partitions that were not moved, because ACLs hide their topics from the user." }),
   })
   .openapi("DrainStart");
 export type DrainStart = z.infer<typeof DrainStart>;

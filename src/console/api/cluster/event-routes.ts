@@ -47,7 +47,7 @@ export function addEventRoutes(api: ApiRouter): void {
         clock: variables.services.clock,
         signal: context.req.raw.signal,
         rounds,
-        findEnd: () => (variables.visitor.isValid() ? undefined : LOGIN_ENDED),
+        findEnd: () => (variables.user.isValid() ? undefined : LOGIN_ENDED),
         begin(ended) {
           const kafka = variables.openKafka(ended);
           return () => makeRound(variables, kafka, query, ended);
@@ -59,7 +59,7 @@ export function addEventRoutes(api: ApiRouter): void {
 }
 
 async function makeRound(
-  { services, visitor, openKafka }: ApiEnv["Variables"],
+  { services, user, openKafka }: ApiEnv["Variables"],
   kafka: KafkaClient,
   { watch, topics }: Pick<z.infer<typeof EventQuery>, "watch" | "topics">,
   ended: AbortSignal,
@@ -67,7 +67,7 @@ async function makeRound(
   const readers = {
     cluster: () => readOverview(kafka, services),
     brokers() {
-      if (mayOnCluster(services, visitor, Operation.DESCRIBE)) return readBrokers(kafka, openKafka, services, visitor);
+      if (mayOnCluster(services, user, Operation.DESCRIBE)) return readBrokers(kafka, openKafka, services, user);
       // The handler would log its refusal in every round.
       throw new ApiProblem(403, "cluster-authorization-failed", "the brokers are shown only with DESCRIBE on the cluster");
     },

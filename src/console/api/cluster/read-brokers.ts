@@ -1,6 +1,6 @@
 /** The Brokers page: what `weir cluster brokers` and `weir cluster balance --explain` show, with each broker's own figures. */
 
-import { readVisitedNode } from "../../../api/visit-endpoint.ts";
+import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { formatHostAndPort } from "../../../base/ip-address.ts";
 import { askBrokers, tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { judgeFailures } from "../../../client/admin/attention.ts";
@@ -13,7 +13,7 @@ import type { SideReport } from "../../../protocol/broker-report.ts";
 import type { FigureReport } from "../../../protocol/figure-report.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
-import { toWho, type Visitor } from "../../visits/visitor.ts";
+import { type HttpUser, toWho } from "../../users/http-user.ts";
 import { estimateLatency, nameRates } from "../figures/add-figures.ts";
 import type { Broker, BrokerList, PartitionMove, WalSide } from "./cluster-schemas.ts";
 
@@ -22,8 +22,8 @@ const NAMED_PARTITIONS = 5;
 const STATES: readonly PartitionMove["state"][] = ["running", "waiting", "planned", "done"];
 
 /** Asks quietly. The handlers still decide. */
-export function mayOnCluster({ authorizer }: ConsoleServices, visitor: Visitor, operation: Operation): boolean {
-  return authorizer.isAllowed(toWho(visitor), operation, AclResource.CLUSTER, CLUSTER_NAME, true);
+export function mayOnCluster({ authorizer }: ConsoleServices, user: HttpUser, operation: Operation): boolean {
+  return authorizer.isAllowed(toWho(user), operation, AclResource.CLUSTER, CLUSTER_NAME, true);
 }
 
 /** `openKafka`: the planner may be slow, and the requests of one connection are answered in order. */
@@ -31,7 +31,7 @@ export async function readBrokers(
   kafka: KafkaClient,
   openKafka: (signal: AbortSignal) => KafkaClient,
   services: ConsoleServices,
-  visitor: Visitor,
+  user: HttpUser,
 ): Promise<BrokerList> {
   const { clock, config, metadata } = services;
   const reported = await describeBrokers(kafka);
@@ -40,7 +40,7 @@ export async function readBrokers(
   const isSingle = config.get("cluster.brokers") !== "many";
   const asked = new AbortController();
   const [{ reports, missing }, balance] = await Promise.all([
-    askBrokers(kafka, { hasMoves: true }, readVisitedNode),
+    askBrokers(kafka, { hasMoves: true }, readAddressedNode),
     isSingle ? undefined : tryInTime(clock, describeBalance(openKafka(asked.signal), true)),
   ]).finally(() => asked.abort());
   const loadOf = (wanted: number) => balance?.brokers.find(({ id }) => id === wanted);
@@ -49,7 +49,7 @@ export async function readBrokers(
     brokers: listed.map((broker) => describeBroker(broker, metadata.image, reports.get(broker.id), loadOf(broker.id))),
     removed: listRemoved(reported, failures).map((broker) => describeBroker(broker, metadata.image)),
     failures: judgeFailures(failures, listed),
-    mayAlter: mayOnCluster(services, visitor, Operation.ALTER),
+    mayAlter: mayOnCluster(services, user, Operation.ALTER),
     balance: {
       mode: balance?.mode ?? (isSingle ? "single" : "unknown"),
       planner: balance?.planner ?? null,

@@ -1,6 +1,6 @@
-/** The Overview: health, totals and counts, as far as the visitor may know them. */
+/** The Overview: health, totals and counts, as far as the user may know them. */
 
-import { readVisitedNode } from "../../../api/visit-endpoint.ts";
+import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import { readAttention } from "../../../client/admin/read-attention.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
@@ -18,7 +18,7 @@ const sum = (values: readonly number[]): number => values.reduce((left, right) =
 const addAll = (lists: readonly (readonly number[])[]): number[] => lists.reduce<number[]>(addTo, []);
 
 export async function readOverview(kafka: KafkaClient, { clock, version, commit }: ConsoleServices): Promise<ClusterOverview> {
-  const asked = await askBrokers(kafka, { topics: "busiest", isSurveyed: true }, readVisitedNode);
+  const asked = await askBrokers(kafka, { topics: "busiest", isSurveyed: true }, readAddressedNode);
   const { home, reports, missing } = asked;
   const survey = home.survey!;
   const { judgement, members: brokers, history } = await readAttention(kafka, asked, NEWEST_EVENTS);

@@ -6,10 +6,10 @@ import { readConnectSettings } from "../../../config/security/connect-settings.t
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
-import { toGroupVisit } from "../groups/group-visit.ts";
+import { toGroupScope } from "../groups/group-scope.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
-import { mayOnCluster, type Visit, whoIs } from "../rights/access-routes.ts";
+import { mayOnCluster, type Scope, whoIs } from "../rights/access-routes.ts";
 import { ConnectClient, type RawConnector, WorkerTrouble } from "./connect-client.ts";
 import { ConnectorDetail, ConnectorList, ConnectorPath, RestartQuery, TaskPath } from "./connect-schemas.ts";
 import { describeInstances, hasFailure, readRows } from "./connector-views.ts";
@@ -18,7 +18,7 @@ const TAGS = ["Kafka Connect"];
 const STATUSES: Readonly<Record<string, number>> = { "connector-not-found": 404, "connect-rejected": 409, "connect-rebalancing": 409 };
 
 /** Returns the client if the user has the permission. `api` names the request in the audit log. */
-type Authorize = (visit: Visit, operation: Operation, api: string) => ConnectClient;
+type Authorize = (scope: Scope, operation: Operation, api: string) => ConnectClient;
 
 /** URLs drop the segments "." and "..", so such names arrive with a leading "~". */
 const nameOf = ({ connector }: { connector: string }): string => connector.replace(/^~/, "");
@@ -26,8 +26,8 @@ const nameOf = ({ connector }: { connector: string }): string => connector.repla
 export function addConnectRoutes(api: ApiRouter, services: ConsoleServices): void {
   const settings = readConnectSettings(services.config);
   const client = settings && new ConnectClient(settings, services);
-  const authorize: Authorize = (visit, operation, request) => {
-    if (!services.authorizer.isAllowed(whoIs(visit), operation, AclResource.CLUSTER, CLUSTER_NAME, false, request)) {
+  const authorize: Authorize = (scope, operation, request) => {
+    if (!services.authorizer.isAllowed(whoIs(scope), operation, AclResource.CLUSTER, CLUSTER_NAME, false, request)) {
       const message = "connectors are shown only with DESCRIBE on the cluster, and changed only with ALTER";
       throw new ApiProblem(403, "cluster-authorization-failed", message);
     }
@@ -49,8 +49,8 @@ function toConnectProblem(error: unknown, isChange: boolean): unknown {
 }
 
 function addReads(api: ApiRouter, authorize: Authorize): void {
-  const readConnectors = (visit: Visit): Promise<readonly RawConnector[]> =>
-    authorize(visit, Operation.DESCRIBE, "connector list")
+  const readConnectors = (scope: Scope): Promise<readonly RawConnector[]> =>
+    authorize(scope, Operation.DESCRIBE, "connector list")
       .readConnectors()
       .catch((error: unknown) => Promise.reject(toConnectProblem(error, false)));
 
@@ -71,7 +71,7 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       const found = (await readConnectors(context.var)).filter(({ name }) => isFound(name));
       const byName = sortBy(found, ({ name }) => name, "asc");
       const sorted = sortBy(byName, (each) => Number(hasFailure(each)), "desc");
-      return context.json({ items: await readRows(toGroupVisit(context.var), takePage(sorted, query)), total: found.length }, 200);
+      return context.json({ items: await readRows(toGroupScope(context.var), takePage(sorted, query)), total: found.length }, 200);
     },
   );
 
@@ -90,7 +90,7 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       const name = nameOf(context.req.valid("param"));
       const connector = (await readConnectors(context.var)).find((each) => each.name === name);
       if (connector === undefined) throw new ApiProblem(404, "connector-not-found", "Kafka Connect has no such connector");
-      const [row] = await readRows(toGroupVisit(context.var), [connector]);
+      const [row] = await readRows(toGroupScope(context.var), [connector]);
       const instances = describeInstances(connector, mayOnCluster(context.var, Operation.DESCRIBE_CONFIGS));
       return context.json({ ...row!, ...instances, allowed: { change: mayOnCluster(context.var, Operation.ALTER) } }, 200);
     },
@@ -105,13 +105,13 @@ const CHANGE = {
 } as const;
 
 function addChanges(api: ApiRouter, authorize: Authorize): void {
-  const change = async (visit: Visit, verb: string, name: string, method: "PUT" | "POST", action: string, detail = ""): Promise<void> => {
-    const { authorizer, config, logger } = visit.services;
+  const change = async (scope: Scope, verb: string, name: string, method: "PUT" | "POST", action: string, detail = ""): Promise<void> => {
+    const { authorizer, config, logger } = scope.services;
     const request = `connector ${verb}`;
-    const client = authorize(visit, Operation.ALTER, request);
+    const client = authorize(scope, Operation.ALTER, request);
     const audit = (result: string): void => {
       if (authorizer.isEnabled || config.get("audit.log") !== "")
-        logAction(logger, whoIs(visit), JSON.stringify(name) + detail, { api: request, count: 1, result });
+        logAction(logger, whoIs(scope), JSON.stringify(name) + detail, { api: request, count: 1, result });
     };
     try {
       await client.change(name, method, action);

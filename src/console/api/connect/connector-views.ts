@@ -2,7 +2,7 @@
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { readListings } from "../../../client/admin/groups/group-listing.ts";
 import { noteMissing } from "../../../client/admin/groups/partition-bounds.ts";
-import type { GroupVisit } from "../groups/group-visit.ts";
+import type { GroupScope } from "../groups/group-scope.ts";
 import type { Instance, RawConnector } from "./connect-client.ts";
 import { type ConnectorDetail, type ConnectorRow, ConnectState } from "./connect-schemas.ts";
 import { showSettings, tryShowValue } from "./harmless-settings.ts";
@@ -19,13 +19,13 @@ function findGroup({ name, status, info }: RawConnector): string | undefined {
 }
 
 /** By group. Connectors are shown without their lag while a broker is unavailable. */
-async function readSinkLags(visit: GroupVisit, connectors: readonly RawConnector[]): Promise<ReadonlyMap<string | undefined, GroupLag>> {
-  const wanted = new Set(connectors.map(findGroup).filter((group) => group !== undefined && visit.mayDescribeGroup(group)));
+async function readSinkLags(scope: GroupScope, connectors: readonly RawConnector[]): Promise<ReadonlyMap<string | undefined, GroupLag>> {
+  const wanted = new Set(connectors.map(findGroup).filter((group) => group !== undefined && scope.mayDescribeGroup(group)));
   if (wanted.size === 0) return new Map();
   const ignore = (): void => {};
   try {
-    const listings = (await readListings(visit.kafka, ignore)).filter(({ groupId }) => wanted.has(groupId));
-    const lags = await readLags(visit.kafka, listings, ignore);
+    const listings = (await readListings(scope.kafka, ignore)).filter(({ groupId }) => wanted.has(groupId));
+    const lags = await readLags(scope.kafka, listings, ignore);
     return new Map(listings.map(({ groupId }, index) => [groupId, lags[index]!]));
   } catch (error) {
     noteMissing(error, ignore);
@@ -33,8 +33,8 @@ async function readSinkLags(visit: GroupVisit, connectors: readonly RawConnector
   }
 }
 
-export async function readRows(visit: GroupVisit, connectors: readonly RawConnector[]): Promise<ConnectorRow[]> {
-  const lags = await readSinkLags(visit, connectors);
+export async function readRows(scope: GroupScope, connectors: readonly RawConnector[]): Promise<ConnectorRow[]> {
+  const lags = await readSinkLags(scope, connectors);
   return connectors.map((connector) => {
     const { name, status, info } = connector;
     const group = findGroup(connector);

@@ -1,6 +1,6 @@
-/** The figures of topics, for any route. They contain only what the visitor may describe. */
+/** The figures of topics, for any route. They contain only what the user may describe. */
 
-import { readVisitedNode } from "../../../api/visit-endpoint.ts";
+import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import { sumTopics } from "../../../client/admin/topics/topic-summaries.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
@@ -29,7 +29,7 @@ export async function readTopicFigures(kafka: KafkaClient, names?: readonly stri
   const { reports, missing } = await askBrokers(
     kafka,
     { topics: names ?? "all", isSurveyed: names === undefined, hasSummaries: true },
-    readVisitedNode,
+    readAddressedNode,
   );
   const topics = addTopics(reports.values());
   const sum = sumTopics(reports.values());
@@ -42,7 +42,7 @@ export async function readTopicFigures(kafka: KafkaClient, names?: readonly stri
 
 /** `get` takes the name of a tenant, and answers the sum of its topics. */
 export async function readTenantFigures(kafka: KafkaClient): Promise<FiguresOfTopics> {
-  const { reports, missing } = await askBrokers(kafka, { topics: "all", isSurveyed: true }, readVisitedNode);
+  const { reports, missing } = await askBrokers(kafka, { topics: "all", isSurveyed: true }, readAddressedNode);
   const byTenant = Map.groupBy(addTopics(reports.values()), ([name]) => tryReadTenantName(name));
   const get = (tenant: string): TopicFigures => {
     const sum = { ...IDLE };
@@ -68,14 +68,14 @@ function getLagSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
 /** Without a topic: of the totals. */
 export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic?: string): Promise<History> {
   const span = getSpan(kafka, range);
-  const { reports, missing } = await askBrokers(kafka, { history: topic ?? null, span }, readVisitedNode);
+  const { reports, missing } = await askBrokers(kafka, { history: topic ?? null, span }, readAddressedNode);
   return { ...addHistories([...reports.values()], span, topic !== undefined), missing };
 }
 
 /** Every broker is asked, because any may have been the group's coordinator. */
 export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, group: string): Promise<LagHistory> {
   const span = getLagSpan(kafka, range);
-  const { reports, missing } = await askBrokers(kafka, { group, span }, readVisitedNode);
+  const { reports, missing } = await askBrokers(kafka, { group, span }, readAddressedNode);
   const histories = [...reports.values()].flatMap(({ lagHistory }) => lagHistory ?? []);
   return { ...joinLagHistories(histories, span), missing };
 }

@@ -17,11 +17,11 @@ import type { RecordInput } from "../../../protocol/records.ts";
 import { AclResource, Operation } from "../../../security/authorizer.ts";
 import { NAME_SETTING, toLetterTopic } from "../../../share/dead-letters/letter-targets.ts";
 import type { ConsoleServices } from "../../console-services.ts";
-import { toWho, type Visitor } from "../../visits/visitor.ts";
+import { type HttpUser, toWho } from "../../users/http-user.ts";
 import { ApiProblem } from "../problems.ts";
 import { tryWithLock } from "./group-lock.ts";
 import type { DeadLetters, LetterReturn, LetterStep } from "./group-schemas.ts";
-import type { GroupVisit } from "./group-visit.ts";
+import type { GroupScope } from "./group-scope.ts";
 import { FETCH_WAIT_MS, LetterSources, notReadYet, type Return, type Skip } from "./letter-sources.ts";
 
 const STEP_LETTERS_MAX = 500;
@@ -36,7 +36,7 @@ const PROGRESS_RETENTION_MS = 3_155_760_000_000n;
 const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
 
 /** A step ends at the first answer of a quota. */
-export interface ReturnVisit extends GroupVisit {
+export interface ReturnScope extends GroupScope {
   /** For fetches and writes. A quota pauses their connections, and must not hold up the commit or the lock. */
   readonly records: KafkaClient;
   onThrottle(throttleMs: number): void;
@@ -57,40 +57,40 @@ interface Letter {
   readonly outcome: Return | Skip | undefined;
 }
 
-export async function readDeadLetters(visit: GroupVisit, groupId: string): Promise<Omit<DeadLetters, "allowed">> {
-  const topic = await tryReadTopicName(visit, groupId);
-  const { spans } = topic === undefined ? { spans: [] } : await readSpans(visit, groupId, topic, undefined);
+export async function readDeadLetters(scope: GroupScope, groupId: string): Promise<Omit<DeadLetters, "allowed">> {
+  const topic = await tryReadTopicName(scope, groupId);
+  const { spans } = topic === undefined ? { spans: [] } : await readSpans(scope, groupId, topic, undefined);
   return { topic: topic ?? null, progressGroup: progressGroupOf(groupId), waiting: String(countWaiting(spans)) };
 }
 
 /** For what the page offers. It logs no denial. */
 export function findLetterPermissions(
   { authorizer }: ConsoleServices,
-  visitor: Visitor,
+  user: HttpUser,
   { topic, progressGroup }: Omit<DeadLetters, "allowed">,
 ): DeadLetters["allowed"] {
-  const who = toWho(visitor);
+  const who = toWho(user);
   const mayRead = (type: AclResource, name: string): boolean => authorizer.isAllowed(who, Operation.READ, type, name, true);
   const read = topic !== null && mayRead(AclResource.TOPIC, topic);
   const mayCommit = [progressGroup, `${progressGroup}.lock`].every((group) => mayRead(AclResource.GROUP, group));
   return { read, sendBack: read && mayCommit && authorizer.isAllowedOnAny(who, Operation.WRITE, AclResource.TOPIC, true) };
 }
 
-export async function returnLetters(visit: ReturnVisit, groupId: string, request: LetterReturn): Promise<LetterStep> {
-  const topic = await visit.kafka.retrying(() => tryReadTopicName(visit, groupId));
+export async function returnLetters(scope: ReturnScope, groupId: string, request: LetterReturn): Promise<LetterStep> {
+  const topic = await scope.kafka.retrying(() => tryReadTopicName(scope, groupId));
   if (topic === undefined) {
     const remedy = "set errors.deadletterqueue.topic.name for a share group";
     throw new ApiProblem(409, "no-dead-letter-topic", `group ${groupId} has no dead-letter topic`, { remedy });
   }
-  const run = () => runStep(visit, groupId, topic, request);
-  const step = await (request.dryRun ? run() : tryWithLock(visit.kafka, `${progressGroupOf(groupId)}.lock`, run));
+  const run = () => runStep(scope, groupId, topic, request);
+  const step = await (request.dryRun ? run() : tryWithLock(scope.kafka, `${progressGroupOf(groupId)}.lock`, run));
   if (step !== undefined) return step;
   throw new ApiProblem(409, "return-in-progress", `another request is sending the dead letters of group ${groupId} back`, {
     remedy: "try again when it has ended",
   });
 }
 
-async function tryReadTopicName({ kafka, services }: GroupVisit, groupId: string): Promise<string | undefined> {
+async function tryReadTopicName({ kafka, services }: GroupScope, groupId: string): Promise<string | undefined> {
   const group = await readGroup(kafka, groupId).catch((error: unknown) => {
     // Only a classic group can be malformed.
     if (!(error instanceof DecodeError)) throw error;
@@ -105,7 +105,7 @@ async function tryReadTopicName({ kafka, services }: GroupVisit, groupId: string
 }
 
 /** A topic that does not exist yet has no spans. */
-async function readSpans({ kafka, mayDescribeTopic }: GroupVisit, groupId: string, topic: string, until: LetterStep["until"] | undefined) {
+async function readSpans({ kafka, mayDescribeTopic }: GroupScope, groupId: string, topic: string, until: LetterStep["until"] | undefined) {
   if (!mayDescribeTopic(topic))
     throw new ApiProblem(403, "topic-authorization-failed", `the dead-letter topic of group ${groupId} may not be described`);
   const committed = new Map(
@@ -125,11 +125,11 @@ async function readSpans({ kafka, mayDescribeTopic }: GroupVisit, groupId: strin
 
 const countWaiting = (spans: readonly Span[]): bigint => spans.reduce((sum, { next, end }) => sum + end - next, 0n);
 
-async function runStep(visit: ReturnVisit, groupId: string, topic: string, request: LetterReturn): Promise<LetterStep> {
-  const { kafka, services } = visit;
+async function runStep(scope: ReturnScope, groupId: string, topic: string, request: LetterReturn): Promise<LetterStep> {
+  const { kafka, services } = scope;
   const startMs = services.clock.monotonicMs();
-  const { info, spans } = await kafka.retrying(() => readSpans(visit, groupId, topic, request.dryRun ? undefined : request.until));
-  const letters = info === undefined ? [] : await readLetters({ ...visit, kafka: visit.records }, groupId, info, spans);
+  const { info, spans } = await kafka.retrying(() => readSpans(scope, groupId, topic, request.dryRun ? undefined : request.until));
+  const letters = info === undefined ? [] : await readLetters({ ...scope, kafka: scope.records }, groupId, info, spans);
   const done: Letter[] = [];
   const pass = (passed: readonly Letter[]): void => {
     for (const letter of passed) letter.span.next = letter.next;
@@ -144,7 +144,7 @@ async function runStep(visit: ReturnVisit, groupId: string, topic: string, reque
     // Nothing is sent unless the progress can be stored.
     await commit(`no letter was sent, because group ${progressGroupOf(groupId)} cannot store the progress`);
     if (services.clock.monotonicMs() - startMs > LAST_SEND_MS) throw notReadYet(topic);
-    await send(visit, letters, pass).finally(() => commit("letters were sent, but that was not stored, so the next step sends them again"));
+    await send(scope, letters, pass).finally(() => commit("letters were sent, but that was not stored, so the next step sends them again"));
   }
   const returns = done.flatMap(({ outcome }) => (typeof outcome === "object" ? [outcome] : []));
   const count = (skip: Skip): number => done.filter(({ outcome }) => outcome === skip).length;
@@ -159,10 +159,10 @@ async function runStep(visit: ReturnVisit, groupId: string, topic: string, reque
 }
 
 /** Those of one step, in the order of their partitions and offsets. */
-async function readLetters(visit: GroupVisit, groupId: string, topic: TopicInfo, spans: readonly Span[]): Promise<readonly Letter[]> {
-  const { kafka, services } = visit;
+async function readLetters(scope: GroupScope, groupId: string, topic: TopicInfo, spans: readonly Span[]): Promise<readonly Letter[]> {
+  const { kafka, services } = scope;
   const starts = await kafka.retrying(() => readShareStarts(kafka, groupId));
-  const sources = new LetterSources(visit, groupId, new Set(starts.map((start) => start.topic)));
+  const sources = new LetterSources(scope, groupId, new Set(starts.map((start) => start.topic)));
   const endMs = services.clock.monotonicMs() + STEP_MS;
   const letters: Letter[] = [];
   let bytes = 0;
@@ -192,14 +192,14 @@ function countBytes({ key, value, headers = [] }: RecordInput): number {
 }
 
 /** One batch at a time and in order, so that after a refusal exactly the letters that were passed are written. */
-async function send(visit: ReturnVisit, letters: readonly Letter[], pass: (letters: readonly Letter[]) => void): Promise<void> {
-  const { records: kafka } = visit;
-  const { clock, blockCodecs: blocks, crc32c } = visit.services;
+async function send(scope: ReturnScope, letters: readonly Letter[], pass: (letters: readonly Letter[]) => void): Promise<void> {
+  const { records: kafka } = scope;
+  const { clock, blockCodecs: blocks, crc32c } = scope.services;
   const producers = new Map<string, Producer>();
   let endMs = clock.monotonicMs() + STEP_MS;
   const onThrottle = (throttleMs: number): void => {
     endMs = Number.NEGATIVE_INFINITY;
-    visit.onThrottle(throttleMs);
+    scope.onThrottle(throttleMs);
   };
   for (let at = 0; at < letters.length && (at === 0 || clock.monotonicMs() < endMs); ) {
     const first = letters[at]!.outcome;

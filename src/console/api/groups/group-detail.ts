@@ -1,5 +1,5 @@
 /** One group: its summary, its partitions and its members. The figures come from the functions that `weir group describe` uses. */
-import { readVisitedNode } from "../../../api/visit-endpoint.ts";
+import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { readRows } from "../../../client/admin/groups/committed-offsets.ts";
 import { sumLag } from "../../../client/admin/groups/group-lags.ts";
 import { readListings } from "../../../client/admin/groups/group-listing.ts";
@@ -21,7 +21,7 @@ import { matches, sortBy, takePage } from "../paging.ts";
 import { toText } from "./group-figures.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
 import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
-import type { GroupVisit } from "./group-visit.ts";
+import type { GroupScope } from "./group-scope.ts";
 import { toOpenTransaction } from "./transaction-routes.ts";
 
 interface VisibleGroup extends GroupView {
@@ -31,10 +31,10 @@ interface VisibleGroup extends GroupView {
 type Position = Omit<GroupPartition, "lag" | keyof LagCause> & { readonly lag: bigint | null };
 type Row = Position & LagCause;
 
-export async function readDetail(visit: GroupVisit, groupId: string): Promise<Omit<GroupDetail, "allowed">> {
-  const { kafka } = visit;
-  const group = await readVisibleGroup(visit, groupId);
-  const { rows, isComplete, lagMs, committedAtMs } = await readPartitions(visit, group, false);
+export async function readDetail(scope: GroupScope, groupId: string): Promise<Omit<GroupDetail, "allowed">> {
+  const { kafka } = scope;
+  const group = await readVisibleGroup(scope, groupId);
+  const { rows, isComplete, lagMs, committedAtMs } = await readPartitions(scope, group, false);
   const lag = isComplete ? sumLag(rows) : null;
   const byTopic = Map.groupBy(rows, ({ topic }) => topic);
   for (const topic of group.inputTopics ?? []) if (!byTopic.has(topic)) byTopic.set(topic, []);
@@ -42,7 +42,7 @@ export async function readDetail(visit: GroupVisit, groupId: string): Promise<Om
     group: groupId,
     type: group.type,
     state: group.state,
-    coordinator: readVisitedNode((await kafka.coordinator(groupId)).place.host),
+    coordinator: readAddressedNode((await kafka.coordinator(groupId)).place.host),
     assignor: group.assignor,
     epoch: group.epoch,
     members: group.areMembersHidden ? null : group.members.length,
@@ -56,8 +56,8 @@ export async function readDetail(visit: GroupVisit, groupId: string): Promise<Om
   };
 }
 
-export async function listPartitions(visit: GroupVisit, groupId: string, query: PartitionQuery): Promise<GroupPartitionList> {
-  const { rows, isComplete } = await readPartitions(visit, await readVisibleGroup(visit, groupId), true);
+export async function listPartitions(scope: GroupScope, groupId: string, query: PartitionQuery): Promise<GroupPartitionList> {
+  const { rows, isComplete } = await readPartitions(scope, await readVisibleGroup(scope, groupId), true);
   const isFound = matches(query.search);
   const found = rows.filter(({ topic }) => isFound(topic));
   const { sort, order } = query;
@@ -91,11 +91,11 @@ function sumCauses(rows: readonly Row[]): Pick<GroupDetail, "deleted" | "stuck" 
 }
 
 export async function listMembers(
-  visit: GroupVisit,
+  scope: GroupScope,
   groupId: string,
   query: Pick<PartitionQuery, "search" | "skip" | "limit">,
 ): Promise<GroupMemberList> {
-  const { members } = await readVisibleGroup(visit, groupId);
+  const { members } = await readVisibleGroup(scope, groupId);
   const isFound = matches(query.search);
   const found = members.filter(({ member, instance, client, host }) => [member, instance ?? "", client, host].some(isFound));
   return {
@@ -108,7 +108,7 @@ export async function listMembers(
 }
 
 /** Kafka shows the assignments of a classic group to all who may describe the group. The console leaves out hidden topics. */
-async function readVisibleGroup({ kafka, mayDescribeTopic }: GroupVisit, groupId: string): Promise<VisibleGroup> {
+async function readVisibleGroup({ kafka, mayDescribeTopic }: GroupScope, groupId: string): Promise<VisibleGroup> {
   try {
     const group = await readGroup(kafka, groupId);
     const members = group.members.map((member) => ({
@@ -125,29 +125,29 @@ async function readVisibleGroup({ kafka, mayDescribeTopic }: GroupVisit, groupId
   }
 }
 
-async function readPartitions(visit: GroupVisit, group: GroupView, wantsAges: boolean) {
+async function readPartitions(scope: GroupScope, group: GroupView, wantsAges: boolean) {
   let isComplete = true;
   const onMissing = (): void => {
     isComplete = false;
   };
-  const positions = await readPositions(visit, group, wantsAges, onMissing);
+  const positions = await readPositions(scope, group, wantsAges, onMissing);
   // The lag in records is whole also if a broker without any of the group's partitions has not answered.
-  const { partitions, ...times } = await explainLag(visit.kafka, group.group, positions, () => {});
+  const { partitions, ...times } = await explainLag(scope.kafka, group.group, positions, () => {});
   return { ...times, rows: positions.map((position, index): Row => ({ ...position, ...partitions[index]! })), isComplete };
 }
 
-async function readPositions(visit: GroupVisit, group: GroupView, wantsAges: boolean, onMissing: () => void): Promise<Position[]> {
+async function readPositions(scope: GroupScope, group: GroupView, wantsAges: boolean, onMissing: () => void): Promise<Position[]> {
   if (group.type === "share") {
     const shared = await readShareRows(
-      visit.kafka,
+      scope.kafka,
       group,
       onMissing,
-      visit.services.blockCodecs,
-      (topic) => wantsAges && visit.mayReadTopic(topic),
+      scope.services.blockCodecs,
+      (topic) => wantsAges && scope.mayReadTopic(topic),
     );
     return shared.map(({ start, end, ...row }) => ({ ...row, offset: toText(start), end: toText(end), owner: null }));
   }
-  return (await readRows(visit.kafka, group, onMissing)).map(({ committed, end, member, client, host, ...row }) => ({
+  return (await readRows(scope.kafka, group, onMissing)).map(({ committed, end, member, client, host, ...row }) => ({
     ...row,
     offset: toText(committed),
     end: toText(end),

@@ -9,7 +9,7 @@ import { DecodeError } from "../../../protocol/codec-error.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import { toText } from "./group-figures.ts";
 import type { GroupList, GroupQuery, GroupRow } from "./group-schemas.ts";
-import type { GroupVisit } from "./group-visit.ts";
+import type { GroupScope } from "./group-scope.ts";
 
 const TOPICS_OF_A_ROW = 5;
 
@@ -21,7 +21,7 @@ interface Entry {
   measured: GroupLag | undefined;
 }
 
-export async function listGroups(visit: GroupVisit, query: GroupQuery): Promise<Omit<GroupList, "allowed">> {
+export async function listGroups(scope: GroupScope, query: GroupQuery): Promise<Omit<GroupList, "allowed">> {
   let isComplete = true;
   const onMissing = (): void => {
     isComplete = false;
@@ -29,16 +29,16 @@ export async function listGroups(visit: GroupVisit, query: GroupQuery): Promise<
   const { type, state, topic, sort, order } = query;
   const isFound = matches(query.search);
   // A group that moves can be listed by two brokers.
-  const listed = new Map((await readListings(visit.kafka, onMissing)).map((listing) => [listing.groupId, listing]));
+  const listed = new Map((await readListings(scope.kafka, onMissing)).map((listing) => [listing.groupId, listing]));
   const entries = [...listed.values()]
     .filter(({ groupId, groupState }) => isFound(groupId) && (state === undefined || groupState.toLowerCase() === state.toLowerCase()))
     .map((listing): Entry => ({ listing, type: typeOf(listing), topics: new Set(), members: null, measured: undefined }))
     .filter((entry) => type === undefined || entry.type === type);
   const needsAll = topic !== undefined || !["name", "type", "state"].includes(sort);
-  if (needsAll) await fill(visit, entries, onMissing);
+  if (needsAll) await fill(scope, entries, onMissing);
   const found = entries.filter(({ topics }) => topic === undefined || topics.has(topic));
   const page = takePage(sortBy(sortBy(found, SORT_KEYS.name, "asc"), SORT_KEYS[sort], order), query);
-  if (!needsAll) await fill(visit, page, onMissing);
+  if (!needsAll) await fill(scope, page, onMissing);
   return { items: page.map(toRow), total: found.length, isComplete };
 }
 
@@ -76,14 +76,14 @@ function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
   };
 }
 
-async function fill(visit: GroupVisit, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
-  const allowed = entries.filter(({ listing }) => visit.mayDescribeGroup(listing.groupId));
+async function fill(scope: GroupScope, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
+  const allowed = entries.filter(({ listing }) => scope.mayDescribeGroup(listing.groupId));
   const work = [...Map.groupBy(allowed, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) =>
-    fillMembers(visit, await visit.kafka.broker(nodeId), own, onMissing),
+    fillMembers(scope, await scope.kafka.broker(nodeId), own, onMissing),
   );
   const listings = allowed.map(({ listing }) => listing);
   const [lags] = await Promise.all([
-    readLags(visit.kafka, listings, onMissing),
+    readLags(scope.kafka, listings, onMissing),
     ...work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))),
   ]);
   for (const [index, entry] of allowed.entries()) {
@@ -95,7 +95,7 @@ async function fill(visit: GroupVisit, entries: readonly Entry[], onMissing: OnM
 const idsOf = (entries: readonly Entry[]): string[] => entries.map(({ listing }) => listing.groupId);
 
 async function fillMembers(
-  visit: GroupVisit,
+  scope: GroupScope,
   coordinator: ClientConnection,
   entries: readonly Entry[],
   onMissing: OnMissing,
@@ -107,7 +107,7 @@ async function fillMembers(
       if (view === undefined) continue;
       entry.members = view.members.length;
       const assigned = new Set(view.members.flatMap((member) => member.assigned.map(({ topic }) => topic)));
-      for (const topic of [...assigned, ...(view.inputTopics ?? [])]) if (visit.mayDescribeTopic(topic)) entry.topics.add(topic);
+      for (const topic of [...assigned, ...(view.inputTopics ?? [])]) if (scope.mayDescribeTopic(topic)) entry.topics.add(topic);
     }
   }
 }

@@ -29,7 +29,7 @@ import {
   OffsetDeletion,
   PartitionQuery,
 } from "./group-schemas.ts";
-import { toGroupVisit } from "./group-visit.ts";
+import { toGroupScope } from "./group-scope.ts";
 import { addTransactionRoutes } from "./transaction-routes.ts";
 
 const tags = ["Groups"];
@@ -54,13 +54,13 @@ function addViews(api: ApiRouter): void {
       method: "get",
       path: "/groups",
       operationId: "listGroups",
-      summary: "List the groups that the visitor may see, with their members and lag",
+      summary: "List the groups that the user may see, with their members and lag",
       tags,
       request: { query: GroupQuery },
       responses: { 200: answers(GroupList, "One page."), ...PROBLEMS },
     }),
     async (context) => {
-      const list = await context.var.kafka.retrying(() => listGroups(toGroupVisit(context.var), context.req.valid("query")));
+      const list = await context.var.kafka.retrying(() => listGroups(toGroupScope(context.var), context.req.valid("query")));
       return context.json({ ...list, allowed: { create: mayCreateGroups(context.var) } }, 200);
     },
   );
@@ -75,7 +75,7 @@ function addViews(api: ApiRouter): void {
       responses: { 200: answers(GroupDetail, "The group."), ...PROBLEMS },
     }),
     async (context) => {
-      const detail = await context.var.kafka.retrying(() => readDetail(toGroupVisit(context.var), idOf(context)));
+      const detail = await context.var.kafka.retrying(() => readDetail(toGroupScope(context.var), idOf(context)));
       return context.json({ ...detail, allowed: findGroupPermissions(context.var, detail.group) }, 200);
     },
   );
@@ -90,7 +90,7 @@ function addViews(api: ApiRouter): void {
       responses: { 200: answers(GroupPartitionList, "One page. The search is for topics."), ...PROBLEMS },
     }),
     async (context) => {
-      const read = () => listPartitions(toGroupVisit(context.var), idOf(context), context.req.valid("query"));
+      const read = () => listPartitions(toGroupScope(context.var), idOf(context), context.req.valid("query"));
       return context.json(await context.var.kafka.retrying(read), 200);
     },
   );
@@ -105,7 +105,7 @@ function addViews(api: ApiRouter): void {
       responses: { 200: answers(GroupMemberList, "One page, by member id. It is empty if the members are hidden."), ...PROBLEMS },
     }),
     async (context) => {
-      const read = () => listMembers(toGroupVisit(context.var), idOf(context), context.req.valid("query"));
+      const read = () => listMembers(toGroupScope(context.var), idOf(context), context.req.valid("query"));
       return context.json(await context.var.kafka.retrying(read), 200);
     },
   );
@@ -120,7 +120,7 @@ function addHistory(api: ApiRouter): void {
       summary: "Show a group's lag in records and in time during the last hour or day",
       tags,
       request: { params: GroupPath, query: z.object({ range: HistoryRange }) },
-      responses: { 200: answers(LagHistory, "Of the topics that the visitor may describe. An unknown group has only nulls."), ...PROBLEMS },
+      responses: { 200: answers(LagHistory, "Of the topics that the user may describe. An unknown group has only nulls."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;
@@ -232,9 +232,9 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       responses: { 200: answers(DeadLetters, "The topic and the count."), ...PROBLEMS },
     }),
     async (context) => {
-      const { kafka, services, visitor } = context.var;
-      const letters = await kafka.retrying(() => readDeadLetters(toGroupVisit(context.var), idOf(context)));
-      return context.json({ ...letters, allowed: findLetterPermissions(services, visitor, letters) }, 200);
+      const { kafka, services, user } = context.var;
+      const letters = await kafka.retrying(() => readDeadLetters(toGroupScope(context.var), idOf(context)));
+      return context.json({ ...letters, allowed: findLetterPermissions(services, user, letters) }, 200);
     },
   );
   api.openapi(
@@ -250,19 +250,19 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       responses: { 200: answers(LetterStep, "What this step has done."), ...PROBLEMS },
     }),
     async (context) => {
-      const { principal } = context.var.visitor;
+      const { principal } = context.var.user;
       const throttleMs = limits.getThrottleMs(principal);
       if (throttleMs > 0) throw throttled(throttleMs);
       using claim = new Claim(limits.reads);
       if (!claim.tryGrow(STEP_BYTES_MAX)) throw busy("too many requests are reading dead letters");
-      // A step must store its progress, also if the visitor has left.
+      // A step must store its progress, also if the user has left.
       const ended = new AbortController();
-      const visit = {
-        ...toGroupVisit({ ...context.var, kafka: context.var.openKafka(ended.signal) }),
+      const scope = {
+        ...toGroupScope({ ...context.var, kafka: context.var.openKafka(ended.signal) }),
         records: context.var.openKafka(ended.signal),
         onThrottle: (ms: number) => limits.noteThrottle(principal, ms),
       };
-      return context.json(await returnLetters(visit, idOf(context), context.req.valid("json")).finally(() => ended.abort()), 200);
+      return context.json(await returnLetters(scope, idOf(context), context.req.valid("json")).finally(() => ended.abort()), 200);
     },
   );
 }

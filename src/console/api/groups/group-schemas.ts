@@ -21,7 +21,7 @@ const Offset = z
 const Order = z.enum(["asc", "desc"]).default("asc");
 const isComplete = z.boolean().openapi({ description: "False: a broker has not answered, so something is missing." });
 const Lag = MaybeInt64.openapi({
-  description: "Summed over the topics that the visitor may describe. Null: not known, or there are no offsets.",
+  description: "Summed over the topics that the user may describe. Null: not known, or there are no offsets.",
 });
 const LagMs = z.number().nullable().openapi({
   description: "For how long the oldest unread record has waited. Markers and aborted records do not count. Null: not known.",
@@ -30,7 +30,7 @@ const CommittedAtMs = z.number().nullable().openapi({ description: "The time of 
 const Deleted = Int64.openapi({
   description: "Offsets that were deleted before the group had committed them. They count until an hour after the group has gone on.",
 });
-const Members = Count.nullable().openapi({ description: "Null: the visitor may not see the members, or they cannot be read." });
+const Members = Count.nullable().openapi({ description: "Null: the user may not see the members, or they cannot be read." });
 
 const ALLOWED = { description: "What the ACLs allow this user. A change of offsets also needs READ on each topic." };
 

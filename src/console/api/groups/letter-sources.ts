@@ -6,7 +6,7 @@ import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { findNamePrefix } from "../../../metadata/tables/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
-import type { GroupVisit } from "./group-visit.ts";
+import type { GroupScope } from "./group-scope.ts";
 
 const FETCH_BYTES = 64 * 1024;
 export const FETCH_WAIT_MS = 1_000;
@@ -21,7 +21,7 @@ export interface Return {
 export type Skip = "foreign" | "gone" | "repeated";
 
 export class LetterSources {
-  readonly #visit: GroupVisit;
+  readonly #scope: GroupScope;
   readonly #groupId: string;
   readonly #ownTopics: ReadonlySet<string>;
   readonly #topics = new Map<string, TopicInfo | undefined>();
@@ -30,18 +30,18 @@ export class LetterSources {
   #fetched: { readonly topic: string; readonly records: readonly ConsumedRecord[] } | undefined;
 
   /** Any producer can write a letter. Only `ownTopics`, which the group reads, receive one. */
-  constructor(visit: GroupVisit, groupId: string, ownTopics: ReadonlySet<string>) {
-    this.#visit = visit;
+  constructor(scope: GroupScope, groupId: string, ownTopics: ReadonlySet<string>) {
+    this.#scope = scope;
     this.#groupId = groupId;
     this.#ownTopics = ownTopics;
   }
 
-  /** Rejects with a Trouble if the visitor may not see the source, so that the letter is not passed over. */
+  /** Rejects with a Trouble if the user may not see the source, so that the letter is not passed over. */
   async resolve(letter: DecodedRecord): Promise<Return | Skip> {
     const header = (name: string): string =>
       Buffer.from(letter.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value ?? []).toString();
     // The letters of a tenant have short names.
-    const prefix = findNamePrefix(this.#visit.services.metadata.image, this.#groupId);
+    const prefix = findNamePrefix(this.#scope.services.metadata.image, this.#groupId);
     const [name, partitionText, offsetText] = [prefix + header("topic"), header("partition"), header("offset")];
     const isWellFormed = /^(?!\.\.?$)[\w.-]{1,249}$/.test(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
     if (!isWellFormed || prefix + header("group") !== this.#groupId) return "foreign";
@@ -64,26 +64,26 @@ export class LetterSources {
       key: copy(key),
       value: copy(value),
       headers: headers.map((each) => ({ key: each.key, value: copy(each.value) })),
-      timestamp: BigInt(Math.floor(this.#visit.services.clock.latestWallMs())),
+      timestamp: BigInt(Math.floor(this.#scope.services.clock.latestWallMs())),
     };
     return { topic: name, partition, record, isOriginal: original !== undefined };
   }
 
   async #tryReadTopic(name: string): Promise<TopicInfo | undefined> {
     if (!this.#topics.has(name))
-      this.#topics.set(name, (await unlessTrouble(this.#visit.kafka.topics([name]), "unknown-topic-or-partition"))?.[0]);
+      this.#topics.set(name, (await unlessTrouble(this.#scope.kafka.topics([name]), "unknown-topic-or-partition"))?.[0]);
     return this.#topics.get(name);
   }
 
   async #tryReadOriginal(topic: TopicInfo, partition: number, offset: bigint, hasCopy: boolean): Promise<DecodedRecord | undefined> {
-    if (hasCopy && !this.#visit.mayReadTopic(topic.name)) return undefined;
+    if (hasCopy && !this.#scope.mayReadTopic(topic.name)) return undefined;
     const find = () =>
       (this.#fetched?.topic === topic.name ? this.#fetched.records : []).find(
         (each) => each.partition === partition && each.offset === offset,
       );
     const known = find();
     if (known !== undefined) return known;
-    const consumer = new Consumer(this.#visit.kafka, topic, new Map([[partition, offset]]), this.#visit.services.blockCodecs);
+    const consumer = new Consumer(this.#scope.kafka, topic, new Map([[partition, offset]]), this.#scope.services.blockCodecs);
     this.#fetched = {
       topic: topic.name,
       records: (await unlessTrouble(consumer.poll(FETCH_WAIT_MS, FETCH_BYTES), "offset-out-of-range")) ?? [],
@@ -95,7 +95,7 @@ export class LetterSources {
   }
 
   async #expectGone(topic: TopicInfo, partition: number, offset: bigint): Promise<void> {
-    const { starts, ends } = await readBounds(this.#visit.kafka, [{ topic: topic.name, partition }], undefined);
+    const { starts, ends } = await readBounds(this.#scope.kafka, [{ topic: topic.name, partition }], undefined);
     const key = keyOf({ topic: topic.name, partition });
     if (offset >= (starts.get(key) ?? 0n) && offset < (ends.get(key) ?? 0n)) throw notReadYet(key);
   }

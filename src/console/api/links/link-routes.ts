@@ -3,8 +3,9 @@ import { createRoute } from "@hono/zod-openapi";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
-import { mayOnCluster, type Visit } from "../rights/access-routes.ts";
+import { mayOnCluster, type Scope } from "../rights/access-routes.ts";
 import { addLinkChanges } from "./link-changes.ts";
+import { ask, TAGS } from "./link-requests.ts";
 import {
   LinkDetail,
   LinkedGroupList,
@@ -16,11 +17,10 @@ import {
   LinkPath,
 } from "./link-schemas.ts";
 import { describeLink, listNotes, pageGroups, pageTopics, summarize } from "./link-views.ts";
-import { ask, TAGS } from "./link-visit.ts";
 
-async function readLink(visit: Visit, name: string) {
-  const status = (await ask(visit.kafka, { verb: "status", name })).links[0]!;
-  return { status, link: describeLink(status, mayOnCluster(visit, Operation.ALTER)) };
+async function readLink(scope: Scope, name: string) {
+  const status = (await ask(scope.kafka, { verb: "status", name })).links[0]!;
+  return { status, link: describeLink(status, mayOnCluster(scope, Operation.ALTER)) };
 }
 
 export function addLinkRoutes(api: ApiRouter): void {
@@ -58,7 +58,7 @@ function addSummaries(api: ApiRouter): void {
       summary: "Describe a link, and say who still uses its source",
       tags: TAGS,
       request: { params: LinkPath },
-      responses: { 200: answers(LinkDetail, "It names and counts only the topics and groups that the visitor may describe."), ...PROBLEMS },
+      responses: { 200: answers(LinkDetail, "It names and counts only the topics and groups that the user may describe."), ...PROBLEMS },
     }),
     async (context) => context.json((await readLink(context.var, context.req.valid("param").link)).link, 200),
   );

@@ -60,7 +60,7 @@ export const LinkRow = z
   .openapi("LinkRow");
 export type LinkRow = z.infer<typeof LinkRow>;
 
-const mayChange = described(z.boolean(), "Whether the ACLs allow the visitor to create, switch and delete links.");
+const mayChange = described(z.boolean(), "Whether the ACLs allow the user to create, switch and delete links.");
 
 export const LinkList = pageOf(LinkRow).extend({ mayChange }).openapi("LinkList");
 export type LinkList = z.infer<typeof LinkList>;

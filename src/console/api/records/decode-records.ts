@@ -1,5 +1,5 @@
 /**
- * Decodes the records of one read by their schemas, with the visitor's rights. A slow registry or decoder delays the read only briefly.
+ * Decodes the records of one read by their schemas, with the user's rights. A slow registry or decoder delays the read only briefly.
  * Its records then have a problem instead of their JSON.
  */
 import { keepTrouble, Trouble } from "../../../base/trouble.ts";
@@ -15,7 +15,7 @@ import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import { answerError, RegistryErrorCodes } from "../../../protocol/registry-request.ts";
 import { type RecordPart, splitSchemaId } from "../../../schema/wire-format.ts";
 import { ApiProblem } from "../problems.ts";
-import { askAsVisitor, type Visit } from "../schemas/visit-registry.ts";
+import { askAsUser, type Scope } from "../schemas/user-registry.ts";
 import type { OneRecordQuery } from "./record-schemas.ts";
 
 export const RECORDS_AT_ONCE = 500;
@@ -68,21 +68,21 @@ function giveUp(record: CodedRecord, outage: Trouble, choices: ByPart<SubjectCho
 }
 
 export class RecordDecoding {
-  readonly #visit: Visit;
+  readonly #scope: Scope;
   readonly #topic: string;
   readonly #choices: ByPart<SubjectChoice>;
   #kept: Opened | undefined;
 
-  constructor(visit: Visit, topic: string, choices: ByPart<SubjectChoice> = {}) {
-    this.#visit = visit;
+  constructor(scope: Scope, topic: string, choices: ByPart<SubjectChoice> = {}) {
+    this.#scope = scope;
     this.#topic = topic;
     this.#choices = choices;
   }
 
   /** Rejects if the query names a subject that cannot be used. */
-  static async open(visit: Visit, topic: string, query: OneRecordQuery): Promise<RecordDecoding> {
+  static async open(scope: Scope, topic: string, query: OneRecordQuery): Promise<RecordDecoding> {
     const choices = { key: readChoice(query, "key"), value: readChoice(query, "value") };
-    const decoding = new RecordDecoding(visit, topic, choices);
+    const decoding = new RecordDecoding(scope, topic, choices);
     if ((choices.key ?? choices.value) === undefined) return decoding;
     const failure = Object.values(await decoding.#open().chosen).find((each) => each instanceof Trouble);
     if (failure !== undefined) throw failure;
@@ -96,7 +96,7 @@ export class RecordDecoding {
 
   /** A result for each record. It does not reject. */
   async decode(records: readonly CodedRecord[]): Promise<DecodedParts[]> {
-    const { clock } = this.#visit.services;
+    const { clock } = this.#scope.services;
     const { codec, chosen } = this.#open();
     const decodePart = async (part: RecordPart, some: readonly CodedRecord[]): Promise<Decoded[]> => {
       const schema = (await chosen)[part];
@@ -123,10 +123,10 @@ export class RecordDecoding {
   }
 
   #open(): Opened {
-    const { services } = this.#visit;
+    const { services } = this.#scope;
     const { clock } = services;
     if (this.#kept === undefined || clock.monotonicMs() - this.#kept.sinceMs > SCHEMAS_KEPT_MS) {
-      const ask = askAsVisitor(this.#visit);
+      const ask = askAsUser(this.#scope);
       const registry = new RegistryClient((request) => withDeadline(clock, REGISTRY_WITHIN_MS, ask(request), () => SLOW_REGISTRY));
       const codec = new RecordCodec(registry, () => services.getSchemaDecoder(), clock);
       const choose = (choice: SubjectChoice | undefined) => choice && codec.choose(this.#topic, choice).catch(keepTrouble);

@@ -5,33 +5,33 @@ import { RecordCodec } from "../../../client/registry/record-codec.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import { ApiProblem } from "../problems.ts";
-import { askAsVisitor, type Visit } from "../schemas/visit-registry.ts";
+import { askAsUser, type Scope } from "../schemas/user-registry.ts";
 import { RECORDS_AT_ONCE } from "./decode-records.ts";
 import type { ProduceQuery } from "./record-schemas.ts";
 
 /** Beyond the size of the JSON. A schema's defaults can make a record far larger than its text. */
 const MAX_GROWTH_BYTES = 16 * 1024 ** 2;
 
-export function openCodec(visit: Visit): RecordCodec {
-  const { services } = visit;
-  return new RecordCodec(new RegistryClient(askAsVisitor(visit)), () => services.getSchemaDecoder(), services.clock);
+export function openCodec(scope: Scope): RecordCodec {
+  const { services } = scope;
+  return new RecordCodec(new RegistryClient(askAsUser(scope)), () => services.getSchemaDecoder(), services.clock);
 }
 
 /** `sharedKey`: of the records that name none. */
 export async function encodeRecords(
-  visit: Visit,
+  scope: Scope,
   query: ProduceQuery,
   records: readonly GivenRecord[],
   sharedKey: GivenRecord["key"],
 ): Promise<readonly GivenRecord[]> {
   const keys = await encodePart(
-    visit,
+    scope,
     query,
     "key",
     records.map(({ key }) => (key === undefined ? sharedKey : key)),
   );
   const values = await encodePart(
-    visit,
+    scope,
     query,
     "value",
     records.map(({ value }) => value),
@@ -41,7 +41,7 @@ export async function encodeRecords(
 }
 
 /** Undefined: the query names no subject for this part. A null stays null. */
-async function encodePart(visit: Visit, query: ProduceQuery, part: RecordPart, given: readonly GivenRecord["key"][]) {
+async function encodePart(scope: Scope, query: ProduceQuery, part: RecordPart, given: readonly GivenRecord["key"][]) {
   const [subject, version, messageName] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
   const id = query[`${part}SchemaId`];
   if (subject === undefined) {
@@ -52,7 +52,7 @@ async function encodePart(visit: Visit, query: ProduceQuery, part: RecordPart, g
   if (id !== undefined && version !== undefined)
     throw new ApiProblem(400, "invalid-subject", `${part}Version and ${part}SchemaId exclude each other`, { field: `${part}SchemaId` });
   const choice = id === undefined ? { subject, version: version ?? ("latest" as const) } : { subject, id };
-  const encoder = await openCodec(visit).openEncoder(choice, messageName);
+  const encoder = await openCodec(scope).openEncoder(choice, messageName);
   if (messageName !== undefined && encoder.type !== "PROTOBUF") {
     const message = `${part}Message is for Protobuf, and schema ${encoder.id} has the type ${encoder.type}`;
     throw new ApiProblem(400, "invalid-subject", message, { field: `${part}Message` });

@@ -12,7 +12,7 @@ import { type ConsumedRecord, LATEST, readOffsets } from "../../../client/consum
 import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/record-csv.ts";
 import { type ShownRecord, toShownPart, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
 import { Places } from "../../access/places.ts";
-import type { Visitor } from "../../visits/visitor.ts";
+import type { HttpUser } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, PROBLEMS } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import { parseCursor, writeCursor } from "./cursor.ts";
@@ -56,13 +56,13 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
       throw new ApiProblem(400, "invalid-start", "offset and time exclude each other");
     if (endsBeforeStart(selection)) throw new ApiProblem(400, "invalid-start", "the export would end before its start");
     const { topic } = context.req.valid("param");
-    const { visitor } = context.var;
+    const { user } = context.var;
     const query: ReadQuery = { ...ReadQuery.parse({ limit: PAGE_RECORDS }), ...selection };
     const ended = new AbortController();
-    ended.signal.addEventListener("abort", exports.take(visitor.principal), { once: true });
+    ended.signal.addEventListener("abort", exports.take(user.principal), { once: true });
     try {
       const reading = await beginReading(context, topic, ended, query);
-      const pages = readSelection(reading, query, await findEnds(reading, selection), visitor);
+      const pages = readSelection(reading, query, await findEnds(reading, selection), user);
       // The first page is read before the answer begins, so that its problems have a status.
       const first = (await pages.next()).value ?? [];
       const isCsv = selection.format === "csv";
@@ -109,7 +109,7 @@ async function* readSelection(
   reading: Reading,
   query: ReadQuery,
   ends: ReadonlyMap<number, bigint>,
-  visitor: Visitor,
+  user: HttpUser,
 ): AsyncGenerator<readonly ConsumedRecord[], undefined> {
   const isWanted = (partition: number, offset: bigint): boolean => offset < (ends.get(partition) ?? 0n);
   let cursor: string | undefined;
@@ -118,7 +118,7 @@ async function* readSelection(
       if (cursor === undefined || !(error instanceof ApiProblem) || error.status !== 429) throw error;
       await reading.services.clock.sleep(Math.min(QUIET_MS, 1000 * Number(error.headers["retry-after"])), reading.signal);
     });
-    if (!visitor.isValid()) throw new ApiProblem(401, "login-ended", "the login has expired, or its user has changed");
+    if (!user.isValid()) throw new ApiProblem(401, "login-ended", "the login has expired, or its user has changed");
     if (page !== undefined) expectWhole(page, isWanted);
     yield page?.records.filter(({ partition, offset }) => isWanted(partition, offset)) ?? [];
     if (page === undefined) continue;

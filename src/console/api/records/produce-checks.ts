@@ -1,6 +1,6 @@
 /**
- * Chooses the partitioner of a request that writes records, and finds its warnings. The topic is read with the visitor's own rights, so a
- * visitor who may only write learns nothing of its keys or settings.
+ * Chooses the partitioner of a request that writes records, and finds its warnings. The topic is read with the user's own rights, so a
+ * user who may only write learns nothing of its keys or settings.
  */
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
@@ -26,7 +26,7 @@ import type { RecordLimits } from "./record-limits.ts";
 import type { Produced } from "./record-schemas.ts";
 import { readSample } from "./search-records.ts";
 
-type Visit = ApiEnv["Variables"];
+type Scope = ApiEnv["Variables"];
 
 /** A slow bucket must not hold up a write. */
 const SAMPLE_WITHIN_MS = 3000;
@@ -72,32 +72,32 @@ export class ProduceChecks {
 
   /** `records` have only the partitions and timestamps that are kept. `chosen` is what the request says of the other partitions. */
   async check(
-    visit: Visit,
+    scope: Scope,
     topic: TopicInfo,
     records: readonly GivenRecord[],
     chosen: { readonly partition?: number | undefined; readonly partitioner?: PartitionerName | undefined },
   ): Promise<{ readonly partitioner: PartitionerName; readonly warnings: readonly WriteWarning[] }> {
     const { name, partitions } = topic;
-    const may = (operation: Operation): boolean => quietRights(visit)(operation, AclResource.TOPIC, name);
+    const may = (operation: Operation): boolean => quietRights(scope)(operation, AclResource.TOPIC, name);
     const unplaced = records.flatMap(({ key, partition }) => (key && (partition ?? chosen.partition) === undefined ? [key] : []));
     const named = records.flatMap(({ key, partition }) => (key && partition !== undefined ? [{ key, partition }] : []));
     const samples = unplaced.length > 0 && chosen.partitioner === undefined && may(Operation.READ);
-    const keys = samples ? await this.#readKeys(visit, topic) : { partitioner: chosen.partitioner ?? "murmur2" };
+    const keys = samples ? await this.#readKeys(scope, topic) : { partitioner: chosen.partitioner ?? "murmur2" };
     const split = findSplitKeys(name, named, partitions.length);
     const readSettings = async () =>
-      may(Operation.DESCRIBE_CONFIGS) ? readConfigs(visit.kafka, topicResource(name)).catch(ignoreTrouble) : undefined;
+      may(Operation.DESCRIBE_CONFIGS) ? readConfigs(scope.kafka, topicResource(name)).catch(ignoreTrouble) : undefined;
     const timestamps = records.flatMap(({ timestamp }) => timestamp ?? []);
-    const ofTime = await listTimeWarnings(name, timestamps, visit.services.clock.latestWallMs(), readSettings);
+    const ofTime = await listTimeWarnings(name, timestamps, scope.services.clock.latestWallMs(), readSettings);
     return { partitioner: keys.partitioner, warnings: [...listKeyWarnings(name, keys, unplaced), ...(split ? [split] : []), ...ofTime] };
   }
 
-  #readKeys(visit: Visit, { name, topicId, partitions }: TopicInfo): Promise<TopicKeys> {
-    const { clock } = visit.services;
-    const id = `${topicId} ${partitions.length} ${visit.visitor.principal}`;
+  #readKeys(scope: Scope, { name, topicId, partitions }: TopicInfo): Promise<TopicKeys> {
+    const { clock } = scope.services;
+    const id = `${topicId} ${partitions.length} ${scope.user.principal}`;
     const known = this.#samples.get(id);
     if (known !== undefined && clock.monotonicMs() < known.endMs) return known.keys;
     const judge = async (): Promise<TopicKeys> => {
-      const sample = await this.#sample(visit, name);
+      const sample = await this.#sample(scope, name);
       entry.endMs = clock.monotonicMs() + chooseKeptMs(sample);
       // Keys must not change their partitions because one reading has failed.
       const earlier = sample === undefined ? await known?.keys : undefined;
@@ -111,11 +111,11 @@ export class ProduceChecks {
   }
 
   /** Undefined: it has failed, or taken too long. */
-  async #sample(visit: Visit, topic: string): Promise<readonly SampledKey[] | undefined> {
-    const { services, openKafka } = visit;
+  async #sample(scope: Scope, topic: string): Promise<readonly SampledKey[] | undefined> {
+    const { services, openKafka } = scope;
     const ended = new AbortController();
     const { signal } = ended;
-    const decoding = new RecordDecoding(visit, topic);
+    const decoding = new RecordDecoding(scope, topic);
     const reading = { services, limits: this.#limits, kafka: openKafka(signal), openKafka, signal, topic, filter: undefined, decoding };
     const read = readSample(reading, "read_uncommitted").catch((error: unknown) => {
       if (error instanceof Trouble || error instanceof ApiProblem || signal.aborted) return undefined;

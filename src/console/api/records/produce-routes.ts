@@ -69,8 +69,8 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
   });
 
   api.openapi(PRODUCE, async (context) => {
-    const { kafka, visitor } = context.var;
-    const { principal } = visitor;
+    const { kafka, user } = context.var;
+    const { principal } = user;
     const throttleMs = limits.getThrottleMs(principal);
     if (throttleMs > 0) throw throttled(throttleMs);
     const topic = (await kafka.retrying(() => kafka.topics([context.req.valid("param").topic])))[0]!;

@@ -98,7 +98,7 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
     const ended = new AbortController();
     const reading = await beginReading(context, context.req.valid("param").topic, ended, query);
     try {
-      if (isStream) return await streamRecords(reading, query, context.var.visitor, () => ended.abort());
+      if (isStream) return await streamRecords(reading, query, context.var.user, () => ended.abort());
       const page = await searchPage(reading, query);
       ended.abort();
       return context.json(page, 200);

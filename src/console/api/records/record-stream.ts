@@ -2,7 +2,7 @@
  * Records as server-sent events. An event is one page, and its id is the page's cursor. The next page is read only when the connection has
  * taken the last one. Each page is a read of its own, so rights are checked for each.
  */
-import type { Visitor } from "../../visits/visitor.ts";
+import type { HttpUser } from "../../users/http-user.ts";
 import { EVENT_HEADERS, encodeEvents } from "../figures/event-stream.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import { GoneProblem } from "./find-start.ts";
@@ -18,7 +18,7 @@ const WATCH_MS = 250;
 const toEvent = (page: RecordPage): string => `id: ${page.cursor}\ndata: ${JSON.stringify(page)}\n\n`;
 
 /** The first page is read before the answer begins, so that its problems have a status. `end` aborts `reading.signal`. */
-export async function streamRecords(reading: Reading, query: ReadQuery, visitor: Visitor, end: () => void): Promise<Response> {
+export async function streamRecords(reading: Reading, query: ReadQuery, user: HttpUser, end: () => void): Promise<Response> {
   const { services, signal } = reading;
   const first = await readPage(reading, { ...query, waitMs: 0 });
   let { cursor, remaining } = first;
@@ -29,7 +29,7 @@ export async function streamRecords(reading: Reading, query: ReadQuery, visitor:
       if (!(error instanceof ApiProblem) || error.status !== 429) throw error;
       await services.clock.sleep(Math.min(HEARTBEAT_MS, 1000 * Number(error.headers["retry-after"])), signal);
     });
-    if (!visitor.isValid()) throw new ApiProblem(401, "login-ended", "the login has expired, or its user has changed");
+    if (!user.isValid()) throw new ApiProblem(401, "login-ended", "the login has expired, or its user has changed");
     if (page === undefined || page.cursor === cursor) return ": waiting\n\n";
     ({ cursor, remaining } = page);
     return toEvent(page);

@@ -1,19 +1,19 @@
-/** Which rules are in force, and what the visitor may change. It names no resource and no other user. */
+/** Which rules are in force, and what the user may change. It names no resource and no other user. */
 import { createRoute } from "@hono/zod-openapi";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation, type Who } from "../../../security/authorizer.ts";
 import { ROLE_NAMES, ROLES } from "../../../security/roles.ts";
-import { toWho } from "../../visits/visitor.ts";
+import { toWho } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { AccessRules, type AclRow, TAGS } from "./rights-schemas.ts";
 
-export type Visit = Pick<ApiEnv["Variables"], "kafka" | "services" | "visitor">;
+export type Scope = Pick<ApiEnv["Variables"], "kafka" | "services" | "user">;
 
-export const whoIs = ({ visitor }: Visit): Who => toWho(visitor);
+export const whoIs = ({ user }: Scope): Who => toWho(user);
 
 /** It decides what is shown, so a refusal is not logged. */
-export function mayOnCluster(visit: Visit, operation: Operation): boolean {
-  return visit.services.authorizer.isAllowed(whoIs(visit), operation, AclResource.CLUSTER, CLUSTER_NAME, true);
+export function mayOnCluster(scope: Scope, operation: Operation): boolean {
+  return scope.services.authorizer.isAllowed(whoIs(scope), operation, AclResource.CLUSTER, CLUSTER_NAME, true);
 }
 
 const SCOPES = [AclResource.TOPIC, AclResource.GROUP, AclResource.TRANSACTIONAL_ID];
@@ -25,7 +25,7 @@ export function addAccessRoutes(api: ApiRouter): void {
       method: "get",
       path: "/access",
       operationId: "describeAccess",
-      summary: "Say whether ACLs are in force, which roles exist, and what the visitor may change",
+      summary: "Say whether ACLs are in force, which roles exist, and what the user may change",
       tags: TAGS,
       responses: { 200: answers(AccessRules, "By the settings of the broker that answers."), ...PROBLEMS },
     }),
@@ -36,7 +36,7 @@ export function addAccessRoutes(api: ApiRouter): void {
       const roles = ROLE_NAMES.filter((name) => name !== "admin" || authorizer.findTenant(who) === undefined);
       const settings = readAuthorizerSettings(config);
       const rules: AccessRules = {
-        principal: context.var.visitor.principal,
+        principal: context.var.user.principal,
         acls: settings === undefined ? "off" : settings.isLogOnly ? "log-only" : "enforced",
         isAllowedWithoutAcl: settings?.isAllowedWithoutAcl ?? true,
         hasLogins: config.listeners.some(({ security }) => security?.sasl !== undefined),

@@ -1,4 +1,4 @@
-/** Adds or removes ACLs as the visitor, or says what that would do. */
+/** Adds or removes ACLs as the user, or says what that would do. */
 import { createAcls, deleteAcls, everythingOf, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
@@ -9,7 +9,7 @@ import { Operation } from "../../../security/authorizer.ts";
 import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
 import { narrowToTenant, tryReadAclTenant, tryReadPrincipalTenant } from "../../../security/tenants/tenant-acls.ts";
 import { ApiProblem } from "../problems.ts";
-import { mayOnCluster, type Visit, whoIs } from "./access-routes.ts";
+import { mayOnCluster, type Scope, whoIs } from "./access-routes.ts";
 import { findOwnLoss } from "./own-loss.ts";
 import type { AclChange, AclRow } from "./rights-schemas.ts";
 
@@ -27,26 +27,26 @@ function keepInside(tenants: readonly string[], kind: "add" | "remove", given: A
   });
 }
 
-/** `choose` gets all ACLs that the visitor may see. */
+/** `choose` gets all ACLs that the user may see. */
 export async function changeAcls(
-  visit: Visit,
+  scope: Scope,
   { kind, dryRun }: { readonly kind: "add" | "remove"; readonly dryRun: boolean },
   choose: (present: readonly Acl[]) => readonly Acl[],
 ): Promise<AclChange> {
-  const before = await findAcls(visit.kafka, [everythingOf(null)]);
-  const tenants = mayOnCluster(visit, Operation.ALTER)
+  const before = await findAcls(scope.kafka, [everythingOf(null)]);
+  const tenants = mayOnCluster(scope, Operation.ALTER)
     ? []
-    : visit.services.authorizer.listAdministered(whoIs(visit)).map(({ name }) => name);
+    : scope.services.authorizer.listAdministered(whoIs(scope)).map(({ name }) => name);
   const changed = tenants.length === 0 ? choose(before) : choose(before).map((acl) => keepInside(tenants, kind, acl));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
-  const settings = readAuthorizerSettings(visit.services.config);
+  const settings = readAuthorizerSettings(scope.services.config);
   // No ACL takes anything from a tenant's administrator.
-  const ownLoss = settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(whoIs(visit), settings, { before, after, changed });
+  const ownLoss = settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(whoIs(scope), settings, { before, after, changed });
   const warnings = (kind === "add" ? changed : [])
     .filter(({ host }) => parseAclHost(host) === "none")
     .map(({ host }) => `The host ${JSON.stringify(host)} matches no client. Use an IP address or a network such as 10.0.0.0/8.`);
   const addsGroup = kind === "add" && changed.some(({ principal }) => isGroup(principal));
-  if (addsGroup && !allows(visit.services.metadata.image, "tenants")) warnings.push(GROUPS_IGNORED);
-  if (!dryRun && changed.length > 0) await (kind === "add" ? createAcls : deleteAcls)(visit.kafka, changed);
+  if (addsGroup && !allows(scope.services.metadata.image, "tenants")) warnings.push(GROUPS_IGNORED);
+  if (!dryRun && changed.length > 0) await (kind === "add" ? createAcls : deleteAcls)(scope.kafka, changed);
   return { acls: changed.map(toRow), ownLoss, warnings };
 }

@@ -27,7 +27,7 @@ export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogO
     return was === true && is === false;
   };
   if (isLost(Operation.ALTER, AclResource.CLUSTER, CLUSTER_NAME)) return "control";
-  // A wide DENY also hits the narrower patterns that the visitor has.
+  // A wide DENY also hits the narrower patterns that the user has.
   const hit = step.before.filter((acl) => own.includes(acl.principal) && step.changed.some((wide) => covers(wide, acl)));
   const losesAny = ({ resourceType, resourceName, patternType }: AclPattern): boolean => {
     const names = patternType === PatternType.PREFIXED ? [resourceName, `${resourceName}\0`] : [resourceName];

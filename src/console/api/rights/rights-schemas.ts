@@ -34,11 +34,11 @@ const DryRun = z.boolean().default(false).openapi({ description: "Only say what 
 
 export const AccessRules = z
   .object({
-    principal: z.string().openapi({ description: "Of the visitor." }),
+    principal: z.string().openapi({ description: "Of the user." }),
     acls: z.enum(["off", "log-only", "enforced"]).openapi({ description: "By `authorizer.class.name` and `authorizer.log.only`." }),
     isAllowedWithoutAcl: z.boolean().openapi({ description: "A resource without any ACL is open to everybody." }),
     hasLogins: z.boolean().openapi({ description: "A Kafka listener of this broker asks for a login by SASL." }),
-    mayChangeRights: z.boolean().openapi({ description: "The visitor may change users, roles and ACLs, at least those of a tenant." }),
+    mayChangeRights: z.boolean().openapi({ description: "The user may change users, roles and ACLs, at least those of a tenant." }),
     mayChangeQuotas: z.boolean(),
     roles: z.array(z.object({ name: RoleName, summary: z.string(), takes: z.array(Resource), needs: z.array(Resource) })),
   })
@@ -52,7 +52,7 @@ export type User = z.infer<typeof User>;
 
 export const UserRow = User.extend({
   roles: z.array(RoleName),
-  isSuperUser: z.boolean().optional().openapi({ description: "Only for visitors who may describe the settings of the cluster." }),
+  isSuperUser: z.boolean().optional().openapi({ description: "Only for users who may describe the settings of the cluster." }),
 }).openapi("UserRow");
 export type UserRow = z.infer<typeof UserRow>;
 
@@ -104,7 +104,7 @@ export const AclChange = z
   .object({
     acls: z.array(AclRow).openapi({ description: "Those that are added or removed." }),
     ownLoss: z.enum(["none", "some", "control"]).openapi({
-      description: "What the visitor loses: nothing, some permission, or the permission to change ACLs, and so to undo this.",
+      description: "What the user loses: nothing, some permission, or the permission to change ACLs, and so to undo this.",
     }),
     warnings: z.array(z.string()),
   })

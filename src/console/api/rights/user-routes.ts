@@ -10,7 +10,7 @@ import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
 import { MIN_ITERATIONS } from "../../../security/scram.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
-import { mayOnCluster, type Visit } from "./access-routes.ts";
+import { mayOnCluster, type Scope } from "./access-routes.ts";
 import { NewPassword, NewUser, TAGS, User, UserRemoval, UserRow } from "./rights-schemas.ts";
 import { searchPage } from "./search-page.ts";
 
@@ -96,11 +96,11 @@ async function readUser(kafka: KafkaClient, name: string): Promise<User> {
   return user;
 }
 
-async function addRights(visit: Visit, users: readonly User[]): Promise<UserRow[]> {
-  const settings = readAuthorizerSettings(visit.services.config);
-  const acls = settings === undefined ? [] : await findAcls(visit.kafka, [everythingOf(null)]);
+async function addRights(scope: Scope, users: readonly User[]): Promise<UserRow[]> {
+  const settings = readAuthorizerSettings(scope.services.config);
+  const acls = settings === undefined ? [] : await findAcls(scope.kafka, [everythingOf(null)]);
   const held = Map.groupBy(acls, ({ principal }) => principal);
-  const superUsers = mayOnCluster(visit, Operation.DESCRIBE_CONFIGS) ? settings?.superUsers : undefined;
+  const superUsers = mayOnCluster(scope, Operation.DESCRIBE_CONFIGS) ? settings?.superUsers : undefined;
   return users.map((user) => ({
     ...user,
     roles: summarizeRoles(held.get(`User:${user.name}`) ?? []).flatMap(({ role }) => role ?? []),

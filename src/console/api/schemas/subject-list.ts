@@ -6,13 +6,13 @@ import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import { findTenantOfName } from "../../../metadata/tables/tenants.ts";
 import { RegistryErrorCodes } from "../../../protocol/registry-request.ts";
 import type { SubjectQuery, SubjectRow } from "./subject-schemas.ts";
-import { askAsVisitor, makeRights, type Visit } from "./visit-registry.ts";
+import { askAsUser, makeRights, type Scope } from "./user-registry.ts";
 
 const ROWS_AT_ONCE = 8;
 
 /** One answer has the names of about 300,000 subjects. Only more than that are read in pages, which is slower. */
-async function listNames(visit: Visit, { topic, deleted }: SubjectQuery): Promise<readonly string[]> {
-  const ask = askAsVisitor(visit);
+async function listNames(scope: Scope, { topic, deleted }: SubjectQuery): Promise<readonly string[]> {
+  const ask = askAsUser(scope);
   const target = `/subjects?deletedOnly=${deleted}${topic === undefined ? "" : `&subjectPrefix=${topic}-`}`;
   const answer = await ask({ method: "GET", target, body: new Uint8Array() });
   if (answer.status === 200) return JSON.parse(new TextDecoder().decode(answer.body));
@@ -23,32 +23,32 @@ async function listNames(visit: Visit, { topic, deleted }: SubjectQuery): Promis
 }
 
 /** The subjects of a tenant's topic may be in either context. They are listed under the topic's stored name, which finds both. */
-async function listOfTenantTopic(visit: Visit, query: SubjectQuery, topic: string): Promise<string[]> {
-  const rights = makeRights(visit);
-  const own = (await listNames(visit, { ...query, topic: undefined })).filter(
+async function listOfTenantTopic(scope: Scope, query: SubjectQuery, topic: string): Promise<string[]> {
+  const rights = makeRights(scope);
+  const own = (await listNames(scope, { ...query, topic: undefined })).filter(
     (subject) => /-(?:key|value)$/.test(subject) && rights.findTopic(subject) === topic,
   );
   return [...new Set(own.map((subject) => topic + subject.slice(subject.lastIndexOf("-"))))].sort();
 }
 
-export async function listSubjects(visit: Visit, query: SubjectQuery): Promise<{ items: SubjectRow[]; total: number }> {
+export async function listSubjects(scope: Scope, query: SubjectQuery): Promise<{ items: SubjectRow[]; total: number }> {
   const { topic, skip, limit } = query;
   const wanted = query.search?.toLowerCase() ?? "";
-  const turns = new Turns(visit.services.clock, "the schema registry");
+  const turns = new Turns(scope.services.clock, "the schema registry");
   const items: SubjectRow[] = [];
   let total = 0;
-  const isOfTenant = topic !== undefined && findTenantOfName(visit.services.metadata.image, topic) !== undefined;
-  for (const subject of await (isOfTenant ? listOfTenantTopic(visit, query, topic) : listNames(visit, query))) {
+  const isOfTenant = topic !== undefined && findTenantOfName(scope.services.metadata.image, topic) !== undefined;
+  for (const subject of await (isOfTenant ? listOfTenantTopic(scope, query, topic) : listNames(scope, query))) {
     if (turns.isOver) await turns.next();
     if (topic !== undefined && subject !== `${topic}-key` && subject !== `${topic}-value`) continue;
     if (wanted !== "" && !subject.toLowerCase().includes(wanted)) continue;
     if (total++ >= skip && items.length < limit) items.push({ subject, latest: null, level: null });
   }
 
-  const registry = new RegistryClient(askAsVisitor(visit));
+  const registry = new RegistryClient(askAsUser(scope));
   // Another registry may have stored a name that no URL can carry.
   const rows = items.filter(({ subject }) => !/^\.{0,2}$/.test(subject));
-  const rights = makeRights(visit);
+  const rights = makeRights(scope);
   await forEachAtOnce(rows, ROWS_AT_ONCE, async (row) => {
     // A refusal would be a line in the audit log.
     const latest = rights.may("read", row.subject)

@@ -26,7 +26,7 @@ import {
   SubjectQuery,
   VersionPath,
 } from "./subject-schemas.ts";
-import { askAsVisitor, makeRights, type Visit } from "./visit-registry.ts";
+import { askAsUser, makeRights, type Scope } from "./user-registry.ts";
 
 const MAX_REFERRERS = 50;
 const tags = ["Schemas"];
@@ -39,7 +39,7 @@ const LIST = createRoute({
   description: "Changes go to the registry's own API at /registry.",
   tags,
   request: { query: SubjectQuery },
-  responses: { 200: answers(SubjectList, "Those that the visitor may describe, by name."), ...PROBLEMS },
+  responses: { 200: answers(SubjectList, "Those that the user may describe, by name."), ...PROBLEMS },
 });
 
 const DESCRIBE = createRoute({
@@ -82,7 +82,7 @@ const EXAMPLE = createRoute({
   responses: { 200: answers(RecordExample, "JSON as text, with a placeholder in each field."), ...PROBLEMS },
 });
 
-const openRegistry = (visit: Visit): RegistryClient => new RegistryClient(askAsVisitor(visit));
+const openRegistry = (scope: Scope): RegistryClient => new RegistryClient(askAsUser(scope));
 
 export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices): void {
   api.openapi(LIST, async (context) => {
@@ -119,7 +119,7 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
     const found = await registry.readVersion(path.subject, path.version, true);
     const { subject, version, id, schemaType: type } = found;
     // The registry has named them for a member already.
-    const isMember = context.var.services.authorizer.findTenant(context.var.visitor) !== undefined;
+    const isMember = context.var.services.authorizer.findTenant(context.var.user) !== undefined;
     const references = found.references.map((each) => (isMember ? each : { ...each, subject: qualifyReference(subject, each.subject) }));
     return context.json(
       { subject, version, id, type, text: prettySchema(found), references, ...(await readReferrers(registry, found)) },

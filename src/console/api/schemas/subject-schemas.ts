@@ -39,7 +39,7 @@ const SubjectRow = z
     latest: z
       .object({ version: z.number().int(), id: z.number().int(), type: z.string() })
       .nullable()
-      .openapi({ description: "Null if the visitor may not read it." }),
+      .openapi({ description: "Null if the user may not read it." }),
     level: z.string().nullable(),
   })
   .openapi("SubjectRow");

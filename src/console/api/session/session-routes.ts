@@ -3,7 +3,7 @@ import { createRoute } from "@hono/zod-openapi";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { isGroup } from "../../../security/sasl/token-groups.ts";
 import type { Login, Logins } from "../../access/logins.ts";
-import { toWho } from "../../visits/visitor.ts";
+import { toWho } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { Credentials, ProviderAnswer, ProviderPage, Session } from "./session-schemas.ts";
 
@@ -42,9 +42,9 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       method: "get",
       operationId: "getSession",
       summary: "Who is logged in, and whether a login is needed",
-      responses: { 200: answers(Session, "Also for a visitor without a login."), ...PROBLEMS },
+      responses: { 200: answers(Session, "Also for a user without a login."), ...PROBLEMS },
     }),
-    (context) => context.json(describe(logins, context.var, context.var.visitor as Login), 200),
+    (context) => context.json(describe(logins, context.var, context.var.user as Login), 200),
   );
 
   api.openapi(
@@ -75,7 +75,7 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       responses: { 204: { description: "Also if nobody was logged in." }, ...PROBLEMS },
     }),
     async (context) => {
-      context.header("set-cookie", await logins.logOut(context.req.raw, context.var.visitor as Login));
+      context.header("set-cookie", await logins.logOut(context.req.raw, context.var.user as Login));
       return context.body(null, 204);
     },
   );

@@ -1,4 +1,4 @@
-/** What /session tells of the access rule and of the visitor. */
+/** What /session tells of the access rule and of the user. */
 import { z } from "@hono/zod-openapi";
 
 export const SingleSignOnInfo = z.object({
@@ -13,8 +13,8 @@ export const Session = z
     principal: z.string().nullable().openapi({ description: "Null: not logged in.", example: "User:alice" }),
     groups: z.array(z.string()).openapi({ description: "Of a token, or of single sign-on.", example: ["Group:kafka-admins"] }),
     groupsWarning: z.string().nullable().openapi({ description: "Why groups are missing or have no effect. Null: all of them count." }),
-    tenant: z.string().nullable().openapi({ description: "The tenant whose member the visitor is.", example: "shop" }),
-    administers: z.array(z.string()).openapi({ description: "The tenants whose administrator the visitor is." }),
+    tenant: z.string().nullable().openapi({ description: "The tenant whose member the user is.", example: "shop" }),
+    administers: z.array(z.string()).openapi({ description: "The tenants whose administrator the user is." }),
     allowed: z
       .object({ createTopics: z.boolean(), writeTopics: z.boolean() })
       .openapi({ description: "What the ACLs allow this user for at least one topic name." }),

@@ -43,7 +43,7 @@ function addList(api: ApiRouter): void {
       method: "get",
       path: "/tables",
       operationId: "listTables",
-      summary: "List the Iceberg tables of the topics that the visitor may describe",
+      summary: "List the Iceberg tables of the topics that the user may describe",
       tags,
       request: { query: PageQuery },
       responses: { 200: answers(TableList, "In order of topic."), ...PROBLEMS },
@@ -77,7 +77,7 @@ function addDescription(api: ApiRouter): void {
       const { tables, obstacle, reading } = await kafka.retrying(() => listTables(kafka, { topics: [topic], hasDetail: true }));
       const [table] = tables;
       if (table === undefined || reading === null) {
-        // It fails for a topic that does not exist, or that the visitor may not describe.
+        // It fails for a topic that does not exist, or that the user may not describe.
         await kafka.retrying(() => kafka.topics([topic]));
         return context.json({ table: null, detail: null, readers: null, obstacle }, 200);
       }

@@ -10,7 +10,7 @@ import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-route
 import { readTenantFigures } from "../figures/read-figures.ts";
 import { matches, takePage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
-import { mayOnCluster, type Visit } from "../rights/access-routes.ts";
+import { mayOnCluster, type Scope } from "../rights/access-routes.ts";
 import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 
 const tags = ["Tenants"];
@@ -28,7 +28,7 @@ function addList(api: ApiRouter): void {
       path: "/tenants",
       operationId: "listTenants",
       summary: "List the tenants with their use, limits and cost",
-      description: "All with DESCRIBE on the cluster. Otherwise those that the visitor is a member or an administrator of.",
+      description: "All with DESCRIBE on the cluster. Otherwise those that the user is a member or an administrator of.",
       tags,
       request: { query: PageQuery },
       responses: { 200: answers(TenantList, "By name."), ...PROBLEMS },
@@ -108,7 +108,7 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
 ];
 
 /** It is not retried, because a creation without an answer may have taken effect. */
-async function change({ kafka }: Visit, question: TenantQuestion): Promise<Tenant> {
+async function change({ kafka }: Scope, question: TenantQuestion): Promise<Tenant> {
   try {
     return show((await askTenants(kafka, question))[0]!);
   } catch (error) {

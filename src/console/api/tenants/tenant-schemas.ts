@@ -36,12 +36,12 @@ export const TenantRow = Tenant.extend({
   dollarsPerMonth: z.number().nullable().openapi({
     description: "As `weir cluster cost --by tenant` has it. Null if a broker does not answer.",
   }),
-}).openapi("TenantRow", { description: "The rates and the size are those of the topics that the visitor may describe." });
+}).openapi("TenantRow", { description: "The rates and the size are those of the topics that the user may describe." });
 export type TenantRow = z.infer<typeof TenantRow>;
 
 export const TenantList = pageOf(TenantRow)
   .extend({
-    mayChange: z.boolean().openapi({ description: "The visitor may create and change tenants." }),
+    mayChange: z.boolean().openapi({ description: "The user may create and change tenants." }),
     missing: z.array(MissingBroker),
   })
   .openapi("TenantList");

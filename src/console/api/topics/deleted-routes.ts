@@ -23,7 +23,7 @@ export function addDeletedRoutes(api: ApiRouter): void {
       method: "get",
       path: "/deleted-topics",
       operationId: "listDeletedTopics",
-      summary: "List what can be undeleted, of the topics that the visitor may describe",
+      summary: "List what can be undeleted, of the topics that the user may describe",
       tags,
       request: { query: PageQuery },
       responses: { 200: answers(DeletedTopicList, "The newest first."), ...PROBLEMS },

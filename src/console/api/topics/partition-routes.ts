@@ -23,7 +23,7 @@ import {
 
 const tags = ["Topics"];
 
-/** As in Kafka, a visitor who may not describe the name is refused whether the topic exists or not. */
+/** As in Kafka, a user who may not describe the name is refused whether the topic exists or not. */
 export async function readTopic(kafka: KafkaClient, name: string): Promise<TopicInfo> {
   const [topic] = await kafka.retrying(() => kafka.owners([name]));
   if (topic === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`);

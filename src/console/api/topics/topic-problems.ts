@@ -32,7 +32,7 @@ export function explain(error: unknown, { fields = {}, settings = [] }: Inputs):
   return field === undefined ? error : new ApiProblem(status, code, message, { field, ...remedyOf(error) });
 }
 
-/** Makes a change, with retries. This broker then reads on in the metadata log, so that the visitor's next request shows the change. */
+/** Makes a change, with retries. This broker then reads on in the metadata log, so that the user's next request shows the change. */
 export async function change<Result>(
   { kafka, services }: Pick<ApiEnv["Variables"], "kafka" | "services">,
   inputs: Inputs,

@@ -57,7 +57,7 @@ function addReads(api: ApiRouter): void {
       method: "get",
       path: "/topics",
       operationId: "listTopics",
-      summary: "List the topics that the visitor may describe",
+      summary: "List the topics that the user may describe",
       tags,
       request: { query: TopicQuery },
       responses: { 200: answers(TopicList, "Topics with equal figures are in order of name."), ...PROBLEMS },
@@ -73,7 +73,7 @@ function addReads(api: ApiRouter): void {
       summary: "Describe a topic",
       tags,
       request: { params: TopicPath },
-      responses: { 200: answers(TopicDetail, "Its size, its rates, and what the visitor may do with it."), ...PROBLEMS },
+      responses: { 200: answers(TopicDetail, "Its size, its rates, and what the user may do with it."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;
@@ -102,7 +102,7 @@ function addReads(api: ApiRouter): void {
         isInternal,
         partitions: partitions.length,
         tenant: findTenantOfName(context.var.services.metadata.image, name)?.name ?? null,
-        copy: describeCopy(context.var.services.metadata.image, topicId, context.var.visitor.principal),
+        copy: describeCopy(context.var.services.metadata.image, topicId, context.var.user.principal),
       };
       return context.json(
         { ...about, ...figures.get(name), ...figures.summarize(name, partitions.length), allowed, missing: [...figures.missing] },

@@ -67,7 +67,7 @@ export const TopicDetail = z
         price: z.boolean(),
         describeLinks: z.boolean(),
       })
-      .openapi({ description: "What the ACLs allow the visitor." }),
+      .openapi({ description: "What the ACLs allow the user." }),
     missing,
   })
   .openapi("TopicDetail");
@@ -88,7 +88,7 @@ export const CreatedTopic = z
   .object({
     name: TopicName,
     id: z.string(),
-    partitions: z.number().int().nullable().openapi({ description: "Null: the default, which the visitor may not see." }),
+    partitions: z.number().int().nullable().openapi({ description: "Null: the default, which the user may not see." }),
     warning,
   })
   .openapi("CreatedTopic");
@@ -223,7 +223,7 @@ export type NewFork = z.infer<typeof NewFork>;
 export const CreatedFork = z
   .object({
     name: TopicName,
-    forkedAt: z.array(Int64).nullable().openapi({ description: "By partition. Null: the visitor may not describe the fork's settings." }),
+    forkedAt: z.array(Int64).nullable().openapi({ description: "By partition. Null: the user may not describe the fork's settings." }),
     warning,
   })
   .openapi("CreatedFork");

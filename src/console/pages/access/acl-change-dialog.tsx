@@ -1,4 +1,4 @@
-/** Every change of ACLs goes through this dialog. It shows a dry run, and warns before visitors take away their own rights. */
+/** Every change of ACLs goes through this dialog. It shows a dry run, and warns before users take away their own rights. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { AclChange, AclRow } from "../../api/rights/rights-schemas.ts";

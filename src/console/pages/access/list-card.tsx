@@ -5,7 +5,7 @@ import { Await, Button, Card, type Column, Empty, Pager, type Query, SearchField
 
 export interface SectionProps {
   rules: AccessRules;
-  /** The visitor's own rights may have changed. */
+  /** The user's own rights may have changed. */
   onRightsChange: () => void;
 }
 
@@ -21,7 +21,7 @@ interface ListCardProps<Row> {
   things: string;
   rows: ReturnType<typeof useRows<Row>>;
   columns: readonly Column<Row>[];
-  /** False: the visitor may not. */
+  /** False: the user may not. */
   add: { label: string; onClick: () => void } | false;
   filters?: ComponentChildren;
   /** What it means that there are none. */

@@ -1,4 +1,6 @@
-/** The visitor's session, which the frame loads, and what follows from its tenant. The console shows stored names, so a member's have a prefix. */
+/**
+ * The user's session, which the frame loads, and what follows from its tenant. The console shows stored names, so a member's have a prefix.
+ */
 import { signal } from "@preact/signals";
 import type { Session } from "../../api/session/session-schemas.ts";
 
@@ -17,7 +19,7 @@ export function toStoredName(typed: string): string {
   return tenant === undefined || typed === "" || typed.startsWith(`${tenant}.`) ? typed : `${tenant}.${typed}`;
 }
 
-/** The hint of a field whose text goes to `toStoredName`. Undefined for a visitor without a tenant. */
+/** The hint of a field whose text goes to `toStoredName`. Undefined for a user without a tenant. */
 export function explainPrefix(typed: string): string | undefined {
   const { tenant = null, administers = [] } = session.value ?? {};
   if (tenant !== null && typed !== "") return `Stored as ${toStoredName(typed)}`;

@@ -19,7 +19,7 @@ import { findReturnUrl } from "./return-url.ts";
 import { SingleSignOn } from "./single-sign-on.tsx";
 import "./login.css";
 
-/** Loads the next page anew, so that nothing of the former visitor stays. */
+/** Loads the next page anew, so that nothing of the former user stays. */
 function goOn(): void {
   location.replace(findReturnUrl(toBrowserUrl("/"), new URLSearchParams(location.search).get("next")));
 }

@@ -1,4 +1,4 @@
-/** Tells a visitor who sees nothing why, and what an administrator needs to know to change it. */
+/** Tells a user who sees nothing why, and what an administrator needs to know to change it. */
 import { Card, Command, Empty, Notice, session, UserText } from "../kit/kit.ts";
 
 /** Others would need quotes in a shell. */

@@ -84,7 +84,7 @@ check("a removal takes exactly one ACL, also if it has wildcards", async () => {
   expect((await post("acls", { ...acl, host: "db.example", dryRun: true })).warnings).toHaveLength(1);
 });
 
-check("a dry run says what the visitor would lose", async () => {
+check("a dry run says what the user would lose", async () => {
   const revoke = { role: "admin", principal: "User:dora", dryRun: true };
   expect((await post("roles/revoke", revoke)).ownLoss).toBe("control");
   expect((await broker.must<AclChange>("POST", "/access/roles/revoke", revoke)).ownLoss).toBe("none");

@@ -119,7 +119,7 @@ check("a wrong method gets 405, and Allow names the methods of the document", as
   expect((await broker.fetch("GET", "/no/such/path")).status).toBe(404);
 });
 
-check("a visitor without a login gets 401 everywhere", async () => {
+check("a user without a login gets 401 everywhere", async () => {
   const answered = [];
   for (const operation of operations.filter(({ operationId }) => !OF_LOGINS.includes(operationId))) {
     const { status, text } = await call(operation, SECRETS, null);

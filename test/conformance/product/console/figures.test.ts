@@ -1,4 +1,4 @@
-/** Live figures show only what a visitor may describe. */
+/** Live figures show only what a user may describe. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { BrokerList, ClusterOverview } from "../../../../src/console/api/cluster/cluster-schemas.ts";
 import { askUntil } from "../../../support/local-brokers.ts";

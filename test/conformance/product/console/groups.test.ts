@@ -107,7 +107,7 @@ check("the list has all four types, and is searched, filtered, sorted and paged"
   ]);
 });
 
-check("a visitor sees only the groups and the topics that ACLs allow, also in sums and in the trend", async () => {
+check("a user sees only the groups and the topics that ACLs allow, also in sums and in the trend", async () => {
   expect(await get<GroupList>("/groups?sort=lag", "nobody")).toEqual({ items: [], total: 0, isComplete: true, allowed: { create: false } });
   for (const path of ["billing", "missing", "billing/partitions", "billing/history", "live/members", "workers/dead-letters"]) {
     expect(await call("GET", `/groups/${path}`, undefined, "nobody")).toBe("403 group-authorization-failed");

@@ -100,7 +100,7 @@ check("a stranger is refused with the setting's name, and a wrong password is lo
   expect(plain.log()).not.toContain("guess");
 });
 
-check("a password, a token and a client certificate each name the visitor", async () => {
+check("a password, a token and a client certificate each name the user", async () => {
   const { cert, key } = authority.issue("grafana");
   const answers = [
     ask(plain, "GET /session", ROOT),
@@ -163,7 +163,7 @@ check("only records may be larger than 1 MiB", async () => {
   }
 });
 
-check("one visitor has at most 32 event streams, and a drain ends them", async () => {
+check("one user has at most 32 event streams, and a drain ends them", async () => {
   const streams = await Promise.all(Array.from({ length: 32 }, () => ask(secure, "GET /events", ROOT)));
   expect(new Set(streams.map(({ status }) => status))).toEqual(new Set([200]));
   expect(await read(ask(secure, "GET /events", ROOT))).toMatchObject({ status: 429, code: "too-many-requests" });

@@ -94,7 +94,7 @@ check("a search sees the decoded text, in both directions and across pages", asy
   expect(await find("decode=false")).toEqual([]);
 });
 
-check("a visitor decodes only by schemas that it may read", async () => {
+check("a user decodes only by schemas that it may read", async () => {
   await http.post("open", '{"id": 1}', "valueSubject=orders-value");
   expect((await http.read("open", "decode=true")).records[0]?.decodedValue?.json).toContain('"id":1');
   const { records } = await new HttpRecords(broker.weir, basicLogin("reader")).read("open", "decode=true");

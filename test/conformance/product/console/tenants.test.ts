@@ -261,7 +261,7 @@ check("a member reads no metrics", async () => {
   expect([(await read(ADMIN)).status, (await read(MEMBER)).status, (await read(ROOT)).status]).toEqual([403, 403, 200]);
 });
 
-check("the session names the visitor's tenant and those that it administers", async () => {
+check("the session names the user's tenant and those that it administers", async () => {
   const read = (user: string) => broker.must("GET", "/session", undefined, basicLogin(user));
   expect(await read(ADMIN)).toMatchObject({ tenant: "shop", administers: ["shop"] });
   expect(await read(MEMBER)).toMatchObject({ tenant: "shop", administers: [] });

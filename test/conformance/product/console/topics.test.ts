@@ -215,7 +215,7 @@ check("a user sees only the own topics, and cannot tell a hidden topic from a mi
   expect(hidden).toEqual(missing);
 });
 
-check("each change is in the audit log under the visitor's name", async () => {
+check("each change is in the audit log under the user's name", async () => {
   await must("PATCH /topics/shop-carts/settings", { settings: { "retention.ms": "60000" } }, "shop");
   await must("POST /topics/shop-carts/partitions", { total: 2 }, "shop");
   await must("POST /topics/shop-carts/partitions/0/delete-records", { before: "0" }, "shop");
@@ -282,7 +282,7 @@ check("only those who may read a deleted topic's name can see and undelete it, a
   while (!["shop-back (undelete shop-carts)", "shop-back (purge)"].every((deed) => readAudit().includes(deed))) await Bun.sleep(10);
 });
 
-check("a visitor above the quota for partitions is told when to come back", async () => {
+check("a user above the quota for partitions is told when to come back", async () => {
   await must("PUT /access/quotas", { entity: { user: "shop" }, values: { controller_mutation_rate: 0.01 } });
   let answer = await call("POST /topics", { name: "shop-0", partitions: 5 }, "shop");
   // The controller may learn of the quota a moment later.

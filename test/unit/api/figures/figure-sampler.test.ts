@@ -45,7 +45,7 @@ test("a reader that comes before a late timer sees the tick that has ended, once
   expect(sampler.readRecent().rates.get("a")).toEqual([100, 1, 0, 0]);
 });
 
-test("totals are kept for an hour without a visitor, and without internal topics", async () => {
+test("totals are kept for an hour without a user, and without internal topics", async () => {
   const { clock, sampler, flowOf, latencies, step, last } = setUp();
   const flow = flowOf("a");
   flow.countProduced(1000, 10);

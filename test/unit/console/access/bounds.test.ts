@@ -1,4 +1,4 @@
-/** The bounds of bodies, of what visitors hold at once, and of event streams. */
+/** The bounds of bodies, of what users hold at once, and of event streams. */
 import { beforeEach, expect, test } from "bun:test";
 import { Places } from "../../../../src/console/access/places.ts";
 import { readBody } from "../../../../src/console/access/request-body.ts";
@@ -57,7 +57,7 @@ test("half a body is no body", async () => {
   expect(await outcome).toBe("400 body-incomplete");
 });
 
-test("one visitor is refused with 429, and all together with 503", () => {
+test("one user is refused with 429, and all together with 503", () => {
   const places = new Places("things", { each: 2, all: 3 });
   const giveBack = places.take("a", 2);
   expect(() => places.take("a")).toThrow(expect.objectContaining({ status: 429 }));
@@ -97,13 +97,13 @@ test("a quiet stream gets a comment, but never within a line", async () => {
   expect(await next()).toBe(":\n");
 });
 
-test("visitors that wait for a place take turns, and give up after their time", async () => {
+test("users that wait for a place take turns, and give up after their time", async () => {
   const places = new Places("things", { each: 1, all: 1 });
   const served: string[] = [];
   let giveBack = places.take("a");
-  const wait = async (visitor: string): Promise<void> => {
-    giveBack = await places.wait(visitor, clock, 1000);
-    served.push(visitor);
+  const wait = async (user: string): Promise<void> => {
+    giveBack = await places.wait(user, clock, 1000);
+    served.push(user);
   };
   const outcomes = Promise.allSettled(["a", "a", "b"].map(wait));
   for (let turn = 0; turn < 2; turn++) {

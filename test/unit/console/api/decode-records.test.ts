@@ -12,9 +12,9 @@ test.each([
 ] as const)("with a silent %s, a record says why it was not decoded", async (_what, ask, waitMs, reason) => {
   const clock = new ManualClock();
   const services = { clock, registry: { ask }, getSchemaDecoder: () => ({ decode: never }) };
-  const visitor = { principal: "User:a", remoteAddress: "127.0.0.1:1" };
+  const user = { principal: "User:a", remoteAddress: "127.0.0.1:1" };
   const record = { key: Buffer.from("plain"), value: Uint8Array.of(0, 0, 0, 0, 7, 2), headers: [] };
-  const decoded = new RecordDecoding({ services, visitor } as never, "orders").decode([record]);
+  const decoded = new RecordDecoding({ services, user } as never, "orders").decode([record]);
   await settle();
   await clock.advance(waitMs);
   const [parts] = await decoded;

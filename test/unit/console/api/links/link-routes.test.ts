@@ -48,7 +48,7 @@ function serve(answer: LinkAnswer | Error) {
   const api = makeRouter();
   api.use((context, next) => {
     context.set("kafka", kafka as never);
-    context.set("visitor", { principal: "User:a", remoteAddress: "127.0.0.1:1" } as never);
+    context.set("user", { principal: "User:a", remoteAddress: "127.0.0.1:1" } as never);
     context.set("services", { authorizer: { isAllowed: () => false } } as never);
     return next();
   });

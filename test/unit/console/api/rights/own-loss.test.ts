@@ -29,7 +29,7 @@ test("a super user loses nothing", () => {
   expect(lossOf([ALTER], [], { superUser: "User:me" })).toBe("none");
 });
 
-test("a DENY is a loss if it covers the visitor's host and one of the visitor's resources", () => {
+test("a DENY is a loss if it covers the user's host and one of the user's resources", () => {
   const deny = { ...READ, resourceName: "*", permission: Permission.DENY };
   const losses = ["10.0.0.0/8", "192.168.0.0/16"].map((host) => lossOf([READ], [READ, { ...deny, host }]));
   expect(losses).toEqual(["some", "none"]);

@@ -10,7 +10,7 @@ test("a conflict belongs to the setting that the request has, and to no setting 
   expect(findFaultySetting(conflict, ["retention.ms"])).toBeUndefined();
 });
 
-test("a visitor above the quota for mutations is told how long to wait", () => {
+test("a user above the quota for mutations is told how long to wait", () => {
   const throttled = new MutationsThrottled(kafkaTrouble(ErrorCodes.THROTTLING_QUOTA_EXCEEDED, "topic a was not created"), 2_100);
   expect(explain(throttled, {})).toMatchObject({ status: 429, headers: { "retry-after": "3" } });
 });

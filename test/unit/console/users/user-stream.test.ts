@@ -1,17 +1,17 @@
 import { beforeEach, expect, test } from "bun:test";
 import type { TransportConnection } from "../../../../src/base/transport.ts";
-import { VisitStream } from "../../../../src/console/visits/visit-stream.ts";
+import { UserStream } from "../../../../src/console/users/user-stream.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordedEnd } from "../../support/recorded-end.ts";
 
 let clock: ManualClock;
-let opener: VisitStream;
-let server: VisitStream;
+let opener: UserStream;
+let server: UserStream;
 let accepted: (RecordedEnd & { principal: string })[];
 /** What a socket takes of one write. */
 let roomBytes: number;
 
-function wire(from: VisitStream, to: VisitStream): TransportConnection {
+function wire(from: UserStream, to: UserStream): TransportConnection {
   const close = (): void => clock.defer(() => to.ended());
   const write = (bytes: Uint8Array): number => {
     const taken = Uint8Array.from(bytes.subarray(0, roomBytes));
@@ -24,8 +24,8 @@ function wire(from: VisitStream, to: VisitStream): TransportConnection {
 
 beforeEach(() => {
   [clock, accepted, roomBytes] = [new ManualClock(), [], 100_000];
-  opener = new VisitStream(clock);
-  server = new VisitStream(clock, (connection, principal) => {
+  opener = new UserStream(clock);
+  server = new UserStream(clock, (connection, principal) => {
     accepted.push(Object.assign(new RecordedEnd(), { connection, principal }));
     return accepted.at(-1)!;
   });
@@ -33,7 +33,7 @@ beforeEach(() => {
   server.attach(wire(server, opener));
 });
 
-function visit(name: string): RecordedEnd {
+function scope(name: string): RecordedEnd {
   const end = new RecordedEnd();
   end.connection = opener.open({ principal: `User:${name}`, remoteAddress: "10.0.0.9:1", isValid: () => true }, end);
   return end;
@@ -41,7 +41,7 @@ function visit(name: string): RecordedEnd {
 
 test("each connection keeps its principal, its address and its order, however the stream is cut", async () => {
   roomBytes = 1;
-  const [vera, bob] = [visit('vé"ra'), visit("bob")];
+  const [vera, bob] = [scope('vé"ra'), scope("bob")];
   for (const text of ["1", "2"]) for (const end of [vera, bob]) end.say(`${end === vera ? "v" : "b"}${text}`);
   await clock.settle();
   accepted[1]!.say("answer");
@@ -55,7 +55,7 @@ test("each connection keeps its principal, its address and its order, however th
 
 test("large writes arrive whole in both directions", async () => {
   const text = Array.from({ length: 150_000 }, (_, at) => at).join();
-  const end = visit("vera");
+  const end = scope("vera");
   end.say(text);
   await clock.settle();
   accepted[0]!.say(text);
@@ -64,7 +64,7 @@ test("large writes arrive whole in both directions", async () => {
 });
 
 test("a paused connection holds up no other, and gets its data before its end", async () => {
-  const [paused, other] = [visit("a"), visit("b")];
+  const [paused, other] = [scope("a"), scope("b")];
   await clock.settle();
   paused.connection.pause();
   for (const end of accepted) end.say("last");
@@ -77,7 +77,7 @@ test("a paused connection holds up no other, and gets its data before its end", 
 });
 
 test("terminate ends one connection at both brokers", async () => {
-  const [first] = [visit("a"), visit("b")];
+  const [first] = [scope("a"), scope("b")];
   first.say("lost");
   first.connection.terminate();
   await clock.settle();
@@ -85,16 +85,16 @@ test("terminate ends one connection at both brokers", async () => {
 });
 
 test("a lost stream ends its connections, and those that are opened later", async () => {
-  const early = visit("a");
+  const early = scope("a");
   await clock.settle();
   opener.ended();
-  const late = visit("b");
+  const late = scope("b");
   await clock.settle();
   expect([early.events, late.events, ...accepted.map(({ events }) => events)]).toEqual([["ended"], ["ended"], ["ended"]]);
 });
 
 test("a peer that reads nothing loses its stream", async () => {
-  const end = visit("a");
+  const end = scope("a");
   roomBytes = 0;
   for (let count = 0; count <= 4000; count++) end.say("x");
   await clock.settle();
@@ -107,12 +107,12 @@ test.each([
   ["an enormous frame", [255, 255, 255, 255]],
   ["a frame without a header", [0, 0, 0, 1, 1]],
   ["an unknown type", frame(9, 2, "")],
-  ["a visitor that is no JSON", frame(0, 2, "{")],
-  ["a visitor that is no list", frame(0, 2, "null")],
-  ["a visitor without a name", frame(0, 2, "[1,2]")],
+  ["a user that is no JSON", frame(0, 2, "{")],
+  ["a user that is no list", frame(0, 2, "null")],
+  ["a user without a name", frame(0, 2, "[1,2]")],
   ["a number that is in use", frame(0, 1, '["User:root","10.0.0.9:1"]')],
 ])("%s ends the stream, and not the process", async (_, bytes) => {
-  const end = visit("a");
+  const end = scope("a");
   await clock.settle();
   server.data(Uint8Array.from(bytes));
   await clock.settle();

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "bun:test";
-import { openPipe } from "../../../../src/console/visits/memory-pipe.ts";
+import { openPipe } from "../../../../src/console/users/memory-pipe.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordedEnd } from "../../support/recorded-end.ts";
 

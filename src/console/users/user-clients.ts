@@ -1,16 +1,16 @@
 /**
- * Gives an HTTP request a Kafka client that acts as its visitor. The client's connections end at the handlers of this broker or, over a
+ * Gives an HTTP request a Kafka client that acts as its user. The client's connections end at the handlers of this broker or, over a
  * peer stream, of another. So ACLs, quotas, request memory and the audit log exist once, and any broker answers for the whole cluster.
  */
-import { readVisitedNode, visitPlaceOf } from "../../api/visit-endpoint.ts";
+import { readAddressedNode, toHttpUserAddress } from "../../api/http-user-addresses.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { KafkaClient } from "../../client/kafka-client.ts";
 import { type PeerNetwork, unreachable } from "../../peer/peer-network.ts";
+import type { AcceptHttpUser, HttpUser } from "./http-user.ts";
 import { openPipe } from "./memory-pipe.ts";
-import { VisitStream } from "./visit-stream.ts";
-import type { AcceptVisitor, Visitor } from "./visitor.ts";
+import { UserStream } from "./user-stream.ts";
 
 /** In quotas and the audit log. */
 export const CLIENT_ID = "weir-http";
@@ -18,36 +18,36 @@ const CONNECT_MS = 3_000;
 const REQUEST_MS = 15_000;
 const TAKEOVER_MS = 10_000;
 
-export interface VisitsOptions {
+export interface UserClientsOptions {
   readonly nodeId: number;
   readonly version: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly peers: Pick<PeerNetwork, "openStream">;
-  readonly accept: AcceptVisitor;
+  readonly accept: AcceptHttpUser;
 }
 
-export class Visits {
-  readonly #options: VisitsOptions;
-  readonly #streams = new Map<number, { readonly stream: VisitStream; readonly opened: Promise<void> }>();
+export class UserClients {
+  readonly #options: UserClientsOptions;
+  readonly #streams = new Map<number, { readonly stream: UserStream; readonly opened: Promise<void> }>();
 
-  constructor(options: VisitsOptions) {
+  constructor(options: UserClientsOptions) {
     this.#options = options;
   }
 
   /** The caller closes the client. It connects at its first request, and no more once `signal` is aborted. */
-  openClient(visitor: Visitor, signal: AbortSignal): KafkaClient {
+  openClient(user: HttpUser, signal: AbortSignal): KafkaClient {
     const { nodeId, version, clock, random } = this.#options;
     return new KafkaClient({
       transport: {
         connect: async (host, _port, events) => {
           signal.throwIfAborted();
-          return await this.#connect(readVisitedNode(host), visitor, events);
+          return await this.#connect(readAddressedNode(host), user, events);
         },
       },
       clock,
       random,
-      bootstrap: [visitPlaceOf(nodeId)],
+      bootstrap: [toHttpUserAddress(nodeId)],
       clientId: CLIENT_ID,
       softwareVersion: version,
       connectTimeoutMs: CONNECT_MS,
@@ -60,19 +60,19 @@ export class Visits {
     });
   }
 
-  async #connect(nodeId: number, visitor: Visitor, events: ConnectionEvents): Promise<TransportConnection> {
+  async #connect(nodeId: number, user: HttpUser, events: ConnectionEvents): Promise<TransportConnection> {
     const { clock, accept, nodeId: ownId } = this.#options;
     if (nodeId === ownId)
-      return openPipe(clock, visitor.remoteAddress, events, (connection) => accept(connection, visitor.principal, visitor.groups));
+      return openPipe(clock, user.remoteAddress, events, (connection) => accept(connection, user.principal, user.groups));
     if (this.#streams.get(nodeId)?.stream.isClosed !== false) this.#openStream(nodeId);
     const { stream, opened } = this.#streams.get(nodeId)!;
     await opened;
     if (stream.isClosed) throw unreachable(nodeId, "the connection was closed");
-    return stream.open(visitor, events);
+    return stream.open(user, events);
   }
 
   #openStream(nodeId: number): void {
-    const stream = new VisitStream(this.#options.clock);
+    const stream = new UserStream(this.#options.clock);
     const opened = this.#options.peers.openStream(nodeId, stream).then(
       (connection) => stream.attach(connection),
       (error: unknown) => {

@@ -1,12 +1,12 @@
-/** Who calls the HTTP API. The handlers of Kafka's requests treat a visitor as a client with this principal, address and groups. */
+/** Who calls the HTTP API. The handlers of Kafka's requests treat a user as a client with this principal, address and groups. */
 import { hostOf } from "../../base/ip-address.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { Who } from "../../security/authorizer.ts";
 
 /** "V". The streams of relays and of WAL copies begin with other bytes. */
-export const VISIT_STREAM_BYTE = 0x56;
+export const USER_STREAM_BYTE = 0x56;
 
-export interface Visitor {
+export interface HttpUser {
   /** "User:alice", or "User:ANONYMOUS" where the console is open. */
   readonly principal: string;
   readonly groups?: Who["groups"];
@@ -17,7 +17,7 @@ export interface Visitor {
 }
 
 /** For questions to the authorizer. */
-export const toWho = ({ principal, groups, remoteAddress }: Visitor): Who => ({ principal, groups, host: hostOf(remoteAddress) });
+export const toWho = ({ principal, groups, remoteAddress }: HttpUser): Who => ({ principal, groups, host: hostOf(remoteAddress) });
 
 /** Serves Kafka's protocol to `principal`, who has logged in elsewhere. */
-export type AcceptVisitor = (connection: TransportConnection, principal: string, groups: Who["groups"]) => ConnectionEvents;
+export type AcceptHttpUser = (connection: TransportConnection, principal: string, groups: Who["groups"]) => ConnectionEvents;

@@ -3,11 +3,11 @@
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { AclResource, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
-import { toWho } from "../../visits/visitor.ts";
+import { toWho } from "../../users/http-user.ts";
 import type { ApiEnv } from "../api-router.ts";
 
 /** The handlers check all rights. They are asked here first, so that a page does not fill the audit log with refusals. */
-export interface GroupVisit {
+export interface GroupScope {
   readonly kafka: KafkaClient;
   readonly services: ConsoleServices;
   mayDescribeGroup(groupId: string): boolean;
@@ -15,8 +15,8 @@ export interface GroupVisit {
   mayReadTopic(topic: string): boolean;
 }
 
-export function toGroupVisit({ kafka, services, visitor }: Pick<ApiEnv["Variables"], "kafka" | "services" | "visitor">): GroupVisit {
-  const who = toWho(visitor);
+export function toGroupScope({ kafka, services, user }: Pick<ApiEnv["Variables"], "kafka" | "services" | "user">): GroupScope {
+  const who = toWho(user);
   const may = (operation: Operation, type: AclResource) => (name: string) =>
     services.authorizer.isAllowed(who, operation, type, name, true);
   return {

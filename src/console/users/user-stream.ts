@@ -1,5 +1,5 @@
 /**
- * The connections of visitors to another broker, on one peer stream. The broker that has the HTTP request opens it with VISIT_STREAM_BYTE.
+ * The connections of users to another broker, on one peer stream. The broker that has the HTTP request opens it with USER_STREAM_BYTE.
  * It has checked the login, and the other broker checks the rights. Each frame is:
  *
  *   4  length of the rest, big-endian
@@ -10,8 +10,8 @@
 import type { Clock } from "../../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { type FramedProtocol, FramedStream } from "../../peer/framed-stream.ts";
+import { type AcceptHttpUser, type HttpUser, USER_STREAM_BYTE } from "./http-user.ts";
 import { openPipe } from "./memory-pipe.ts";
-import { type AcceptVisitor, VISIT_STREAM_BYTE, type Visitor } from "./visitor.ts";
 
 const OPEN = 0;
 const DATA = 1;
@@ -22,12 +22,12 @@ const DATA_BYTES_MAX = 256 * 1024;
 const WAITING_FRAMES_MAX = 4_000;
 const NOTHING = new Uint8Array();
 
-type VisitMessage =
-  | ({ readonly type: typeof OPEN; readonly number: number } & Omit<Visitor, "isValid">)
+type UserStreamMessage =
+  | ({ readonly type: typeof OPEN; readonly number: number } & Omit<HttpUser, "isValid">)
   | { readonly type: typeof DATA | typeof END; readonly number: number; readonly bytes: Uint8Array };
 
-const PROTOCOL: FramedProtocol<VisitMessage> = {
-  firstByte: VISIT_STREAM_BYTE,
+const PROTOCOL: FramedProtocol<UserStreamMessage> = {
+  firstByte: USER_STREAM_BYTE,
   maxFrameBytes: HEADER_BYTES + DATA_BYTES_MAX,
   isOverfull: ({ waitingFrames }) => waitingFrames > WAITING_FRAMES_MAX,
   decode(bytes) {
@@ -36,27 +36,27 @@ const PROTOCOL: FramedProtocol<VisitMessage> = {
     if (type === DATA || type === END) return { type, number, bytes: frame.subarray(HEADER_BYTES) };
     if (type !== OPEN) throw new RangeError(`a frame of type ${type}`);
     const [principal, remoteAddress, groups]: unknown[] = JSON.parse(frame.toString("utf8", HEADER_BYTES));
-    if (typeof principal !== "string" || typeof remoteAddress !== "string") throw new TypeError("a visitor has no name");
-    if (groups !== undefined && !Array.isArray(groups)) throw new TypeError("the groups of a visitor are not a list");
+    if (typeof principal !== "string" || typeof remoteAddress !== "string") throw new TypeError("a user has no name");
+    if (groups !== undefined && !Array.isArray(groups)) throw new TypeError("the groups of a user are not a list");
     return { type, number, principal, remoteAddress, groups: groups?.map(String) };
   },
 };
 
-export class VisitStream extends FramedStream<VisitMessage> {
+export class UserStream extends FramedStream<UserStreamMessage> {
   readonly #clock: Clock;
-  readonly #accept: AcceptVisitor | undefined;
+  readonly #accept: AcceptHttpUser | undefined;
   /** This stream's end of each connection's pipe. */
   readonly #pipes = new Map<number, TransportConnection>();
   #lastNumber = 0;
 
   /** `accept` receives the new connections. The end that opens the stream and its connections has none. */
-  constructor(clock: Clock, accept?: AcceptVisitor) {
+  constructor(clock: Clock, accept?: AcceptHttpUser) {
     super(PROTOCOL, { message: (message) => this.#receive(message), closed: () => this.#endPipes() }, accept ? "accepting" : "opening");
     this.#clock = clock;
     this.#accept = accept;
   }
 
-  open({ principal, remoteAddress, groups }: Visitor, events: ConnectionEvents): TransportConnection {
+  open({ principal, remoteAddress, groups }: HttpUser, events: ConnectionEvents): TransportConnection {
     this.#lastNumber = (this.#lastNumber + 1) >>> 0;
     const number = this.#lastNumber;
     this.#send(OPEN, number, Buffer.from(JSON.stringify([principal, remoteAddress, ...(groups === undefined ? [] : [groups])])));
@@ -72,7 +72,7 @@ export class VisitStream extends FramedStream<VisitMessage> {
     this.#pipes.clear();
   }
 
-  #receive(message: VisitMessage): void {
+  #receive(message: UserStreamMessage): void {
     const { number } = message;
     const accept = this.#accept;
     if (message.type === DATA) this.#pipes.get(number)?.write(message.bytes);

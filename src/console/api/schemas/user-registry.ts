@@ -1,27 +1,27 @@
-/** The schema registry as a visitor may see it. */
+/** The schema registry as a user may see it. */
 
 import type { AskRegistry } from "../../../client/registry/registry-client.ts";
 import { type Action, RegistryRights } from "../../../registry/registry-rights.ts";
 import { TenantSubjects } from "../../../registry/tenant-subjects.ts";
-import { toWho } from "../../visits/visitor.ts";
+import { toWho } from "../../users/http-user.ts";
 import type { ApiEnv } from "../api-router.ts";
 
-export type Visit = Pick<ApiEnv["Variables"], "services" | "visitor">;
+export type Scope = Pick<ApiEnv["Variables"], "services" | "user">;
 
 /** For what a page offers. The registry checks each request itself. */
-export function makeRights({ services, visitor }: Visit) {
-  const names = new TenantSubjects(services.metadata.image, toWho(visitor), true);
-  const rights = new RegistryRights(services.authorizer, toWho(visitor), names);
+export function makeRights({ services, user }: Scope) {
+  const names = new TenantSubjects(services.metadata.image, toWho(user), true);
+  const rights = new RegistryRights(services.authorizer, toWho(user), names);
   return {
     may: (action: Action, subject: string): boolean => rights.may(action, names.read(subject)),
     administersContext: (): boolean => rights.administers(names.read("")),
-    /** Undefined: the subject has no topic that the visitor may know of. */
+    /** Undefined: the subject has no topic that the user may know of. */
     findTopic: (subject: string): string | undefined =>
       names.isOutside(names.read(subject)) ? undefined : services.metadata.image.getTopic(names.toResourceName(names.read(subject)))?.name,
   };
 }
 
-export function askAsVisitor(visit: Visit): AskRegistry {
-  const caller = toWho(visit.visitor);
-  return (request) => visit.services.registry.ask({ ...request, hasStoredNames: true }, caller);
+export function askAsUser(scope: Scope): AskRegistry {
+  const caller = toWho(scope.user);
+  return (request) => scope.services.registry.ask({ ...request, hasStoredNames: true }, caller);
 }

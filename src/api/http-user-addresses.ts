@@ -1,0 +1,18 @@
+/** Users of the HTTP API reach brokers by node id, not through a listener. These are the addresses that their answers contain. */
+
+/** The names of configured listeners are in upper case. */
+export const HTTP_USER_LISTENER = "http";
+const HOST_PREFIX = "broker-";
+
+export function toHttpUserAddress(nodeId: number): { readonly host: string; readonly port: number } {
+  return { host: `${HOST_PREFIX}${nodeId}`, port: 0 };
+}
+
+export function readAddressedNode(host: string): number {
+  return Number(host.slice(HOST_PREFIX.length));
+}
+
+/** These addresses mean nothing to a user. */
+export function nameAddressedBrokers(message: string): string {
+  return message.replace(/\bbroker-(\d+):0\b/g, "broker $1");
+}
