@@ -2,7 +2,6 @@
 
 import { auditHandlers } from "./audit.ts";
 import { fenceHandlers } from "./fencing/answer-rules.ts";
-import { declareTenantMetrics } from "./figures/tenant-metrics.ts";
 import type { ApiHandler } from "./handler.ts";
 import { ProduceHandler } from "./handlers/00-produce.ts";
 import { FetchHandler } from "./handlers/01-fetch.ts";
@@ -88,6 +87,7 @@ import { RelayedProduce } from "./relay/relayed-produce.ts";
 import { timeHandlers } from "./request-time.ts";
 import { guardHandlers } from "./rights.ts";
 import type { ApiServices } from "./services.ts";
+import { declareTenantMetrics } from "./stats/tenant-metrics.ts";
 import { addShortNames } from "./tenants/short-names.ts";
 
 export function createApiHandlers(services: ApiServices): readonly ApiHandler[] {

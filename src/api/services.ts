@@ -37,7 +37,7 @@ import type { TransactionCoordinator } from "../transaction/transaction-coordina
 import type { ClientZones } from "../zones/client-zones.ts";
 import type { Relay } from "../zones/relay.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
-import type { FigureSources } from "./figures/figure-sources.ts";
+import type { StatsSources } from "./stats/stats-sources.ts";
 
 /** How a broker finds out that it was taken over. `fencing/answer-rules.ts` says which answers need what. */
 export interface Fencing {
@@ -74,8 +74,8 @@ export interface ApiServices {
   readonly tokens: TokenStore;
   /** Absent: clients are not asked for their metrics. */
   readonly clientMetrics?: ClientMetrics;
-  /** Absent: the broker reports no live figures. */
-  readonly figures?: FigureSources | undefined;
+  /** Absent: the broker reports no live stats. */
+  readonly stats?: StatsSources | undefined;
   /** Absent: the broker reports no lag in time. */
   readonly lag?: LagSources | undefined;
   /** What of each partition lies in the object store. */

@@ -71,7 +71,7 @@ export function wireBalance({ config, world, metadata, peers, owned, traffic, se
     bandwidth: world.bandwidth,
     getWalKind: () => `${config.wal.kind} ${wal.sides?.listed.side.listing.place.kind ?? "alone"}`,
     isUploadFailing: () => storage.storeTrouble !== undefined,
-    isStoreTroubled: () => load.figures?.isStoreTroubled ?? false,
+    isStoreTroubled: () => load.stats?.isStoreTroubled ?? false,
     processor,
     clock,
     logger,

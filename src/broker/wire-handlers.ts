@@ -1,9 +1,9 @@
 /** Constructs the handlers of Kafka's requests from the parts that the other `wire-` files return. */
 
-import type { FigureSources } from "../api/figures/figure-sources.ts";
 import type { ApiHandler } from "../api/handler.ts";
 import { createApiHandlers } from "../api/served-apis.ts";
 import type { LagSources } from "../api/services.ts";
+import type { StatsSources } from "../api/stats/stats-sources.ts";
 import { readClientMetricsSubscription } from "../config/client-metrics-settings.ts";
 import type { LinkServices } from "../link/link-services.ts";
 import type { FetchWaiters } from "../partition/fetch-waiters.ts";
@@ -25,7 +25,7 @@ export interface HandlerInputs extends ServingParts {
   readonly registry: RegistryPort;
   readonly waiters: FetchWaiters;
   readonly relay: Relay | undefined;
-  readonly figures: FigureSources | undefined;
+  readonly stats: StatsSources | undefined;
   readonly lag: LagSources | undefined;
   readonly links: LinkServices;
   readonly tables: TablePorts;
@@ -55,7 +55,7 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     clientZones: inputs.traffic.clientZones,
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,
-    figures: inputs.figures,
+    stats: inputs.stats,
     lag: inputs.lag,
     registry: inputs.registry,
     startChecker: (listener) => world.startChecker(listener),

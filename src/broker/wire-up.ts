@@ -56,7 +56,6 @@ import { chooseFirstSide, wireSides } from "./wal/wire-sides.ts";
 import { type Membership, wireCluster, wireMembership } from "./wire-cluster.ts";
 import { wireConsole } from "./wire-console.ts";
 import { wireCoordinators, wireRegistry } from "./wire-coordinators.ts";
-import { wireFigures } from "./wire-figures.ts";
 import { wireHandlers } from "./wire-handlers.ts";
 import { type HttpHandlers, type HttpStatus, makeHttpAuthenticator, startHttp } from "./wire-http.ts";
 import { wireLag } from "./wire-lag.ts";
@@ -64,6 +63,7 @@ import { wireMaintenance } from "./wire-maintenance.ts";
 import { wireRelay } from "./wire-relay.ts";
 import { type Logins, wireLogins, wireSecurity } from "./wire-security.ts";
 import { followConfigs, makeServer, withRealPorts } from "./wire-server.ts";
+import { wireStats } from "./wire-stats.ts";
 import type { World } from "./world.ts";
 
 export { Broker } from "./broker.ts";
@@ -280,10 +280,10 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   services.add("ended", relay?.zoneStores);
   const lag = wireLag(parts, coordinators, cluster);
   services.add("begun", lag?.sampler);
-  const figures = wireFigures(parts, cluster, status, coordinators.groups, lag);
-  services.add("handed-over", figures?.sampler);
+  const stats = wireStats(parts, cluster, status, coordinators.groups, lag);
+  services.add("handed-over", stats?.sampler);
   const links = wireLinks({ ...parts, cluster, security, coordinators, registry, waiters, tables }, services);
-  const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, figures, lag, links, tables });
+  const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, stats, lag, links, tables });
   metadata.onChange(() => {
     // A failed write of the header shows in the WAL's own state. The next change notes a newer slot.
     owned.wal.noteMetadataSlot(metadata.image.slot, hashText(metadata.image.hash)).catch(() => {});

@@ -441,7 +441,7 @@ export const WEIR_SETTINGS = [
     "broker.capacity",
     "size",
     null,
-    "The work in bytes a second that this broker can do. The balancer and the figures for autoscalers compare its work with it. The default is 250000000 for each core, and at most 500000000. It does not consider the network. Set at most a third of the bandwidth that the machine sustains.",
+    "The work in bytes a second that this broker can do. The balancer and the stats for autoscalers compare its work with it. The default is 250000000 for each core, and at most 500000000. It does not consider the network. Set at most a third of the bandwidth that the machine sustains.",
     { min: 100_000 },
   ),
   ours("balance.pin.ms", "long", "86400000", "How long the balancer leaves a partition where an operator has moved it.", {

@@ -56,7 +56,7 @@ export class StoreUsage {
   walWrites = 0;
   sentBytes = 0;
   receivedBytes = 0;
-  /** By zone. The other figures leave these buckets out. */
+  /** By zone. The other stats leave these buckets out. */
   readonly zoneBuckets = new Map<string, StoreUsage>();
   /** Of uploaded segment objects: their size, and that of the record batches in them. */
   objectBytes = 0;

@@ -42,7 +42,7 @@ export interface BalanceReport<Partition = NamedPartition> {
   readonly mode: "load" | "joins" | "off";
   readonly meanUse: number;
   readonly patienceMs: number;
-  /** The figures for autoscalers. Null: reports are missing. */
+  /** The stats for autoscalers. Null: reports are missing. */
   readonly clusterUse: number | null;
   readonly brokersWanted: number | null;
   readonly brokers: readonly BrokerBalance[];

@@ -11,13 +11,12 @@
 import { heapStats } from "bun:jsc";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { FigureSampler } from "../../src/api/figures/figure-sampler.ts";
-import { LagHistory } from "../../src/api/figures/lag-history.ts";
-import { OwnershipLog } from "../../src/api/figures/ownership-log.ts";
-import type { History, LagHistory as LagColumns } from "../../src/console/api/figures/figure-schemas.ts";
+import { LagHistory } from "../../src/api/stats/lag-history.ts";
+import { OwnershipLog } from "../../src/api/stats/ownership-log.ts";
+import { StatsSampler } from "../../src/api/stats/stats-sampler.ts";
+import type { History, LagHistory as LagColumns } from "../../src/console/api/stats/stats-schemas.ts";
 import { LagSampler, type LagSamplerOptions } from "../../src/group/lag/lag-sampler.ts";
 import { Flow, Flows } from "../../src/partition/flows.ts";
-import { DAY_STEPS, STEP_MS } from "../../src/protocol/figure-report.ts";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../src/protocol/messages/create-topics.ts";
 import {
   newOffsetCommitRequest,
@@ -26,6 +25,7 @@ import {
   offsetCommitApi,
 } from "../../src/protocol/messages/offset-commit.ts";
 import { produceApi } from "../../src/protocol/messages/produce.ts";
+import { DAY_STEPS, STEP_MS } from "../../src/protocol/stats-report.ts";
 import { commitRaw } from "../support/group-scenes.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { produceRequest, produceVersion } from "../support/raw-client.ts";
@@ -165,7 +165,7 @@ async function measureMemory(): Promise<void> {
   const partitions = topics.map((topicId) => new Flow(topicId, flows));
   const before = await readKeptBytes();
 
-  const sampler = new FigureSampler({ clock, onBug, flows, getTopic, latencyBuckets: 0, countLatencies: () => [] });
+  const sampler = new StatsSampler({ clock, onBug, flows, getTopic, latencyBuckets: 0, countLatencies: () => [] });
   const gained = topics.map((topicId) => ({ topicId, partition: 0 }));
   const ownershipLog = new OwnershipLog({
     ...options,

@@ -5,19 +5,19 @@ import { BROKERS_SERVICE } from "./broker-report.ts";
 import { COSTS_SERVICE } from "./cost-report.ts";
 import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
 import { EVENTS_SERVICE } from "./event-report.ts";
-import { FIGURES_SERVICE } from "./figure-report.ts";
 import { FORMAT_SERVICE } from "./format-report.ts";
 import { GROUP_LAG_SERVICE, LAG_FINDINGS_SERVICE, OPEN_TRANSACTIONS_SERVICE, TRANSACTION_OUTCOME_SERVICE } from "./lag-report.ts";
 import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnService } from "./own-service.ts";
 import { REGISTRY_SERVICE } from "./registry-request.ts";
+import { STATS_SERVICE } from "./stats-report.ts";
 import { DROP_TABLE_SERVICE, RESUME_TABLE_SERVICE, TABLES_SERVICE } from "./table-request.ts";
 import { TENANT_COSTS_SERVICE } from "./tenant-costs.ts";
 import { TENANT_SERVICE } from "./tenant-request.ts";
 
 export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   REGISTRY_SERVICE,
-  FIGURES_SERVICE,
+  STATS_SERVICE,
   BROKERS_SERVICE,
   COSTS_SERVICE,
   BALANCE_SERVICE,

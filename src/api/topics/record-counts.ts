@@ -1,5 +1,5 @@
 /**
- * Counts the records of clients at their owner, with one call for each direction. The balancer, the console's figures and the costs of
+ * Counts the records of clients at their owner, with one call for each direction. The balancer, the console's stats and the costs of
  * zones all take their numbers from here. Only the work and the flow of an append are counted by `PartitionLog.append`, because
  * coordinators append too.
  */

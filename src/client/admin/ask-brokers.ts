@@ -1,16 +1,16 @@
-/** Asks all brokers for their figures at once. One that does not answer in time is named, and holds up nothing. */
+/** Asks all brokers for their stats at once. One that does not answer in time is named, and holds up nothing. */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import { FIGURES_CALL, type FigureQuestion, type FigureReport } from "../../protocol/figure-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { STATS_CALL, type StatsReport, type StatsRequest } from "../../protocol/stats-report.ts";
 import type { ClientConnection } from "../client-connection.ts";
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 
 const ANSWER_WITHIN_MS = 1_500;
 const NO_ANSWER = "it does not answer, or runs an earlier release";
-const NO_FIGURES = "it runs an earlier release";
+const NO_STATS = "it runs an earlier release";
 
 export interface MissingBroker {
   readonly id: number;
@@ -19,9 +19,9 @@ export interface MissingBroker {
 
 export interface BrokerAnswers {
   /** Of the broker that was asked first. Only it has a survey. */
-  readonly home: FigureReport;
+  readonly home: StatsReport;
   /** By node id, with `home`. */
-  readonly reports: ReadonlyMap<number, FigureReport>;
+  readonly reports: ReadonlyMap<number, StatsReport>;
   readonly missing: MissingBroker[];
 }
 
@@ -31,21 +31,21 @@ export function tryInTime<Result>(clock: Clock, work: Promise<Result>): Promise<
 }
 
 /** `findHome`: the node id at the host that answers first. */
-export async function askBrokers(kafka: KafkaClient, question: FigureQuestion, findHome: (host: string) => number): Promise<BrokerAnswers> {
+export async function askBrokers(kafka: KafkaClient, question: StatsRequest, findHome: (host: string) => number): Promise<BrokerAnswers> {
   const { clock } = kafka.options;
-  const ask = async (connection: ClientConnection, asked: FigureQuestion) => {
+  const ask = async (connection: ClientConnection, asked: StatsRequest) => {
     const answer = await connection.request(
       describeClusterApi,
-      newDescribeClusterRequest({ unknownTaggedFields: FIGURES_CALL.question.write(asked) }),
+      newDescribeClusterRequest({ unknownTaggedFields: STATS_CALL.question.write(asked) }),
     );
-    expectNone(answer.errorCode, "the figures cannot be read", answer.errorMessage);
+    expectNone(answer.errorCode, "the stats cannot be read", answer.errorMessage);
     return answer;
   };
   const connection = await kafka.any();
   const homeId = findHome(connection.place.host);
   const first = await ask(connection, question);
-  const home = FIGURES_CALL.answer.read(first);
-  if (home === undefined) throw new Trouble({ code: "no-figures", message: `broker ${homeId} reports no figures`, retryable: true });
+  const home = STATS_CALL.answer.read(first);
+  if (home === undefined) throw new Trouble({ code: "no-figures", message: `broker ${homeId} reports no stats`, retryable: true });
   if (first.throttleTimeMs > 0) await clock.sleep(first.throttleTimeMs);
   const otherIds = first.brokers.map(({ brokerId }) => brokerId).filter((id) => id !== homeId);
   const askOther = async (id: number) => ask(await kafka.broker(id), { ...question, isSurveyed: false });
@@ -54,8 +54,8 @@ export async function askBrokers(kafka: KafkaClient, question: FigureQuestion, f
   const missing: MissingBroker[] = [];
   for (const [at, id] of otherIds.entries()) {
     const answer = answers[at];
-    const report = answer && FIGURES_CALL.answer.read(answer);
-    if (report === undefined) missing.push({ id, reason: answer === undefined ? NO_ANSWER : NO_FIGURES });
+    const report = answer && STATS_CALL.answer.read(answer);
+    if (report === undefined) missing.push({ id, reason: answer === undefined ? NO_ANSWER : NO_STATS });
     else reports.set(id, report);
   }
   return { home, reports, missing };

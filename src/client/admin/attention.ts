@@ -1,6 +1,6 @@
 /** Says what in a cluster needs an operator, and so how healthy it is. The Overview and `weir cluster` show the result. Pure. */
 import { type BrokerReportFields, type FailureReport, MIRROR_WARNING } from "../../protocol/broker-report.ts";
-import type { VitalFields } from "../../protocol/figure-report.ts";
+import type { VitalFields } from "../../protocol/stats-report.ts";
 
 export interface Attention {
   /** An error makes the cluster unhealthy, and a warning makes it degraded. */
@@ -104,7 +104,7 @@ function judgeBrokers(
     judgeBroker(isWarnedOf ? { ...broker, degraded: null } : broker, note);
     judgeVitals(broker.id, vitals, note);
     const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
-    if (reason !== undefined) note("info", "figures-partial", `The figures lack broker ${broker.id}: ${reason}.`);
+    if (reason !== undefined) note("info", "figures-partial", `The stats lack broker ${broker.id}: ${reason}.`);
   }
   if (cluster.oldFormat !== undefined) {
     const remedy = `When no broker needs to go back to an earlier release, run: ${cluster.oldFormat.upgradeCommand}`;

@@ -6,7 +6,7 @@ import { Trouble } from "../../base/trouble.ts";
 import type { TopicSetting } from "../../config/topic-setting.ts";
 import { convertSynonymValue, getSynonymName, getTopicSetting } from "../../config/topic-settings.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
-import { FIGURES_CALL } from "../../protocol/figure-report.ts";
+import { STATS_CALL } from "../../protocol/stats-report.ts";
 import { byLeader, EARLIEST, LATEST, readOffsets } from "../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
@@ -144,9 +144,9 @@ async function countLoss(client: KafkaClient, topic: TopicInfo, rules: Rules): P
   return { deleted: BigInt(total - staying), compacted: BigInt(rules.isCompacted ? staying : 0), total: BigInt(total) };
 }
 
-/** With the records that are only in WALs, which DescribeLogDirs leaves out. Undefined: a broker reports no figures. */
+/** With the records that are only in WALs, which DescribeLogDirs leaves out. Undefined: a broker reports no stats. */
 async function readStoredBytes(client: KafkaClient, topic: TopicInfo): Promise<number | undefined> {
-  const ask = async (nodeId: number) => (await askBroker(await client.broker(nodeId), FIGURES_CALL, { topics: [topic.name] }))?.topics[0];
+  const ask = async (nodeId: number) => (await askBroker(await client.broker(nodeId), STATS_CALL, { topics: [topic.name] }))?.topics[0];
   const rows = await Promise.all([...byLeader(topic).keys()].map(ask));
   if (rows.includes(undefined)) return undefined;
   return rows.reduce((sum, row) => sum + row!.tailBytes, rows[0]?.uploadedBytes ?? 0);

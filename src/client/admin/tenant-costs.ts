@@ -12,7 +12,7 @@ export interface Bill {
   readonly dollarsPerMonth: { readonly requests: number; readonly storage: number; readonly total: number };
 }
 
-/** Its own figures are the sums of `tenants`. */
+/** Its own stats are the sums of `tenants`. */
 export interface TenantCosts extends Bill {
   /** Of the broker that started last. */
   readonly elapsedSeconds: number;

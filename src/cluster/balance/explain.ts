@@ -6,7 +6,7 @@ import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { Hold as AnyHold, BalanceReport, BrokerBalance } from "../../protocol/balance-report.ts";
 import type { StreamId } from "../../storage/types.ts";
-import type { ClusterFigures } from "../load/load-report.ts";
+import type { ClusterStats } from "../load/load-report.ts";
 import type { Exile } from "./home-zones.ts";
 import { isWorthMoving, type Patience } from "./patience.ts";
 import type { Obstacle } from "./plan-load.ts";
@@ -21,7 +21,7 @@ export type Hold = AnyHold<StreamId>;
 export function describeLoads(
   image: ClusterImage,
   surveyed: readonly Surveyed[],
-  { scaling }: ClusterFigures,
+  { scaling }: ClusterStats,
 ): Omit<BalanceReport<StreamId>, "planner" | "patienceMs"> {
   const describe = (broker: BrokerState): BrokerBalance => {
     const report = surveyed.find(({ nodeId }) => nodeId === broker.nodeId);

@@ -23,7 +23,7 @@ export interface PlannerOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "mark">;
   readonly peers: Pick<PeerNetwork, "getState">;
   readonly brokers: Pick<AnyBroker, "ask" | "handle">;
-  readonly load: Pick<ClusterLoad, "figures" | "note">;
+  readonly load: Pick<ClusterLoad, "stats" | "note">;
   readonly balancer: Balancer;
   /** `scaling.window.ms` */
   readonly windowMs: number;
@@ -55,7 +55,7 @@ export class Planner {
       if (survey === undefined) return null;
       const explanation = isExplained ? await balancer.explain(survey.list()) : {};
       return {
-        ...describeLoads(options.metadata.image, survey.list(), survey.figures),
+        ...describeLoads(options.metadata.image, survey.list(), survey.stats),
         ...balancer.settings,
         ...explanation,
         planner: options.nodeId,
@@ -105,9 +105,9 @@ export class Planner {
     const { metadata, peers, load, balancer, nodeId } = this.#options;
     const isPlanner = !this.#tasks.isClosed && findPlanner(metadata.image, peers, nodeId) === nodeId;
     if (isPlanner && this.#survey === undefined) balancer.begin();
-    this.#survey = isPlanner ? (this.#survey ?? new Survey(this.#options, load.figures)) : undefined;
+    this.#survey = isPlanner ? (this.#survey ?? new Survey(this.#options, load.stats)) : undefined;
     await this.#survey?.run();
-    if (this.#survey !== undefined) load.note(this.#survey.figures);
+    if (this.#survey !== undefined) load.note(this.#survey.stats);
     return this.#survey;
   }
 

@@ -1,11 +1,11 @@
-/** The planner's question to all brokers. It carries the figures of the answers before, so that every broker can export them. */
+/** The planner's question to all brokers. It carries the stats of the answers before, so that every broker can export them. */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { AnyBroker } from "../load/any-broker.ts";
-import { type ClusterFigures, FRESH_MS, type LoadReport, SURVEY } from "../load/load-report.ts";
+import { type ClusterStats, FRESH_MS, type LoadReport, SURVEY } from "../load/load-report.ts";
 import { Scaling } from "../load/scaling.ts";
 import { knowsBalancer } from "./election.ts";
 import { assumeSharedLimit } from "./shared-limit.ts";
@@ -29,17 +29,17 @@ export class Survey {
   readonly #options: SurveyOptions;
   readonly #scaling: Scaling;
   readonly #reports = new Map<number, { readonly report: LoadReport; readonly brokerEpoch: number; readonly atMs: number }>();
-  #figures: ClusterFigures;
+  #stats: ClusterStats;
 
-  /** `inherited`: the last figures of the former planner. */
-  constructor(options: SurveyOptions, inherited: ClusterFigures | undefined) {
+  /** `inherited`: the last stats of the former planner. */
+  constructor(options: SurveyOptions, inherited: ClusterStats | undefined) {
     this.#options = options;
     this.#scaling = new Scaling(options.windowMs, inherited?.scaling);
-    this.#figures = inherited ?? { loads: [], isStoreTroubled: false };
+    this.#stats = inherited ?? { loads: [], isStoreTroubled: false };
   }
 
-  get figures(): ClusterFigures {
-    return this.#figures;
+  get stats(): ClusterStats {
+    return this.#stats;
   }
 
   async run(): Promise<void> {
@@ -47,12 +47,12 @@ export class Survey {
     const asked = listServing<BrokerState>(metadata.image).filter(({ nodeId }) => knowsBalancer(metadata.image, nodeId));
     const atMs = clock.monotonicMs();
     const ask = async ({ nodeId, brokerEpoch }: BrokerState): Promise<void> => {
-      const report = await brokers.ask(nodeId, SURVEY, this.#figures, ANSWER_WITHIN_MS);
+      const report = await brokers.ask(nodeId, SURVEY, this.#stats, ANSWER_WITHIN_MS);
       if (report) this.#reports.set(nodeId, { report, brokerEpoch, atMs });
     };
     await Promise.all(asked.map(ask));
     for (const [nodeId, kept] of this.#reports) if (atMs - kept.atMs > FRESH_MS) this.#reports.delete(nodeId);
-    this.#figures = this.#conclude();
+    this.#stats = this.#conclude();
   }
 
   /** The serving brokers with a recent report. A dead one would look empty, and attract every move. */
@@ -74,7 +74,7 @@ export class Survey {
     });
   }
 
-  #conclude(): ClusterFigures {
+  #conclude(): ClusterStats {
     const { metadata, clock } = this.#options;
     const { image } = metadata;
     const surveyed = this.list();

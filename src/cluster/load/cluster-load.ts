@@ -1,11 +1,11 @@
-/** What this broker last heard from the planner, and the metrics for autoscalers. Old figures are absent, never 0. */
+/** What this broker last heard from the planner, and the metrics for autoscalers. Old stats are absent, never 0. */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Loads } from "../../controller/placement/placement.ts";
 import { isFaulty, isLeaving } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
-import { type ClusterFigures, FRESH_MS, type ScalingFigures } from "./load-report.ts";
+import { type ClusterStats, FRESH_MS, type ScalingStats } from "./load-report.ts";
 
 export interface ClusterLoadOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
@@ -18,7 +18,7 @@ const PLACEMENT_MS = 30_000;
 
 export class ClusterLoad {
   readonly #options: ClusterLoadOptions;
-  #heard: { readonly figures: ClusterFigures; readonly atMs: number } | undefined;
+  #heard: { readonly stats: ClusterStats; readonly atMs: number } | undefined;
   readonly #loads = new Map<number, { readonly work: number; readonly capacity: number; readonly atMs: number }>();
 
   constructor(options: ClusterLoadOptions) {
@@ -30,15 +30,15 @@ export class ClusterLoad {
   }
 
   /** Undefined: the planner has not been heard of lately. */
-  get figures(): ClusterFigures | undefined {
-    return this.#heard !== undefined && this.#ageOf(this.#heard) <= FRESH_MS ? this.#heard.figures : undefined;
+  get stats(): ClusterStats | undefined {
+    return this.#heard !== undefined && this.#ageOf(this.#heard) <= FRESH_MS ? this.#heard.stats : undefined;
   }
 
-  note(figures: ClusterFigures): void {
+  note(stats: ClusterStats): void {
     const atMs = this.#options.clock.monotonicMs();
     // A new planner knows nothing at its first survey.
-    if (figures.loads.length > 0) this.#heard = { figures, atMs };
-    for (const { nodeId, work, capacity } of figures.loads) this.#loads.set(nodeId, { work, capacity, atMs });
+    if (stats.loads.length > 0) this.#heard = { stats, atMs };
+    for (const { nodeId, work, capacity } of stats.loads) this.#loads.set(nodeId, { work, capacity, atMs });
     for (const [nodeId, load] of this.#loads) if (this.#ageOf(load) > PLACEMENT_MS) this.#loads.delete(nodeId);
   }
 
@@ -53,7 +53,7 @@ export class ClusterLoad {
    */
   getUseOfStaying(): number | undefined {
     const { image } = this.#options.metadata;
-    const loads = this.figures?.loads;
+    const loads = this.stats?.loads;
     if (loads === undefined) return undefined;
     const usualCapacity = loads.reduce((sum, { capacity }) => sum + capacity, 0) / loads.length;
     const staying = listServing(image).filter(
@@ -67,15 +67,15 @@ export class ClusterLoad {
     return this.#options.clock.monotonicMs() - atMs;
   }
 
-  #export(clusterName: string, zoneName: string, field: keyof ScalingFigures, help: string): void {
+  #export(clusterName: string, zoneName: string, field: keyof ScalingStats, help: string): void {
     const { metrics } = this.#options;
     const absent = "Absent while reports of brokers are missing.";
     metrics.observedSeries(clusterName, `${help}. ${absent}`, [], () => {
-      const cluster = this.figures?.scaling?.cluster;
+      const cluster = this.stats?.scaling?.cluster;
       return cluster === undefined ? [] : [{ labels: {}, value: cluster[field] }];
     });
     metrics.observedSeries(zoneName, `${help}, for each broker.rack. ${absent}`, ["zone"], () =>
-      Array.from(this.figures?.scaling?.zones ?? [], ([zone, figures]) => ({ labels: { zone }, value: figures[field] })),
+      Array.from(this.stats?.scaling?.zones ?? [], ([zone, stats]) => ({ labels: { zone }, value: stats[field] })),
     );
   }
 }

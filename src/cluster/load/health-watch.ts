@@ -19,7 +19,7 @@ export interface HealthWatchOptions {
   readonly bandwidth: Pick<Bandwidth, "isBusy">;
   readonly getWalKind: () => string;
   readonly isUploadFailing: () => boolean;
-  /** As in `ClusterFigures`. */
+  /** As in `ClusterStats`. */
   readonly isStoreTroubled: () => boolean;
   readonly processor: Pick<Processor, "readBusyMs">;
   readonly clock: Pick<Clock, "monotonicMs">;

@@ -57,7 +57,7 @@ export interface LoadReport extends WorkTotals, Health {
   readonly doubt?: string | undefined;
 }
 
-export interface ScalingFigures {
+export interface ScalingStats {
   readonly use: number;
   readonly brokersWanted: number;
   /** How long ago so many were needed. The next planner continues the window with it. */
@@ -65,9 +65,9 @@ export interface ScalingFigures {
 }
 
 /** What the planner has concluded from the last reports. */
-export interface ClusterFigures {
+export interface ClusterStats {
   /** Absent: reports are missing. */
-  readonly scaling?: { readonly cluster: ScalingFigures; readonly zones: ReadonlyMap<string, ScalingFigures> } | undefined;
+  readonly scaling?: { readonly cluster: ScalingStats; readonly zones: ReadonlyMap<string, ScalingStats> } | undefined;
   readonly loads: readonly { readonly nodeId: number; readonly work: number; readonly capacity: number }[];
   /** The object store holds brokers back, so no single one is to blame. */
   readonly isStoreTroubled: boolean;
@@ -96,7 +96,7 @@ export interface TopicInflow {
 }
 
 /** The planner asks every broker. Null: the broker is still opening its partitions. */
-export const SURVEY = peerCall<ClusterFigures, LoadReport | null>("survey");
+export const SURVEY = peerCall<ClusterStats, LoadReport | null>("survey");
 /** The planner asks a broker that is to give partitions for its busiest ones. */
 export const WORK = peerCall<null, readonly PartitionWork[]>("work");
 /** Before a plan in several zones, the planner asks every broker for its busiest topics. */

@@ -35,8 +35,8 @@ export class LoadReporter {
     const { metadata, brokers, meter, watch, load, isRecovering, describeMoves, clock, metrics } = options;
     this.#options = options;
     const recoveryEndMs = clock.monotonicMs() + RECOVERY_LIMIT_MS;
-    brokers.handle(SURVEY, async (_from, figures) => {
-      load.note(figures);
+    brokers.handle(SURVEY, async (_from, stats) => {
+      load.note(stats);
       if (clock.monotonicMs() < recoveryEndMs && isRecovering()) return null;
       const { health } = watch;
       return { slot: metadata.image.slot, ...meter.getTotals(health.capacity), ...health, ...describeMoves() };

@@ -1,5 +1,5 @@
-/** The two figures for autoscalers, of the cluster and of each zone. The planner computes them from each survey. */
-import { type ClusterFigures, type ScalingFigures, TARGET_USE } from "./load-report.ts";
+/** The two stats for autoscalers, of the cluster and of each zone. The planner computes them from each survey. */
+import { type ClusterStats, type ScalingStats, TARGET_USE } from "./load-report.ts";
 
 export interface ScaledBroker {
   readonly zone: string | undefined;
@@ -10,7 +10,7 @@ export interface ScaledBroker {
   readonly isMarked: boolean;
 }
 
-type Scaled = NonNullable<ClusterFigures["scaling"]>;
+type Scaled = NonNullable<ClusterStats["scaling"]>;
 
 export class Scaling {
   readonly #windowMs: number;
@@ -18,7 +18,7 @@ export class Scaling {
   /** By zone. The key of the cluster is undefined. */
   #windows = new Map<string | undefined, Window>();
 
-  /** `inherited`: the figures of the former planner. Without them a window begins with the present number of brokers. */
+  /** `inherited`: the stats of the former planner. Without them a window begins with the present number of brokers. */
   constructor(windowMs: number, inherited: Scaled | undefined) {
     this.#windowMs = windowMs;
     this.#inherited = inherited;
@@ -27,7 +27,7 @@ export class Scaling {
   /** `brokers` is not empty. */
   update(brokers: readonly ScaledBroker[], nowMs: number): Scaled {
     const windows = new Map<string | undefined, Window>();
-    const figuresOf = (zone: string | undefined, members: readonly ScaledBroker[]): ScalingFigures => {
+    const statsOf = (zone: string | undefined, members: readonly ScaledBroker[]): ScalingStats => {
       const inherited = zone === undefined ? this.#inherited?.cluster : this.#inherited?.zones.get(zone);
       const window =
         this.#windows.get(zone) ??
@@ -35,10 +35,9 @@ export class Scaling {
       windows.set(zone, window);
       return { use: findUse(members), ...window.add(findWanted(members), nowMs) };
     };
-    const zones = new Map<string, ScalingFigures>();
-    for (const [zone, members] of Map.groupBy(brokers, ({ zone }) => zone))
-      if (zone !== undefined) zones.set(zone, figuresOf(zone, members));
-    const cluster = figuresOf(undefined, brokers);
+    const zones = new Map<string, ScalingStats>();
+    for (const [zone, members] of Map.groupBy(brokers, ({ zone }) => zone)) if (zone !== undefined) zones.set(zone, statsOf(zone, members));
+    const cluster = statsOf(undefined, brokers);
     this.#windows = windows;
     return { cluster, zones };
   }
@@ -71,7 +70,7 @@ class Window {
     this.#seenMs.set(first, firstMs);
   }
 
-  add(wanted: number, nowMs: number): Omit<ScalingFigures, "use"> {
+  add(wanted: number, nowMs: number): Omit<ScalingStats, "use"> {
     this.#seenMs.set(Math.min(wanted, this.#previous), nowMs);
     this.#previous = wanted;
     for (const [number, seenMs] of this.#seenMs) if (nowMs - seenMs > this.#lengthMs) this.#seenMs.delete(number);

@@ -1,6 +1,6 @@
 /** A Parquet file as a manifest describes it. It crosses between brokers as JSON. */
 
-export interface ColumnFigures {
+export interface ColumnStats {
   readonly fieldId: number;
   readonly sizeBytes?: number | undefined;
   /** With the nulls. */
@@ -12,15 +12,15 @@ export interface ColumnFigures {
   readonly upper?: string | undefined;
 }
 
-export interface FileFigures {
+export interface FileStats {
   readonly rowCount: number;
   readonly sizeBytes: number;
   /** Where each row group begins. */
   readonly splitOffsets: readonly number[];
-  readonly columns: readonly ColumnFigures[];
+  readonly columns: readonly ColumnStats[];
 }
 
-export interface DataFile extends FileFigures {
+export interface DataFile extends FileStats {
   readonly path: string;
   readonly content: "rows" | "deletes";
   /** Its `_kafka_partition`. Undefined in an append table, which has no partition spec. */

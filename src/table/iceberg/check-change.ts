@@ -13,8 +13,8 @@ const MAX_COLUMNS_AND_GROUPS = 10_000;
 
 const isPartition = (value: unknown): boolean => isCount(value) && value < MAX_PARTITIONS;
 
-/** An entry with other figures could not be read again. */
-function hasSoundFigures({ rowCount, sizeBytes, splitOffsets, columns }: DataFile): boolean {
+/** An entry with other stats could not be read again. */
+function hasSoundStats({ rowCount, sizeBytes, splitOffsets, columns }: DataFile): boolean {
   const counts = columns.flatMap((column) => [column.sizeBytes, column.valueCount, column.nullCount, column.nanCount]);
   return (
     columns.length + splitOffsets.length <= MAX_COLUMNS_AND_GROUPS &&
@@ -31,7 +31,7 @@ export function checkAddedFile({ location, progress, metadata, isPartitioned }: 
   if (named < progress.floor) throw refusedChange(`${file.path} is below the floor ${progress.floor}, so it may have been swept`);
   if (isPartitioned ? !isPartition(file.partition) : file.partition !== undefined || file.content !== "rows")
     throw refusedChange(`${file.path} has a partition or a content that does not fit the table`);
-  if (!hasSoundFigures(file)) throw refusedChange(`${file.path} has impossible figures`);
+  if (!hasSoundStats(file)) throw refusedChange(`${file.path} has impossible stats`);
 }
 
 /** Without the single files. */

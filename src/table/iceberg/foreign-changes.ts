@@ -11,7 +11,7 @@ import type { History } from "./history.ts";
 import { findIdTimeMs } from "./manifests/file-times.ts";
 import { isOwnList } from "./manifests/manifest-names.ts";
 import { listChildren } from "./schema-fields.ts";
-import { findFigure } from "./snapshot-summary.ts";
+import { findStat } from "./snapshot-summary.ts";
 import type { PartitionSpec, TableMetadata } from "./table-metadata.ts";
 import { isCount, ROWS_PROPERTY } from "./table-properties.ts";
 import { changedOutside, damaged, hasEqualityDeletes } from "./troubles.ts";
@@ -92,7 +92,7 @@ export function checkFormat(metadata: TableMetadata): void {
 export function checkSnapshots(history: History, mode: TableMode): void {
   const { metadata, progress, ancestors } = history;
   const [oldest, head, { last }] = [ancestors[0], ancestors.at(-1), progress];
-  if ((findFigure(head, "total-equality-deletes") ?? 0) > 0) throw hasEqualityDeletes();
+  if ((findStat(head, "total-equality-deletes") ?? 0) > 0) throw hasEqualityDeletes();
   if (last === undefined) {
     if (!metadata.snapshots.some((snapshot) => isOwnList(history, snapshot["manifest-list"]))) return;
     throw changedOutside("another engine has removed Weir's properties from the table", "set them as in an earlier metadata file");
@@ -110,7 +110,7 @@ export function checkSnapshots(history: History, mode: TableMode): void {
     const undo = exists ? `make the snapshot ${last.id} the current one again` : undefined;
     throw changedOutside("another engine has rolled the table back or replaced it, so rows are missing", undo);
   }
-  const rows = findFigure(oldest, "total-records");
+  const rows = findStat(oldest, "total-records");
   const hasDeleted = oldest.summary.operation === "delete" || oldest.summary.operation === "overwrite";
   if (mode === "append" && !hasDeleted && rows !== undefined && rows < (last.rows ?? 0)) {
     const problem = `the table has ${last.rows! - rows} rows fewer than Weir has committed, and the snapshots that could explain it have expired`;

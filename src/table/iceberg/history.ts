@@ -10,7 +10,7 @@
  */
 import type { TableFolderId } from "../files/file-names.ts";
 import { isOwnList } from "./manifests/manifest-names.ts";
-import { findFigure, removesFiles } from "./snapshot-summary.ts";
+import { findStat, removesFiles } from "./snapshot-summary.ts";
 import type { Snapshot, TableMetadata } from "./table-metadata.ts";
 import { type KeptSnapshot, MAX_KEPT, type Progress } from "./table-properties.ts";
 
@@ -50,7 +50,7 @@ export function listAncestors(metadata: TableMetadata): Snapshot[] {
   return ancestors.reverse();
 }
 
-const getCommitMs = (snapshot: Snapshot): number => findFigure(snapshot, LATEST_MS_KEY) ?? snapshot["timestamp-ms"];
+const getCommitMs = (snapshot: Snapshot): number => findStat(snapshot, LATEST_MS_KEY) ?? snapshot["timestamp-ms"];
 
 export const keepAll = ({ floor, kept }: Progress): Expiry => ({ expired: [], floor, kept, freesFiles: false });
 

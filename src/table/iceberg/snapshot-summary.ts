@@ -3,13 +3,13 @@ import { Content, countLiveFiles, countLiveRows, type Manifest, type ManifestFil
 import type { Snapshot } from "./table-metadata.ts";
 
 /** Undefined: the engine that wrote the snapshot has left it out. */
-export function findFigure(snapshot: Snapshot | undefined, key: string): number | undefined {
+export function findStat(snapshot: Snapshot | undefined, key: string): number | undefined {
   const text = snapshot?.summary[key];
   return text !== undefined && /^\d+$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
 }
 
 export function removesFiles(snapshot: Snapshot): boolean {
-  return (findFigure(snapshot, "deleted-data-files") ?? 0) + (findFigure(snapshot, "removed-delete-files") ?? 0) > 0;
+  return (findStat(snapshot, "deleted-data-files") ?? 0) + (findStat(snapshot, "removed-delete-files") ?? 0) > 0;
 }
 
 /** Of the files that a snapshot adds, or of those that it removes. */
@@ -70,7 +70,7 @@ export function summarize(parts: SummaryParts): Record<string, string> {
     "removed-position-deletes": removed.deletes,
     "removed-files-size": removed.bytes,
   };
-  const bytes = (parent === undefined ? 0 : (findFigure(parent, "total-files-size") ?? Number.NaN)) + added.bytes - removed.bytes;
+  const bytes = (parent === undefined ? 0 : (findStat(parent, "total-files-size") ?? Number.NaN)) + added.bytes - removed.bytes;
   const totals = {
     "total-records": sum(Content.rows, countLiveRows),
     "total-data-files": sum(Content.rows, countLiveFiles),
@@ -79,6 +79,6 @@ export function summarize(parts: SummaryParts): Record<string, string> {
     "total-equality-deletes": 0,
     ...(bytes >= 0 ? { "total-files-size": bytes } : {}),
   };
-  const figures = [...Object.entries(changes).filter(([, count]) => count > 0), ...Object.entries(totals)];
-  return { operation: getOperation(parts), ...Object.fromEntries(figures.map(([key, count]) => [key, String(count)])) };
+  const stats = [...Object.entries(changes).filter(([, count]) => count > 0), ...Object.entries(totals)];
+  return { operation: getOperation(parts), ...Object.fromEntries(stats.map(([key, count]) => [key, String(count)])) };
 }

@@ -17,7 +17,7 @@ import { findLabel } from "./manifests/manifest-names.ts";
 import type { ManifestDigest, ManifestReader, WholeEntry } from "./manifests/manifest-reader.ts";
 import { type BuiltManifest, ManifestWriter, type SnapshotIds } from "./manifests/manifest-writer.ts";
 import { findOpenFiles } from "./manifests/open-files.ts";
-import { FileTally, findFigure, summarize } from "./snapshot-summary.ts";
+import { FileTally, findStat, summarize } from "./snapshot-summary.ts";
 import type { Snapshot, TableUpdate } from "./table-metadata.ts";
 import { MAX_GAPS, printProgress, TOPIC_PROPERTY } from "./table-properties.ts";
 import { readManifests, type TableState } from "./table-state.ts";
@@ -178,7 +178,7 @@ export class SnapshotWriter {
       keys: change.keys ?? progress.keys,
       floor,
       kept,
-      last: { id, sequenceNumber, rows: findFigure(snapshot, "total-records") },
+      last: { id, sequenceNumber, rows: findStat(snapshot, "total-records") },
     });
     return [
       { action: "add-snapshot", snapshot },

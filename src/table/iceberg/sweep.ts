@@ -19,7 +19,7 @@ import { getMetadataPrefix, getNamePrefix, getTableTag, parseFileName, type Tabl
 import { countLiveFiles, type Manifest, type ManifestEntry } from "./manifests/manifest-format.ts";
 import { findLabel, getBaseName, isOwnList } from "./manifests/manifest-names.ts";
 import { READS_AT_ONCE } from "./manifests/open-files.ts";
-import { findFigure } from "./snapshot-summary.ts";
+import { findStat } from "./snapshot-summary.ts";
 import type { TableWork } from "./snapshot-writer.ts";
 import { damaged } from "./troubles.ts";
 
@@ -61,7 +61,7 @@ export class Sweep {
   async run(cursor: number | undefined): Promise<SweepResult> {
     await this.#readLists();
     await this.#findRemovals();
-    const isSmall = (findFigure(this.#work.state.head, "total-data-files") ?? Infinity) < ROUND_FILES;
+    const isSmall = (findStat(this.#work.state.head, "total-data-files") ?? Infinity) < ROUND_FILES;
     const next = await (isSmall ? this.#doubtListed(0, this.#floor, Infinity) : this.#doubtChanges(cursor));
     await this.#endRound();
     await this.#deleteMetadata();
@@ -72,7 +72,7 @@ export class Sweep {
     const { state, reader } = this.#work;
     const { metadata, progress, loaded } = state;
     const lists = [
-      ...metadata.snapshots.map((snapshot) => ({ path: snapshot["manifest-list"], files: findFigure(snapshot, "total-data-files") ?? 0 })),
+      ...metadata.snapshots.map((snapshot) => ({ path: snapshot["manifest-list"], files: findStat(snapshot, "total-data-files") ?? 0 })),
       ...progress.kept.map(({ manifestList }) => ({ path: manifestList, files: 0 })),
     ];
     const metadataFiles = [loaded.metadataLocation ?? "", ...metadata["metadata-log"].map((entry) => entry["metadata-file"])];

@@ -8,7 +8,7 @@ import { type History, listAncestors } from "./history.ts";
 import { getEntryShape, type Manifest } from "./manifests/manifest-format.ts";
 import type { ManifestReader } from "./manifests/manifest-reader.ts";
 import type { TableLayout } from "./manifests/table-layout.ts";
-import { findFigure } from "./snapshot-summary.ts";
+import { findStat } from "./snapshot-summary.ts";
 import type { Snapshot } from "./table-metadata.ts";
 import { AHEAD_PROPERTY, NO_PROGRESS, parseOrigin, parseProgress } from "./table-properties.ts";
 import type { TableVersion } from "./tables.ts";
@@ -43,7 +43,7 @@ export function toVersion(loaded: LoadedTable): TableVersion {
     state = { ...history, ...layout, entryShape: getEntryShape(spec.fields[0]?.["field-id"]), loaded, head };
   }
 
-  const total = (key: string) => findFigure(head, `total-${key}`) ?? 0;
+  const total = (key: string) => findStat(head, `total-${key}`) ?? 0;
   const schema: TableSchema = state?.schema ?? { ...FIRST_SCHEMA, fields: [] };
   const { floor, offsets, gaps, committedAtMs, completeAtMs, marks, errorRows } = progress;
   const files = total("data-files") + total("delete-files");

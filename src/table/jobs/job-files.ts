@@ -2,7 +2,7 @@
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";
-import type { DataFile, FileFigures } from "../files/data-file.ts";
+import type { DataFile, FileStats } from "../files/data-file.ts";
 import { DELETES_ENDING, getRowsEnding, makeTaggedName } from "../files/file-names.ts";
 import type { TableFiles } from "../files/table-files.ts";
 import { type FileRange, MAX_RANGES_BYTES, type Outcome, type PieceOrder } from "../worker/messages.ts";
@@ -103,21 +103,21 @@ export class JobFiles {
   }
 
   /** The worker answers one order at a time, and the store takes the files side by side. */
-  async #upload(worker: WorkerProcess, written: readonly (readonly [PieceOrder["file"], FileFigures])[]): Promise<DataFile[]> {
+  async #upload(worker: WorkerProcess, written: readonly (readonly [PieceOrder["file"], FileStats])[]): Promise<DataFile[]> {
     const { limits, signal } = this.#context;
-    const sizeBytes = written.reduce((sum, [, figures]) => sum + figures.sizeBytes, 0);
+    const sizeBytes = written.reduce((sum, [, stats]) => sum + stats.sizeBytes, 0);
     expectThat(sizeBytes <= limits.memoryBytes, `files of ${sizeBytes} bytes`);
     const contents: Uint8Array[] = [];
-    for (const [file, figures] of written) contents.push(await this.#fetch(worker, file, figures));
-    const files = written.map(([file, figures]): DataFile => {
+    for (const [file, stats] of written) contents.push(await this.#fetch(worker, file, stats));
+    const files = written.map(([file, stats]): DataFile => {
       const [content, path] = file === "rows" ? [file, this.path] : (["deletes", this.#makePath(DELETES_ENDING)] as const);
-      return { ...figures, path, content, ...(this.#partition !== undefined && { partition: this.#partition }) };
+      return { ...stats, path, content, ...(this.#partition !== undefined && { partition: this.#partition }) };
     });
     await this.#use((store) => Promise.all(files.map(({ path }, at) => store.write(path, contents[at]!, signal))));
     return files;
   }
 
-  async #fetch(worker: WorkerProcess, file: PieceOrder["file"], { sizeBytes }: FileFigures): Promise<Uint8Array> {
+  async #fetch(worker: WorkerProcess, file: PieceOrder["file"], { sizeBytes }: FileStats): Promise<Uint8Array> {
     const bytes = allocateUnfilled(sizeBytes);
     for (let start = 0; start < sizeBytes; start += PIECE_BYTES) {
       const end = Math.min(sizeBytes, start + PIECE_BYTES);

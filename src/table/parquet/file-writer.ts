@@ -4,7 +4,7 @@ import type { ParquetAddon, Writer } from "../../native/parquet-addon.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { DataFile } from "../files/data-file.ts";
 import { BOUND_LENGTH } from "./bounds.ts";
-import { describeFile } from "./file-figures.ts";
+import { describeFile } from "./file-stats.ts";
 import { getFooterBytes, TRAILER_BYTES } from "./opened-file.ts";
 import type { FileWriter, WrittenFile } from "./parquet-files.ts";
 import { listSchemaNodes } from "./parquet-schema.ts";

@@ -1,9 +1,9 @@
 /** What the worker does with Parquet files. All calls block. A damaged file is the Trouble "table-file-damaged". */
 import type { RowGroup } from "../../schema/columns/row-group.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
-import type { FileFigures } from "../files/data-file.ts";
+import type { FileStats } from "../files/data-file.ts";
 
-export interface WrittenFile extends FileFigures {
+export interface WrittenFile extends FileStats {
   readonly bytes: Uint8Array;
 }
 

@@ -23,13 +23,13 @@ const GUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const count = z.int().min(0);
 const problem = z.string().max(MAX_PROBLEM_LENGTH).optional();
 const bound = z.base64().max(MAX_BOUND_LENGTH).optional();
-const figure = count.optional();
+const stat = count.optional();
 const column = z.object({
   fieldId: z.int32().min(0),
-  sizeBytes: figure,
-  valueCount: figure,
-  nullCount: figure,
-  nanCount: figure,
+  sizeBytes: stat,
+  valueCount: stat,
+  nullCount: stat,
+  nanCount: stat,
   lower: bound,
   upper: bound,
 });
@@ -48,7 +48,7 @@ export const GREETING = z.string().max(MAX_PROBLEM_LENGTH);
 
 export const PROGRESS: z.ZodType<Progress> = z.object({
   recordCount: count,
-  stopOffset: figure,
+  stopOffset: stat,
   isFull: z.boolean(),
   wantedSchema: z.unknown().optional(),
   damage: problem,
@@ -62,8 +62,8 @@ export const OUTCOME: z.ZodType<Outcome> = z.object({
   errorRows: count,
   lastError: problem,
   scanMs: z.number().min(0),
-  unfitValues: figure,
-  truncatedOffset: figure,
+  unfitValues: stat,
+  truncatedOffset: stat,
   keyForms: z
     .array(z.object({ form: KEY_FORM, offset: count }))
     .max(MAX_KEY_FORMS + 1)

@@ -23,7 +23,7 @@ import type { TableMode } from "../../config/tables/table-config.ts";
 import { LENGTH_BYTES } from "../../machine/child-frames.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { RecordPart, SchemaId } from "../../schema/wire-format.ts";
-import type { FileFigures } from "../files/data-file.ts";
+import type { FileStats } from "../files/data-file.ts";
 import type { JobFile } from "../jobs/table-job.ts";
 import type { NewKeyForm } from "../rows/key-forms.ts";
 import type { KeyForm } from "../rows/key-history.ts";
@@ -107,9 +107,9 @@ export interface Deletes<File> {
 export const MAX_DELETE_FILES = 256;
 
 export interface Outcome {
-  readonly rows?: FileFigures | undefined;
+  readonly rows?: FileStats | undefined;
   /** Absent in a conversion for an append table, and in a job that only counts. */
-  readonly deletes?: Deletes<FileFigures> | undefined;
+  readonly deletes?: Deletes<FileStats> | undefined;
   /** For each of the task's files, and then for the new one. */
   readonly deadCounts: readonly number[];
   readonly deletionCount: number;

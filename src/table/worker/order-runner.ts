@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import { messageOf, stackOf, Trouble } from "../../base/trouble.ts";
 import type { Message } from "../../machine/child-frames.ts";
-import type { FileFigures } from "../files/data-file.ts";
+import type { FileStats } from "../files/data-file.ts";
 import type { WrittenFile } from "../parquet/parquet-files.ts";
 import { Conversion } from "./conversion.ts";
 import { encodeJson, type MergeTask, type Outcome, type ParentKind, type PieceOrder } from "./messages.ts";
@@ -63,7 +63,7 @@ export class OrderRunner {
     const { rows, deletes } = output;
     this.#conversion = undefined;
     this.#output = output;
-    return { ...output, rows: rows && toFigures(rows), deletes: deletes && { ...deletes, added: deletes.added.map(toFigures) } };
+    return { ...output, rows: rows && toStats(rows), deletes: deletes && { ...deletes, added: deletes.added.map(toStats) } };
   }
 
   #getPiece({ file, start, end }: PieceOrder): Uint8Array {
@@ -72,7 +72,7 @@ export class OrderRunner {
   }
 }
 
-function toFigures({ rowCount, sizeBytes, splitOffsets, columns }: WrittenFile): FileFigures {
+function toStats({ rowCount, sizeBytes, splitOffsets, columns }: WrittenFile): FileStats {
   return { rowCount, sizeBytes, splitOffsets, columns };
 }
 

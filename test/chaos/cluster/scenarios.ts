@@ -46,7 +46,7 @@ export function expectNoErrors(stage: Stage, { errors }: LoadFigures): void {
   for (const [text, count] of Object.entries(errors)) stage.findings.push(`producers could not send ${count} records: ${text}`);
 }
 
-export const toFigures = (figures: LoadFigures): RoundFigures => ({
+export const toStats = (figures: LoadFigures): RoundFigures => ({
   accepted: figures.acceptedMs,
   pause: figures.pauseMs,
   pauseP99: figures.pauseP99Ms,
@@ -66,7 +66,7 @@ async function killOne(stage: Stage, victim: ClusterBroker, round: number): Prom
   const starting = restartsAtOnce ? victim.start().then(() => performance.now() - began) : undefined;
   // Awaited below; a failure must not end the process before.
   starting?.catch(() => {});
-  const figures = toFigures(await stage.waitAccepting());
+  const figures = toStats(await stage.waitAccepting());
   if (starting === undefined) await victim.start();
   const restarted = await starting;
   const others = stage.cluster.brokers.filter((broker) => broker !== victim);
@@ -103,7 +103,7 @@ async function stopOne(stage: Stage): Promise<RoundFigures> {
     async () => victim.hasExited || (await stage.clients.describe()).brokers.includes(victim.nodeId),
   );
   if (victim.hasExited) await victim.start();
-  return toFigures(figures);
+  return toStats(figures);
 }
 
 /** A kill and a freeze in turn. The victim stays away until every partition accepts writes, which needs a takeover. */
@@ -128,7 +128,7 @@ async function drainOne(stage: Stage): Promise<RoundFigures> {
   const tookMs = await exited;
   if (stage.isAlone) await victim.start();
   const seen = await stage.waitAccepting();
-  const figures = toFigures(seen);
+  const figures = toStats(seen);
   if (victim.hasExited) await victim.start();
   if (!stage.isAlone) expectNoErrors(stage, seen);
   return {
@@ -158,7 +158,7 @@ async function rollAll(stage: Stage): Promise<RoundFigures> {
   await stage.clients.markFault();
   const seen = await stage.waitAccepting();
   if (!stage.isAlone) expectNoErrors(stage, seen);
-  const { accepted: _, ...figures } = toFigures(seen);
+  const { accepted: _, ...figures } = toStats(seen);
   return figures;
 }
 
@@ -170,7 +170,7 @@ async function killAll(stage: Stage): Promise<RoundFigures> {
   await stage.clients.begin();
   await stage.clients.markFault();
   await Promise.all(stage.cluster.brokers.map((broker) => broker.start()));
-  return toFigures(await stage.waitAccepting());
+  return toStats(await stage.waitAccepting());
 }
 
 async function moveAll(stage: Stage): Promise<RoundFigures> {
@@ -179,7 +179,7 @@ async function moveAll(stage: Stage): Promise<RoundFigures> {
   await stage.clients.markFault();
   const figures = await stage.waitAccepting();
   expectNoErrors(stage, figures);
-  return { ...toFigures(figures), partitions };
+  return { ...toStats(figures), partitions };
 }
 
 /** Brokers stand still somewhere in a move, and wake when others have written to what was theirs. Never for so long that they are taken for dead. */
@@ -206,7 +206,7 @@ async function pauseMoving(stage: Stage): Promise<RoundFigures> {
   await stage.clients.markFault();
   const figures = await stage.waitAccepting();
   expectNoErrors(stage, figures);
-  return { ...toFigures(figures), partitions };
+  return { ...toStats(figures), partitions };
 }
 
 /** Connections between brokers break and one broker is busy for 2 s: no reason to move anything. */
@@ -218,7 +218,7 @@ async function suspect(stage: Stage): Promise<RoundFigures> {
   stage.say(`${reset} connections between brokers reset, broker ${busy.nodeId} busy for 2 s`);
   await keepBusy(busy, 2000);
   await stage.clients.markFault();
-  const figures = toFigures(await stage.waitAccepting());
+  const figures = toStats(await stage.waitAccepting());
   await stage.rest();
   const partitions = await countMoved(before, () => stage.clients.describe());
   return { ...figures, partitions };

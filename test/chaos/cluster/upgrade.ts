@@ -7,7 +7,7 @@ import { weirExecutable } from "../../support/weir-process.ts";
 import { parseStoreKind, startStore } from "../../support/weir-store.ts";
 import type { ClusterRunParts } from "../cluster.ts";
 import { type Cluster, type ClusterOptions, startAll } from "./brokers.ts";
-import { type RoundFigures, restart, toFigures } from "./scenarios.ts";
+import { type RoundFigures, restart, toStats } from "./scenarios.ts";
 import type { Stage } from "./stage.ts";
 import { weirBrokersIn } from "./weir-brokers.ts";
 
@@ -59,7 +59,7 @@ export class Upgrade implements ClusterRunParts {
       this.#checkProcesses(stage);
     }
     await stage.clients.markFault();
-    const { accepted: _, ...figures } = toFigures(await stage.waitAccepting());
+    const { accepted: _, ...figures } = toStats(await stage.waitAccepting());
     return figures;
   }
 

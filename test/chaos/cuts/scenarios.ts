@@ -5,7 +5,7 @@
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { createTopicRaw } from "../../support/raw-client.ts";
 import type { ClusterBroker } from "../cluster/brokers.ts";
-import { type RoundFigures, type Scenario, toFigures } from "../cluster/scenarios.ts";
+import { type RoundFigures, type Scenario, toStats } from "../cluster/scenarios.ts";
 import { countMoved, type Stage } from "../cluster/stage.ts";
 
 /** Hosts are numbered: brokers by node id, then these. */
@@ -96,8 +96,8 @@ async function cutOne(stage: Stage, network: CutNetwork, cut: Cut, lastsMs: numb
     await broker.start();
   }
   const partitions = await countMoved(before, () => stage.clients.describe());
-  const { errors = 0, pause = 0, groupPause = 0 } = toFigures(during);
-  const healed = toFigures(figures);
+  const { errors = 0, pause = 0, groupPause = 0 } = toStats(during);
+  const healed = toStats(figures);
   return {
     cutAccepting: during.accepting,
     cutPause: pause,

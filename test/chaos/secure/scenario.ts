@@ -5,7 +5,7 @@
 import { connect } from "node:tls";
 import { mustRunTool } from "../../support/tools.ts";
 import { weirExecutable } from "../../support/weir-process.ts";
-import { expectNoErrors, type RoundFigures, restart, type Scenario, toFigures } from "../cluster/scenarios.ts";
+import { expectNoErrors, type RoundFigures, restart, type Scenario, toStats } from "../cluster/scenarios.ts";
 import type { Stage } from "../cluster/stage.ts";
 import { Access } from "./access.ts";
 import type { Credentials, Step } from "./credentials.ts";
@@ -74,7 +74,7 @@ class SecuredCluster {
       expectNoErrors(this.#stage, seen);
       findings.push(...(await this.#ledger.finish(this.#credentials.librdkafkaSettings("app"))));
       if (clients.errors !== "") findings.push(`clients reported: ${clients.errors}`);
-      const { accepted: _, ...figures } = toFigures(seen);
+      const { accepted: _, ...figures } = toStats(seen);
       return { ...figures, renewed, ...losses };
     } finally {
       await this.#ledger.kill();

@@ -1,7 +1,7 @@
 /** The past of charts in a cluster. Nobody has looked before. */
 import { expect } from "bun:test";
 import { Kafka, logLevel } from "kafkajs";
-import type { History, LagHistory } from "../../../src/console/api/figures/figure-schemas.ts";
+import type { History, LagHistory } from "../../../src/console/api/stats/stats-schemas.ts";
 import { askUntil, LocalBrokers } from "../../support/local-brokers.ts";
 import { testIf } from "../../support/tools.ts";
 import { createTopic } from "../../support/topics.ts";

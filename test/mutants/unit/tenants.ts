@@ -15,7 +15,7 @@ export const TENANT_RULES: readonly Mutant[] = [
   {
     name: "tenant-counts-foreign-topics",
     harm: "a member's figures include the topics of others",
-    file: "src/api/figures/topic-survey.ts",
+    file: "src/api/stats/topic-survey.ts",
     find: "if (!isVisible(topic.name)) {",
     replace: "if (false) {",
     tests,

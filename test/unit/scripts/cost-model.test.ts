@@ -19,8 +19,8 @@ import {
 import { repositoryRoot } from "../../support/tools.ts";
 
 const readPage = (name: string): string => readFileSync(join(repositoryRoot, "docs", name), "utf8");
-const about = (figures: Record<string, number>): object =>
-  Object.fromEntries(Object.entries(figures).map(([name, value]) => [name, expect.closeTo(value, 3)]));
+const about = (stats: Record<string, number>): object =>
+  Object.fromEntries(Object.entries(stats).map(([name, value]) => [name, expect.closeTo(value, 3)]));
 
 const [s3, peer] = [WAL_KINDS["`s3:`"], WAL_KINDS["mirror with `peer:`"]];
 const inputs = { ...DEFAULT_INPUTS, "retention-hours": 76, "fan-out": 2, "machine-cores": 4, "machine-network": 1500 };

@@ -1,4 +1,4 @@
-/** `weir cluster cost`: the figures of `client/admin/costs.ts` or `client/admin/tenant-costs.ts` as tables. */
+/** `weir cluster cost`: the stats of `client/admin/costs.ts` or `client/admin/tenant-costs.ts` as tables. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";

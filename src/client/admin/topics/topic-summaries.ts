@@ -1,5 +1,5 @@
 /** The number of records and the cleanup policy of topics, for their lists. It takes one request to each broker, and opens no partition. */
-import type { FigureReport } from "../../../protocol/figure-report.ts";
+import type { StatsReport } from "../../../protocol/stats-report.ts";
 
 export interface TopicSummary {
   /** End offsets minus start offsets, so the gaps of compaction and the markers of transactions count. Null: a leader has not reported. */
@@ -9,7 +9,7 @@ export interface TopicSummary {
 }
 
 /** `reports`: one for each broker, requested with `hasSummaries`. */
-export function sumTopics(reports: Iterable<FigureReport>): (name: string, partitions: number) => TopicSummary {
+export function sumTopics(reports: Iterable<StatsReport>): (name: string, partitions: number) => TopicSummary {
   const byName = Map.groupBy(
     [...reports].flatMap(({ summaries = [] }) => summaries),
     ({ name }) => name,

@@ -3,8 +3,8 @@ import { createRoute, z } from "@hono/zod-openapi";
 import { readClusterEvents } from "../../../client/admin/cluster-events.ts";
 import { EVENTS_MAX } from "../../../protocol/broker-report.ts";
 import { type ApiRouter, answers, PROBLEMS, TopicName, wholeNumber } from "../api-router.ts";
-import { History, HistoryRange } from "../figures/figure-schemas.ts";
-import { readHistory } from "../figures/read-figures.ts";
+import { readHistory } from "../stats/read-stats.ts";
+import { History, HistoryRange } from "../stats/stats-schemas.ts";
 import { ClusterEventList, ClusterOverview } from "./cluster-schemas.ts";
 import { readOverview } from "./read-overview.ts";
 

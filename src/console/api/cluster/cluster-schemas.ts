@@ -1,6 +1,6 @@
 /** The cluster as a whole, and its brokers. */
 import { z } from "@hono/zod-openapi";
-import { Latency, MissingBroker, NamedTopicFigures, Rates, TopicFigures } from "../figures/figure-schemas.ts";
+import { Latency, MissingBroker, NamedTopicStats, Rates, TopicStats } from "../stats/stats-schemas.ts";
 
 const count = z.number().int();
 const nodeId = z.number().int();
@@ -70,7 +70,7 @@ export const ClusterOverview = z
     }),
     attention: z.array(Attention).openapi({ description: "The most severe first." }),
     events: orNull(ClusterEventList).openapi({ description: "The newest few." }),
-    totals: orNull(TopicFigures).openapi({ description: "Of the topics that the user may describe, without internal topics." }),
+    totals: orNull(TopicStats).openapi({ description: "Of the topics that the user may describe, without internal topics." }),
     latency: Latency.nullable(),
     counts: z.object({
       topics: count.nullable(),
@@ -81,7 +81,7 @@ export const ClusterOverview = z
       connections: count.nullable(),
     }),
     wal: WalUse.nullable().openapi({ description: "The fullest." }),
-    busiestTopics: z.array(NamedTopicFigures),
+    busiestTopics: z.array(NamedTopicStats),
     missing: z.array(MissingBroker),
   })
   .openapi("ClusterOverview", { description: "What the user may not describe is null." });

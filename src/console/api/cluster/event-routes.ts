@@ -3,10 +3,10 @@ import { createRoute, z } from "@hono/zod-openapi";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiEnv, type ApiRouter, PROBLEMS, StreamEvent, wholeNumber } from "../api-router.ts";
-import { EVENT_HEADERS, openEventStream, type ServerEvent } from "../figures/event-stream.ts";
-import { TopicsEvent } from "../figures/figure-schemas.ts";
-import { readTopicFigures } from "../figures/read-figures.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
+import { EVENT_HEADERS, openEventStream, type ServerEvent } from "../stats/event-stream.ts";
+import { readTopicStats } from "../stats/read-stats.ts";
+import { TopicsEvent } from "../stats/stats-schemas.ts";
 import { mayOnCluster, readBrokers } from "./read-brokers.ts";
 import { readOverview } from "./read-overview.ts";
 
@@ -33,8 +33,8 @@ export function addEventRoutes(api: ApiRouter): void {
     createRoute({
       method: "get",
       path: "/events",
-      operationId: "followFigures",
-      summary: "Follow live figures as server-sent events",
+      operationId: "followStats",
+      summary: "Follow live stats as server-sent events",
       description: DESCRIPTION,
       tags: ["Cluster"],
       request: { query: EventQuery },
@@ -73,7 +73,7 @@ async function makeRound(
     },
     async topics(): Promise<TopicsEvent> {
       const names = [...new Set(topics.split(","))];
-      const { get, missing } = await readTopicFigures(kafka, names);
+      const { get, missing } = await readTopicStats(kafka, names);
       return { atMs: services.clock.wallMs(), topics: names.map((name) => ({ name, ...get(name) })), missing };
     },
   };

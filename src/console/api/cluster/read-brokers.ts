@@ -1,4 +1,4 @@
-/** The Brokers page: what `weir cluster brokers` and `weir cluster balance --explain` show, with each broker's own figures. */
+/** The Brokers page: what `weir cluster brokers` and `weir cluster balance --explain` show, with each broker's own stats. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { formatHostAndPort } from "../../../base/ip-address.ts";
@@ -10,11 +10,11 @@ import type { KafkaClient } from "../../../client/kafka-client.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import type { BalanceReport, BrokerBalance } from "../../../protocol/balance-report.ts";
 import type { SideReport } from "../../../protocol/broker-report.ts";
-import type { FigureReport } from "../../../protocol/figure-report.ts";
+import type { StatsReport } from "../../../protocol/stats-report.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type HttpUser, toWho } from "../../users/http-user.ts";
-import { estimateLatency, nameRates } from "../figures/add-figures.ts";
+import { estimateLatency, nameRates } from "../stats/add-stats.ts";
 import type { Broker, BrokerList, PartitionMove, WalSide } from "./cluster-schemas.ts";
 
 const MOVES_MAX = 50;
@@ -65,7 +65,7 @@ export async function readBrokers(
   };
 }
 
-function describeBroker(listed: ListedBroker, image: ImageView, report?: FigureReport, load?: BrokerBalance): Broker {
+function describeBroker(listed: ListedBroker, image: ImageView, report?: StatsReport, load?: BrokerBalance): Broker {
   const { id, state, sinceMs, sides = [], waiting = [] } = listed;
   const vitals = report?.vitals;
   const { work = null, capacity = null, use = null, isSaturated = false } = load ?? {};
@@ -111,7 +111,7 @@ function describeSide(side: SideReport): WalSide {
   return { kind: side.kind, place: side.place, holder: null, holderZone: null };
 }
 
-function listMoves(reports: ReadonlyMap<number, FigureReport>, balance: BalanceReport | undefined): PartitionMove[] {
+function listMoves(reports: ReadonlyMap<number, StatsReport>, balance: BalanceReport | undefined): PartitionMove[] {
   // Each broker has its own report first, and the order must not depend on that.
   const reported = [...reports]
     .sort(([left], [right]) => left - right)

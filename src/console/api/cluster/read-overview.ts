@@ -4,10 +4,10 @@ import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import { readAttention } from "../../../client/admin/read-attention.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { addTo } from "../../../protocol/figure-report.ts";
+import { addTo } from "../../../protocol/stats-report.ts";
 import type { ConsoleServices } from "../../console-services.ts";
-import { addTopics, estimateLatency, nameRates } from "../figures/add-figures.ts";
-import type { Rates } from "../figures/figure-schemas.ts";
+import { addTopics, estimateLatency, nameRates } from "../stats/add-stats.ts";
+import type { Rates } from "../stats/stats-schemas.ts";
 import type { ClusterOverview } from "./cluster-schemas.ts";
 
 const BUSIEST_TOPICS = 5;
@@ -47,7 +47,7 @@ export async function readOverview(kafka: KafkaClient, { clock, version, commit 
       connections: brokers ? sum(ofBrokers.map(({ connections }) => connections)) : null,
     },
     wal: fullest ? { usedBytes: fullest.walUsedBytes, capacityBytes: fullest.walCapacityBytes } : null,
-    busiestTopics: Array.from(addTopics(shares), ([name, figures]) => ({ name, ...figures }))
+    busiestTopics: Array.from(addTopics(shares), ([name, stats]) => ({ name, ...stats }))
       .filter((topic) => bytesOf(topic) > 0)
       .sort((left, right) => bytesOf(right) - bytesOf(left))
       .slice(0, BUSIEST_TOPICS),

@@ -18,8 +18,8 @@ import { EARLIEST, LATEST } from "../../../client/consumer.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { ApiProblem, remedyOf } from "../problems.ts";
-import { toText } from "./group-figures.ts";
 import type { GroupCopy, GroupCreation, GroupOffsets, GroupReset, GroupResetPlan, OffsetDeletion } from "./group-schemas.ts";
+import { toText } from "./group-stats.ts";
 
 const CONFLICTS = ["no-offsets", "offsets-exist", "offsets-changed", "wrong-group-type"];
 

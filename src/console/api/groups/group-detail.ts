@@ -1,4 +1,4 @@
-/** One group: its summary, its partitions and its members. The figures come from the functions that `weir group describe` uses. */
+/** One group: its summary, its partitions and its members. The stats come from the functions that `weir group describe` uses. */
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { readRows } from "../../../client/admin/groups/committed-offsets.ts";
 import { sumLag } from "../../../client/admin/groups/group-lags.ts";
@@ -16,12 +16,12 @@ import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { STUCK_MS, weighTransaction } from "../../../protocol/lag/lag-report.ts";
-import { readLagTrend } from "../figures/read-figures.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
-import { toText } from "./group-figures.ts";
+import { readLagTrend } from "../stats/read-stats.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
 import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
 import type { GroupScope } from "./group-scope.ts";
+import { toText } from "./group-stats.ts";
 import { toOpenTransaction } from "./transaction-routes.ts";
 
 interface VisibleGroup extends GroupView {

@@ -7,9 +7,9 @@ import { noteMissing, type OnMissing } from "../../../client/admin/groups/partit
 import type { ClientConnection } from "../../../client/client-connection.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
-import { toText } from "./group-figures.ts";
 import type { GroupList, GroupQuery, GroupRow } from "./group-schemas.ts";
 import type { GroupScope } from "./group-scope.ts";
+import { toText } from "./group-stats.ts";
 
 const TOPICS_OF_A_ROW = 5;
 

@@ -73,7 +73,7 @@ function addLists(api: ApiRouter): void {
       summary: "List the topics of a link with their states",
       tags: TAGS,
       request: { params: LinkPath, query: LinkedTopicQuery },
-      responses: { 200: answers(LinkedTopicList, "Topics with equal figures are in order of name."), ...PROBLEMS },
+      responses: { 200: answers(LinkedTopicList, "Topics with equal stats are in order of name."), ...PROBLEMS },
     }),
     async (context) => {
       const { status, link } = await readLink(context.var, context.req.valid("param").link);
@@ -89,7 +89,7 @@ function addLists(api: ApiRouter): void {
       summary: "List the groups of a link with their members at the source",
       tags: TAGS,
       request: { params: LinkPath, query: LinkedGroupQuery },
-      responses: { 200: answers(LinkedGroupList, "Groups with equal figures are in order of id."), ...PROBLEMS },
+      responses: { 200: answers(LinkedGroupList, "Groups with equal stats are in order of id."), ...PROBLEMS },
     }),
     async (context) => {
       const { status, link } = await readLink(context.var, context.req.valid("param").link);

@@ -3,8 +3,8 @@
  * taken the last one. Each page is a read of its own, so rights are checked for each.
  */
 import type { HttpUser } from "../../users/http-user.ts";
-import { EVENT_HEADERS, encodeEvents } from "../figures/event-stream.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
+import { EVENT_HEADERS, encodeEvents } from "../stats/event-stream.ts";
 import { GoneProblem } from "./find-start.ts";
 import { type Reading, readPage } from "./read-records.ts";
 import type { ReadQuery, RecordPage } from "./record-schemas.ts";

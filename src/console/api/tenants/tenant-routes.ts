@@ -7,10 +7,10 @@ import { askTenants } from "../../../client/admin/tenants.ts";
 import type { TenantQuestion, TenantReport, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
-import { readTenantFigures } from "../figures/read-figures.ts";
 import { matches, takePage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../rights/access-routes.ts";
+import { readTenantStats } from "../stats/read-stats.ts";
 import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 
 const tags = ["Tenants"];
@@ -40,14 +40,14 @@ function addList(api: ApiRouter): void {
       const found = (await kafka.retrying(() => askTenants(kafka, { verb: "list" }))).filter(({ name }) => isFound(name));
       const list = { total: found.length, mayChange: mayOnCluster(context.var, Operation.ALTER) };
       if (found.length === 0) return context.json({ ...list, items: [], missing: [] }, 200);
-      const figures = await readTenantFigures(kafka);
+      const stats = await readTenantStats(kafka);
       const costs = await tryInTime(services.clock, readTenantCosts(kafka));
       const items = takePage(found, query).map((tenant) => ({
         ...show(tenant),
-        ...figures.get(tenant.name),
+        ...stats.get(tenant.name),
         dollarsPerMonth: costs?.tenants.find(({ name }) => name === tenant.name)?.dollarsPerMonth.total ?? null,
       }));
-      return context.json({ ...list, items, missing: figures.missing }, 200);
+      return context.json({ ...list, items, missing: stats.missing }, 200);
     },
   );
 }

@@ -2,8 +2,8 @@
 import { z } from "@hono/zod-openapi";
 import { TENANT_NAME } from "../../../metadata/tables/tenants.ts";
 import { pageOf } from "../api-router.ts";
-import { MissingBroker, TopicFigures } from "../figures/figure-schemas.ts";
 import { Principal } from "../rights/rights-schemas.ts";
+import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
 const count = z.number().int();
 const TenantName = z.string().regex(TENANT_NAME, "a tenant's name has 1 to 32 lower-case letters and digits").openapi({ example: "shop" });
@@ -32,7 +32,7 @@ export const Tenant = z
 export type Tenant = z.infer<typeof Tenant>;
 
 export const TenantRow = Tenant.extend({
-  ...TopicFigures.shape,
+  ...TopicStats.shape,
   dollarsPerMonth: z.number().nullable().openapi({
     description: "As `weir cluster cost --by tenant` has it. Null if a broker does not answer.",
   }),

@@ -7,8 +7,8 @@ import type { TopicView } from "../../../metadata/cluster-metadata.ts";
 import { AclResource, Operation } from "../../../security/authorizer.ts";
 import { toWho } from "../../users/http-user.ts";
 import type { ApiEnv } from "../api-router.ts";
-import { readTopicFigures } from "../figures/read-figures.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
+import { readTopicStats } from "../stats/read-stats.ts";
 import type { TopicList, TopicQuery } from "./topic-schemas.ts";
 
 type Scope = Pick<ApiEnv["Variables"], "services" | "user" | "kafka">;
@@ -28,7 +28,7 @@ export async function listTopics(scope: Scope, query: TopicQuery): Promise<Topic
     const isWanted = (internal === "true" || !topic.isInternal) && isFound(topic.name);
     if (isWanted && may(Operation.DESCRIBE, AclResource.TOPIC, topic.name)) found.push(topic);
   }
-  const ofAll = sort === "name" || sort === "partitions" ? undefined : await readTopicFigures(scope.kafka);
+  const ofAll = sort === "name" || sort === "partitions" ? undefined : await readTopicStats(scope.kafka);
   const keyOf = ({ name, partitionCount }: TopicView) => {
     if (sort === "records") return Number(ofAll!.summarize(name, partitionCount).records ?? -1);
     return sort === "name" ? name : sort === "partitions" ? partitionCount : ofAll!.get(name)[sort];
@@ -38,13 +38,13 @@ export async function listTopics(scope: Scope, query: TopicQuery): Promise<Topic
   const page = takePage(sortBy(found, keyOf, order), query);
   if (page.length === 0) return { items: [], total: found.length, missing: [] };
   const names = page.map(({ name }) => name);
-  const figures = ofAll ?? (await readTopicFigures(scope.kafka, names));
+  const stats = ofAll ?? (await readTopicStats(scope.kafka, names));
   const items = page.map(({ name, partitionCount, isInternal }) => ({
-    ...figures.get(name),
-    ...figures.summarize(name, partitionCount),
+    ...stats.get(name),
+    ...stats.summarize(name, partitionCount),
     name,
     partitions: partitionCount,
     isInternal,
   }));
-  return { items, total: found.length, missing: [...figures.missing] };
+  return { items, total: found.length, missing: [...stats.missing] };
 }

@@ -13,7 +13,7 @@ import { isRegistryTopic } from "../../../metadata/registry-notes.ts";
 import { findTenantOfMember, findTenantOfName } from "../../../metadata/tables/tenants.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
-import { readTopicFigures } from "../figures/read-figures.ts";
+import { readTopicStats } from "../stats/read-stats.ts";
 import { addDeletedRoutes } from "./deleted-routes.ts";
 import { addEmptyingRoute, addPartitionRoutes, readTopic } from "./partition-routes.ts";
 import { addSettingRoutes } from "./setting-routes.ts";
@@ -60,7 +60,7 @@ function addReads(api: ApiRouter): void {
       summary: "List the topics that the user may describe",
       tags,
       request: { query: TopicQuery },
-      responses: { 200: answers(TopicList, "Topics with equal figures are in order of name."), ...PROBLEMS },
+      responses: { 200: answers(TopicList, "Topics with equal stats are in order of name."), ...PROBLEMS },
     }),
     async (context) => context.json(await listTopics(context.var, context.req.valid("query")), 200),
   );
@@ -78,7 +78,7 @@ function addReads(api: ApiRouter): void {
     async (context) => {
       const { kafka } = context.var;
       const { name, topicId, isInternal, partitions } = await readTopic(kafka, context.req.valid("param").topic);
-      const figures = await readTopicFigures(kafka, [name]);
+      const stats = await readTopicStats(kafka, [name]);
       const may = quietRights(context.var);
       const onTopic = (operation: Operation): boolean => may(operation, AclResource.TOPIC, name);
       const onCluster = (operation: Operation): boolean => may(operation, AclResource.CLUSTER, CLUSTER_NAME);
@@ -105,7 +105,7 @@ function addReads(api: ApiRouter): void {
         copy: describeCopy(context.var.services.metadata.image, topicId, context.var.user.principal),
       };
       return context.json(
-        { ...about, ...figures.get(name), ...figures.summarize(name, partitions.length), allowed, missing: [...figures.missing] },
+        { ...about, ...stats.get(name), ...stats.summarize(name, partitions.length), allowed, missing: [...stats.missing] },
         200,
       );
     },

@@ -1,7 +1,7 @@
 /** What the routes for topics take and answer. */
 import { z } from "@hono/zod-openapi";
 import { Int64, PageQuery, pageOf, TopicName, wholeNumber } from "../api-router.ts";
-import { MissingBroker, TopicFigures } from "../figures/figure-schemas.ts";
+import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
 const PARTITIONS_MAX = 1_000_000;
 const SETTINGS_MAX = 100;
@@ -17,7 +17,7 @@ const settingsOf = <Value extends z.ZodType>(value: Value) =>
     .record(z.string().max(249), value)
     .refine((settings) => Object.keys(settings).length <= SETTINGS_MAX, `at most ${SETTINGS_MAX} settings`)
     .openapi({ maxProperties: SETTINGS_MAX, example: { "retention.ms": "86400000" } });
-const missing = z.array(MissingBroker).openapi({ description: "The figures lack the partitions of these brokers." });
+const missing = z.array(MissingBroker).openapi({ description: "The stats lack the partitions of these brokers." });
 
 export const TopicPath = z.object({ topic: TopicName });
 export const PartitionPath = TopicPath.extend({ partition: wholeNumber(0, PARTITIONS_MAX) });
@@ -34,7 +34,7 @@ export const TopicRow = z
     name: TopicName,
     partitions: z.number().int(),
     isInternal: z.boolean(),
-    ...TopicFigures.shape,
+    ...TopicStats.shape,
     records: z
       .union([Int64, z.null()])
       .openapi({ description: "End offsets minus start offsets, so a compacted topic may have fewer. Null: a leader has not reported." }),

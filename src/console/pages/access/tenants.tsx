@@ -23,7 +23,7 @@ import {
   withQuery,
 } from "../kit/kit.ts";
 import { invalidField, useFieldErrors } from "../topics/field-errors.ts";
-import { MissingFigures } from "../topics/notices.tsx";
+import { MissingStats } from "../topics/notices.tsx";
 import { toPrincipal } from "./acl-change-dialog.tsx";
 import { ListCard, useRows } from "./list-card.tsx";
 import { parseByteRate } from "./quotas.tsx";
@@ -113,7 +113,7 @@ export function Tenants() {
   );
   return (
     <>
-      <MissingFigures missing={missing} />
+      <MissingStats missing={missing} />
       <ListCard
         things="tenants"
         rows={rows}

@@ -46,7 +46,7 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
   return (
     <>
       {lacking.length > 0 && (
-        <Notice tone="warning" title="Some figures are missing">
+        <Notice tone="warning" title="Some stats are missing">
           {lacking.map(({ id, reason }) => (
             <p key={id}>
               Broker {id}: {reason}.

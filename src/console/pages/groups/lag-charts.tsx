@@ -1,5 +1,5 @@
 /** The past lag of a group, in records and in time. */
-import type { LagHistory } from "../../api/figures/figure-schemas.ts";
+import type { LagHistory } from "../../api/stats/stats-schemas.ts";
 import { Await, Card, formatCompact, formatDuration, groupUrl, TimeChart, useApi, useChartRange } from "../kit/kit.ts";
 
 /** The coordinator takes a sample this often. */

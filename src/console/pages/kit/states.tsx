@@ -20,7 +20,7 @@ export function Loading({ label = "Loading" }: { label?: string }) {
 
 const STREAM_LOOKS = { connecting: ["neutral", "Connecting"], live: ["ok", "Live"], lost: ["warning", "Reconnecting"] } as const;
 
-/** Whether the figures of the event stream are current. */
+/** Whether the stats of the event stream are current. */
 export function LiveBadge() {
   const [tone, label] = STREAM_LOOKS[streamState.value];
   return (

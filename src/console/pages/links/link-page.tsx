@@ -36,7 +36,7 @@ import {
   useQuery,
 } from "../kit/kit.ts";
 import { Copied, formatSeconds, isCopy, ProblemText, REFRESH_MS, STATES, StateBadge } from "./link-parts.tsx";
-import { Figures, Names, Notes, Options, SourceUse } from "./link-summary.tsx";
+import { LinkStatsRow, Names, Notes, Options, SourceUse } from "./link-summary.tsx";
 import { DeleteLinkDialog, FailoverDialog, PromoteDialog } from "./switch-dialogs.tsx";
 
 const CRUMBS = [{ href: "/links", label: "Links" }];
@@ -176,7 +176,7 @@ export function LinkPage({ link: name = "" }: { link?: string }) {
       {({ link, ...page }) => (
         <>
           <Notes link={link} />
-          <Figures link={link} />
+          <LinkStatsRow link={link} />
           <div class="columns">
             <SourceUse link={link} />
             <Options link={link} />

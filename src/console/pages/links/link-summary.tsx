@@ -1,4 +1,4 @@
-/** The top of a link's page: its figures, what needs attention, and who still uses the source. */
+/** The top of a link's page: its stats, what needs attention, and who still uses the source. */
 import type { LinkDetail } from "../../api/links/link-schemas.ts";
 import {
   Card,
@@ -29,7 +29,7 @@ export function Names({ names: { first, total } }: { names: LinkDetail["sourceUs
   );
 }
 
-export function Figures({ link }: { link: LinkDetail }) {
+export function LinkStatsRow({ link }: { link: LinkDetail }) {
   const { copiedShare, bytesLeft, lagRecords, lagSeconds, secondsLeft } = link;
   const states = link.topicStates.map(({ state, count }) => `${formatInteger(count)}\u00a0${STATES[state][1].toLowerCase()}`);
   const topics = <Stat label="Topics" value={formatInteger(link.topics)} hint={states.join(", ")} />;

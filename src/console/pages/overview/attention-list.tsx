@@ -6,7 +6,7 @@ import "./overview.css";
 
 const SEVERITIES = { error: ["danger", "Error"], warning: ["warning", "Warning"], info: ["info", "Note"] } as const;
 
-/** More would push the figures off the screen. The most severe come first. */
+/** More would push the stats off the screen. The most severe come first. */
 const FIRST_SHOWN = 4;
 
 function listLinks({ code, broker, group, topic }: Attention): (readonly [string, string])[] {

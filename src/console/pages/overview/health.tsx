@@ -13,8 +13,8 @@ const LOOKS = {
 } as const;
 
 function summarize({ health, attention, missing }: ClusterOverview): string {
-  if (health.status === "unknown") return "It needs the right to describe the cluster. The figures below are those of your topics.";
-  if (missing.length > 0) return `The figures lack ${missing.map(({ id }) => `broker ${id}`).join(", ")}.`;
+  if (health.status === "unknown") return "It needs the right to describe the cluster. The stats below are those of your topics.";
+  if (missing.length > 0) return `The stats lack ${missing.map(({ id }) => `broker ${id}`).join(", ")}.`;
   return attention.length === 0
     ? "Nothing needs your attention."
     : `${formatCount(attention.length, "thing needs", "things need")} your attention.`;
@@ -41,7 +41,7 @@ export function Health({ cluster }: { cluster: ClusterOverview }) {
         <div class="grow">
           <h2>{isLost ? "The broker does not answer" : cluster.health.headline}</h2>
           <p class="muted">
-            <UserText text={isLost ? "These are the last figures that it sent. This page keeps trying." : summarize(cluster)} />
+            <UserText text={isLost ? "These are the last stats that it sent. This page keeps trying." : summarize(cluster)} />
           </p>
         </div>
       </div>

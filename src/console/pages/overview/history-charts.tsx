@@ -1,5 +1,5 @@
 /** Throughput and latency of the last hour or day. */
-import type { History } from "../../api/figures/figure-schemas.ts";
+import type { History } from "../../api/stats/stats-schemas.ts";
 import { Await, Card, formatByteRate, formatDuration, getTenant, TimeChart, useApi, useChartRange } from "../kit/kit.ts";
 
 /** The brokers add a point this often. */

@@ -2,7 +2,7 @@
 import type { TopicDetail, TopicList } from "../../api/topics/topic-schemas.ts";
 import { linkUrl, Notice, toast, toSentence, UserText } from "../kit/kit.ts";
 
-export function MissingFigures({ missing }: Pick<TopicList, "missing">) {
+export function MissingStats({ missing }: Pick<TopicList, "missing">) {
   if (missing.length === 0) return null;
   return (
     <Notice tone="warning" title="Sizes and rates are incomplete">

@@ -1,6 +1,6 @@
-/** One topic: its figures, its price and its partitions. */
+/** One topic: its stats, its price and its partitions. */
 import { useState } from "preact/hooks";
-import type { History, TopicsEvent } from "../../api/figures/figure-schemas.ts";
+import type { History, TopicsEvent } from "../../api/stats/stats-schemas.ts";
 import type { PartitionList, PartitionRow, TopicDetail, TopicPrice } from "../../api/topics/topic-schemas.ts";
 import {
   Await,
@@ -26,7 +26,7 @@ import {
   useList,
   useServerEvent,
 } from "../kit/kit.ts";
-import { MissingFigures } from "./notices.tsx";
+import { MissingStats } from "./notices.tsx";
 import { AddPartitionsDialog, DeleteRecordsDialog } from "./topic-dialogs.tsx";
 import { TopicFrame } from "./topic-frame.tsx";
 
@@ -44,12 +44,12 @@ function Price({ name }: { name: string }) {
   return <Stat label={`${data?.service ?? "Bucket"} for a month`} value={formatDollars(data?.dollarsPerMonth)} hint={hint} />;
 }
 
-function Figures({ topic }: { topic: TopicDetail }) {
+function TopicStatsRow({ topic }: { topic: TopicDetail }) {
   const event = useServerEvent<TopicsEvent>("topics", { topics: [topic.name] });
   const live = event?.topics.find(({ name }) => name === topic.name) ?? topic;
   return (
     <>
-      <MissingFigures missing={(event ?? topic).missing} />
+      <MissingStats missing={(event ?? topic).missing} />
       <Stats>
         <Stat label="Size" value={formatBytes(live.storedBytes)} hint={`In ${formatCount(topic.partitions, "partition")}`} />
         <Stat label="Produced" value={formatByteRate(live.producedBytes)} hint={`${formatCompact(live.producedRecords)} records/s`} />
@@ -143,7 +143,7 @@ export function TopicPage({ topic: name = "" }: { topic?: string }) {
     <TopicFrame topic={name} refreshMs={TOPIC_MS}>
       {(topic, reload) => (
         <>
-          <Figures topic={topic} />
+          <TopicStatsRow topic={topic} />
           <Throughput name={name} />
           <Partitions topic={topic} onChanged={reload} />
         </>

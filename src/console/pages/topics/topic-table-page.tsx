@@ -96,7 +96,7 @@ function Notices({ table: { problem, gaps, state }, detail }: { table: TableRow;
   );
 }
 
-function Figures({ table }: { table: TableRow }) {
+function TableStatsRow({ table }: { table: TableRow }) {
   const { lagOffsets, lagMs, files } = table;
   const waiting = lagOffsets === "0" ? "It has all uploaded records" : lagMs !== null && `Offsets, waiting for ${formatDuration(lagMs)}`;
   return (
@@ -207,7 +207,7 @@ function TableView({ topic }: { topic: TopicDetail }) {
           ) : (
             <>
               <Notices table={table} detail={detail} />
-              <Figures table={table} />
+              <TableStatsRow table={table} />
               <Summary topic={topic} table={table} detail={detail} open={setDialog} />
             </>
           )}

@@ -28,13 +28,13 @@ import {
   useQuery,
 } from "../kit/kit.ts";
 import { CreateTopicDialog } from "./create-topic-dialog.tsx";
-import { MissingFigures } from "./notices.tsx";
+import { MissingStats } from "./notices.tsx";
 import "./topics.css";
 
 const REFRESH_MS = 5000;
 
 /** Busy topics stand out. */
-const figure = (value: number, format: (value: number) => string) => <span class={value === 0 ? "muted" : undefined}>{format(value)}</span>;
+const stat = (value: number, format: (value: number) => string) => <span class={value === 0 ? "muted" : undefined}>{format(value)}</span>;
 
 /** Offsets are counted, and log compaction leaves gaps between them. */
 function Records({ records, cleanupPolicy }: TopicRow) {
@@ -58,9 +58,9 @@ const COLUMNS: readonly Column<TopicRow>[] = [
   { title: "Cleanup", cell: ({ cleanupPolicy }) => cleanupPolicy ?? <span class="muted">{UNKNOWN}</span> },
   { title: "Partitions", sort: "partitions", numeric: true, wide: true, cell: (row) => formatInteger(row.partitions) },
   { title: "Records", sort: "records", numeric: true, cell: (row) => <Records {...row} /> },
-  { title: "Size", sort: "storedBytes", numeric: true, cell: (row) => figure(row.storedBytes, formatBytes) },
-  { title: "Produced", sort: "producedBytes", numeric: true, wide: true, cell: (row) => figure(row.producedBytes, formatByteRate) },
-  { title: "Consumed", sort: "fetchedBytes", numeric: true, wide: true, cell: (row) => figure(row.fetchedBytes, formatByteRate) },
+  { title: "Size", sort: "storedBytes", numeric: true, cell: (row) => stat(row.storedBytes, formatBytes) },
+  { title: "Produced", sort: "producedBytes", numeric: true, wide: true, cell: (row) => stat(row.producedBytes, formatByteRate) },
+  { title: "Consumed", sort: "fetchedBytes", numeric: true, wide: true, cell: (row) => stat(row.fetchedBytes, formatByteRate) },
 ];
 
 function NoTopics({ list, total, onCreate }: { list: List; total: number; onCreate: () => void }) {
@@ -118,7 +118,7 @@ export function TopicsPage() {
         <Await loaded={topics}>
           {({ items, total, missing }) => (
             <>
-              <MissingFigures missing={missing} />
+              <MissingStats missing={missing} />
               <Table
                 label="Topics"
                 columns={COLUMNS}

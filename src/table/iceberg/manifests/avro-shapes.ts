@@ -33,7 +33,7 @@ export const optional = (id: number, name: string, shape: Shape): FieldShape => 
 /** Of a file's schema. Java's has about 90 and 7. */
 const MAX_TYPES = 1_000;
 const MAX_DEPTH = 12;
-/** The fields and items of one record. A file with figures for 1,000 columns has 18,000. */
+/** The fields and items of one record. A file with stats for 1,000 columns has 18,000. */
 const MAX_VALUES = 200_000;
 
 export function toAvroSchema(shape: Shape): unknown {

@@ -1,5 +1,5 @@
 /** The records of manifest lists and manifests, with the names and field ids of Iceberg's format 2. */
-import type { ColumnFigures, DataFile } from "../../files/data-file.ts";
+import type { ColumnStats, DataFile } from "../../files/data-file.ts";
 import { KAFKA_PARTITION } from "../../rows/kafka-columns.ts";
 import { type FieldShape, optional, type RecordShape, required, type Shape } from "./avro-shapes.ts";
 
@@ -132,7 +132,7 @@ export function getEntryShape(partitionFieldId: number | undefined): RecordShape
 }
 
 export function toManifestFile(file: DataFile): ManifestFile {
-  const collect = <Value>(get: (column: ColumnFigures) => Value | undefined): ByColumn<Value> =>
+  const collect = <Value>(get: (column: ColumnStats) => Value | undefined): ByColumn<Value> =>
     file.columns.flatMap((column) => {
       const value = get(column);
       return value === undefined ? [] : [{ key: column.fieldId, value }];

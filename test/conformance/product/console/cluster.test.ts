@@ -20,7 +20,7 @@ const overviewAt = (id: number) => cluster.read<ClusterOverview>(id, "/cluster")
 const brokersAt = (id: number) => cluster.read<BrokerList>(id, "/brokers");
 const partitionsOf = ({ brokers }: BrokerList, wanted: number) => brokers.find(({ id }) => id === wanted)?.partitions ?? 0;
 
-check("each broker adds up the figures of all, and names their real addresses", async () => {
+check("each broker adds up the stats of all, and names their real addresses", async () => {
   await cluster.run(2, ["produce", "orders", "--key-separator", ":"], Array.from({ length: 600 }, (_, key) => `${key}:value\n`).join(""));
   await cluster.run(3, ["consume", "orders", "--from", "beginning", "--until-end"]);
   const overviews = await Promise.all(
@@ -60,7 +60,7 @@ check("a drain empties a broker and is listed with its reason, and an undrain re
   expect(await (await cluster.post(1, "/brokers/9/drain")).json()).toMatchObject({ code: "broker-not-found" });
 });
 
-check("a broker that hangs makes the figures partial, and every request is answered until it is taken over", async () => {
+check("a broker that hangs makes the stats partial, and every request is answered until it is taken over", async () => {
   cluster.get(3).child.kill("SIGSTOP");
   const partial = await overviewAt(1);
   expect(partial.missing).toMatchObject([{ id: 3 }]);

@@ -5,10 +5,10 @@ import { BALANCE_CALL, MARK_ORDER } from "../../../../src/protocol/balance-repor
 import { BROKERS_CALL, EVENTS_CALL } from "../../../../src/protocol/broker-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
-import { FIGURES_CALL } from "../../../../src/protocol/figure-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { EMPTY, OWNER_LISTING, OWNER_MOVE, type OwnField, ownField } from "../../../../src/protocol/own-tags.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
+import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
 import { GuardedApi, SECURED } from "../../support/registry-guards.ts";
 
 function expectBytes<Value>(field: OwnField<Value>, value: Value, tag: number, bytes: string): void {
@@ -27,7 +27,7 @@ test("the tags and their bytes are those of earlier releases", () => {
   expectBytes(BALANCE_CALL.question, { isExplained: true }, 10_103, "\x01");
   expectBytes(MARK_ORDER, { nodeId: 258, isKeptEmpty: true }, 10_104, "\x00\x00\x01\x02\x01");
   expectBytes(OWNER_LISTING, null, 10_105, "");
-  expectBytes(FIGURES_CALL.question, { isSurveyed: true, hasMoves: false }, 10_110, '{"isSurveyed":true,"hasMoves":false}');
+  expectBytes(STATS_CALL.question, { isSurveyed: true, hasMoves: false }, 10_110, '{"isSurveyed":true,"hasMoves":false}');
   expectBytes(SCHEMAS_CALL.question, { method: "PUT", target: "/mode", body }, 10_111, "PUT /mode\n{}");
   expectBytes(SCHEMAS_CALL.answer, { status: 200, body }, 10_111, "200{}");
 });

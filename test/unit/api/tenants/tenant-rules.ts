@@ -3,12 +3,12 @@ import { BALANCE_CALL } from "../../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL, EVENTS_CALL, FORMAT_CALL } from "../../../../src/protocol/broker-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { DELETED_TOPICS_CALL } from "../../../../src/protocol/deleted-topics.ts";
-import { FIGURES_CALL } from "../../../../src/protocol/figure-report.ts";
 import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
 import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/lag/transaction-abort.ts";
 import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
 import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
+import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
 import { DROP_TABLE_CALL, RESUME_TABLE_CALL, TABLES_CALL } from "../../../../src/protocol/tables/table-calls.ts";
 import { TENANT_CALL } from "../../../../src/protocol/tenants/tenant-call.ts";
 import { TENANT_COSTS_CALL } from "../../../../src/protocol/tenants/tenant-costs.ts";
@@ -61,7 +61,7 @@ export const CALL_RULES = [
   ofCall("registry", SCHEMAS_CALL, "filtered", (topic) => [get("/subjects"), get("/schemas"), get(`/subjects/${topic}-value/versions`)]),
   ofCall("format", FORMAT_CALL, "filtered", () => [null]),
   ofCall("deleted topics", DELETED_TOPICS_CALL, "filtered", () => [null]),
-  ofCall("figures", FIGURES_CALL, "filtered", (topic, group) => [
+  ofCall("figures", STATS_CALL, "filtered", (topic, group) => [
     { topics: "all" as const, isSurveyed: true, hasMoves: true, history: null },
     { topics: "busiest" as const, isSurveyed: true },
     { topics: [topic], history: topic },

@@ -3,9 +3,9 @@
  * records, groups of all types, an open transaction, ACLs, users, tokens and deleted topics. On the lonely one, nobody else has anything.
  */
 import { expect } from "bun:test";
-import { FigureSampler } from "../../../../src/api/figures/figure-sampler.ts";
-import { LagHistory } from "../../../../src/api/figures/lag-history.ts";
-import { OwnershipLog } from "../../../../src/api/figures/ownership-log.ts";
+import { LagHistory } from "../../../../src/api/stats/lag-history.ts";
+import { OwnershipLog } from "../../../../src/api/stats/ownership-log.ts";
+import { StatsSampler } from "../../../../src/api/stats/stats-sampler.ts";
 import { LagSampler } from "../../../../src/group/lag/lag-sampler.ts";
 import type { ApiDefinition } from "../../../../src/protocol/api-definition.ts";
 import { alterUserScramCredentialsApi } from "../../../../src/protocol/messages/alter-user-scram-credentials.ts";
@@ -143,8 +143,8 @@ function addReports({ services, clock, metadata, partitions }: ApiHarness): void
       sampler: new LagSampler({ ...common, shareOwners: new FakeShareOwners(), listShards: () => services.groups.listShards() }),
       transactions: new OpenTransactions(common),
     },
-    figures: {
-      sampler: new FigureSampler({ clock, onBug, flows: partitions.flows, getTopic, latencyBuckets: 0, countLatencies: () => [] }),
+    stats: {
+      sampler: new StatsSampler({ clock, onBug, flows: partitions.flows, getTopic, latencyBuckets: 0, countLatencies: () => [] }),
       ownershipLog: new OwnershipLog({ clock, metadata, ownership: { onChange() {} } }),
       lagHistory: new LagHistory({ clock, hasTopic: () => true }),
       getVitals: () => ({ connections: metadata.topics.size }),

@@ -1,4 +1,4 @@
-/** The figures for autoscalers, as every broker exports them. */
+/** The stats for autoscalers, as every broker exports them. */
 import { expect, test } from "bun:test";
 import { MB, ModelCluster, spread } from "../balance/model-cluster.ts";
 

@@ -25,7 +25,7 @@ describe("the plan", () => {
     const random = new SeededRandom(count);
     const name = (schemaId: number) => makeFileName(location, "data", 0, getRowsEnding(schemaId), random);
     let files: (OpenFile & { schemaId: number; oldestMs: number })[] = [];
-    const figures = { written: 0, rewritten: 0, mostFiles: 0, longestSpanMs: 0 };
+    const stats = { written: 0, rewritten: 0, mostFiles: 0, longestSpanMs: 0 };
     for (let index = 0; index < count; index++) {
       const [nowMs, schemaId, sizeBytes] = [index * pauseMs, Math.floor(index / schemaEvery), getBytes(random)];
       for (;;) {
@@ -41,16 +41,16 @@ describe("the plan", () => {
         const first = merged[0]!;
         if (bytes < FULL_FILE_BYTES)
           files.push({ ...first, path: name(first.schemaId), sizeBytes: bytes, addedAtMs: nowMs, oldestMs, newestRowMs });
-        figures.rewritten += bytes;
-        figures.longestSpanMs = Math.max(figures.longestSpanMs, newestRowMs - oldestMs);
+        stats.rewritten += bytes;
+        stats.longestSpanMs = Math.max(stats.longestSpanMs, newestRowMs - oldestMs);
       }
       files = files.filter(({ newestRowMs }) => retentionMs === -1 || newestRowMs! > nowMs - retentionMs);
-      figures.mostFiles = Math.max(figures.mostFiles, files.length);
+      stats.mostFiles = Math.max(stats.mostFiles, files.length);
       const times = { addedAtMs: nowMs, oldestMs: nowMs, newestRowMs: nowMs };
       files.push({ path: name(schemaId), content: "rows", rowCount: 1, sizeBytes, schemaId, ...times });
-      figures.written += sizeBytes;
+      stats.written += sizeBytes;
     }
-    return { ...figures, amplification: figures.rewritten / figures.written };
+    return { ...stats, amplification: stats.rewritten / stats.written };
   }
 
   test("leaves at most 36 files, and rewrites a row once for each tier", () => {
@@ -143,11 +143,11 @@ describe("an append table", () => {
   });
 
   test("has few small files, few manifests and no orphan after many commits", () => {
-    const figures = measureUpkeep({ commits: 150, mode: "append", historyMs: 10 * MINUTE });
-    expect(figures.mostSmallFiles).toBeLessThanOrEqual(50);
-    expect(figures.mostManifests).toBeLessThanOrEqual(30);
-    expect(figures).toMatchObject({ orphans: 0, hasAllRows: true });
-    expect(figures.lostAnswers).toBeGreaterThan(0);
+    const stats = measureUpkeep({ commits: 150, mode: "append", historyMs: 10 * MINUTE });
+    expect(stats.mostSmallFiles).toBeLessThanOrEqual(50);
+    expect(stats.mostManifests).toBeLessThanOrEqual(30);
+    expect(stats).toMatchObject({ orphans: 0, hasAllRows: true });
+    expect(stats.lostAnswers).toBeGreaterThan(0);
   });
 });
 

@@ -87,7 +87,7 @@ describe("a commit", () => {
       [{ offsets, added: [lake.upload({}, { ...lake.version, sequenceNumber: 4 })] }, "not a name"],
       [{ offsets, added: [lake.upload({ partition: 0 })] }, "does not fit"],
       [{ offsets, added: [lake.upload({ content: "deletes" })] }, "does not fit"],
-      [{ offsets, added: [lake.upload({ columns: [{ fieldId: 1, nullCount: 0.5 }] })] }, "impossible figures"],
+      [{ offsets, added: [lake.upload({ columns: [{ fieldId: 1, nullCount: 0.5 }] })] }, "impossible stats"],
     ];
     const writes = lake.files.calls.write;
     for (const [change, message] of changes) {

@@ -58,7 +58,7 @@ export function committed(outcome: TableVersion | "conflict" | "exists" | undefi
   return outcome;
 }
 
-/** The figures of `_kafka_timestamp`. */
+/** The stats of `_kafka_timestamp`. */
 export function withTimes(oldestMs: number, newestMs: number, nullCount = 0): Partial<DataFile> {
   const encode = (timeMs: number) => Buffer.from(BigInt64Array.of(BigInt(timeMs) * 1_000n).buffer).toString("base64");
   return { columns: [{ fieldId: 3, valueCount: 10, nullCount, lower: encode(oldestMs), upper: encode(newestMs) }] };

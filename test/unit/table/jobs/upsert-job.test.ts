@@ -60,11 +60,11 @@ test("several files of deletes become one, without entries for files that are go
   const rig = new JobRig("upsert");
   const { path } = (await convert(rig, "a1 b1 c1")).added[0]!;
   for (const [name, entries] of Object.entries({ x: { [path]: [0], gone: [4] }, y: { [path]: [0, 1, 7] } })) {
-    const { bytes, ...figures } = loadParquetFiles().writeDeletes(
+    const { bytes, ...stats } = loadParquetFiles().writeDeletes(
       new Map(Object.entries(entries).map(([of, at]) => [of, Uint32Array.from(at)])),
     );
     rig.stored.set(name, bytes);
-    rig.files.push({ ...figures, path: name, content: "deletes" });
+    rig.files.push({ ...stats, path: name, content: "deletes" });
   }
   expect(await convert(rig, "d1")).toMatchObject({ removed: ["x", "y"], added: [{}, { content: "deletes", rowCount: 2 }] });
   expect(show(rig)).toBe("c1 d1");

@@ -1,4 +1,4 @@
-/** What the console asks each broker for its live figures. */
+/** What the console asks each broker for its live stats. */
 import type { NamedPartition } from "./balance-report.ts";
 import { json, ownCall } from "./own-tags.ts";
 
@@ -16,7 +16,7 @@ export interface HistorySpan {
   readonly steps: number;
 }
 
-export interface FigureQuestion {
+export interface StatsRequest {
   /** Whose rows are wanted. */
   readonly topics?: "all" | "busiest" | readonly string[] | undefined;
   /** Also what every broker knows from the metadata log. One broker is asked for it. */
@@ -125,7 +125,7 @@ export interface LagHistoryFields {
 }
 
 /** Everything about topics is filtered by the client's rights before it is added up. */
-export interface FigureReport {
+export interface StatsReport {
   /** Without internal topics. */
   readonly rates: RateFields;
   readonly tailBytes: number;
@@ -140,9 +140,9 @@ export interface FigureReport {
   readonly lagHistory?: LagHistoryFields | undefined;
 }
 
-export const FIGURES_CALL = ownCall<FigureQuestion, FigureReport>(10_110, { ...json(), decode: decodeQuestion }, json());
+export const STATS_CALL = ownCall<StatsRequest, StatsReport>(10_110, { ...json(), decode: decodeQuestion }, json());
 
-function decodeQuestion(data: Uint8Array): FigureQuestion | undefined {
+function decodeQuestion(data: Uint8Array): StatsRequest | undefined {
   if (data.length > QUESTION_BYTES_MAX) return undefined;
   try {
     const { topics, isSurveyed, hasMoves, hasSummaries, history, group, span } = json<Record<string, unknown> | null>().decode(data) ?? {};

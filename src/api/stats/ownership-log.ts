@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { Ownership } from "../../partition/ownership.ts";
-import { DAY_STEPS, type OwnershipStep, STEP_MS } from "../../protocol/figure-report.ts";
+import { DAY_STEPS, type OwnershipStep, STEP_MS } from "../../protocol/stats-report.ts";
 
 export const OWNERSHIP_ENTRIES_MAX = 50_000;
 

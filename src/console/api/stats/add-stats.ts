@@ -1,6 +1,6 @@
 /** Adds up the reports of brokers. Pure. */
-import { addTo, type FigureReport, type RateFields } from "../../../protocol/figure-report.ts";
-import type { Latency, Rates, TopicFigures } from "./figure-schemas.ts";
+import { addTo, type RateFields, type StatsReport } from "../../../protocol/stats-report.ts";
+import type { Latency, Rates, TopicStats } from "./stats-schemas.ts";
 
 export const round = (value: number): number => Math.round(value * 100) / 100;
 
@@ -10,9 +10,9 @@ export function nameRates(rates: RateFields): Rates {
 }
 
 /** By name. Every broker knows all that is uploaded, and only its own tails. */
-export function addTopics(reports: Iterable<FigureReport>): Map<string, TopicFigures> {
+export function addTopics(reports: Iterable<StatsReport>): Map<string, TopicStats> {
   const rows = [...reports].flatMap(({ topics }) => topics);
-  const topics = new Map<string, TopicFigures>();
+  const topics = new Map<string, TopicStats>();
   for (const [name, shares] of Map.groupBy(rows, (row) => row.name)) {
     const rates = shares.reduce<number[]>((sum, share) => addTo(sum, share.rates), []);
     const storedBytes = shares.reduce((sum, { tailBytes }) => sum + tailBytes, shares[0]!.uploadedBytes);

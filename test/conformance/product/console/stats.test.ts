@@ -1,4 +1,4 @@
-/** Live figures show only what a user may describe. */
+/** Live stats show only what a user may describe. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { BrokerList, ClusterOverview } from "../../../../src/console/api/cluster/cluster-schemas.ts";
 import { askUntil } from "../../../support/local-brokers.ts";
@@ -34,7 +34,7 @@ async function* readEvents(answer: Response): AsyncGenerator<{ readonly name: st
   }
 }
 
-check("a user with rights on one topic sees only its figures, one without rights nothing, and neither is logged", async () => {
+check("a user with rights on one topic sees only its stats, one without rights nothing, and neither is logged", async () => {
   const all = await askUntil(
     () => overviewOf(ROOT),
     ({ totals }) => totals?.producedRecords === 8,
@@ -89,7 +89,7 @@ check("brokers and the history of a hidden topic are refused, and the only broke
   expect(await (await broker.fetch("POST", "/brokers/1/drain", {})).json()).toMatchObject({ code: "no-other-broker" });
 });
 
-check("a revoked right ends the figures of an open stream", async () => {
+check("a revoked right ends the stats of an open stream", async () => {
   const seen: (number | null)[] = [];
   for await (const { data } of readEvents(await get("olga", "/events?rounds=10"))) {
     seen.push((data as ClusterOverview).counts.topics);

@@ -1,7 +1,7 @@
 /** Turns the counts of partitions into rates, and into the history of each topic and of the totals. It runs only while there is traffic. */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { FLOW_COUNTS, type FlowSample, type Flows } from "../../partition/flows.ts";
-import { addTo, DAY_STEPS, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../protocol/figure-report.ts";
+import { addTo, DAY_STEPS, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
 import { type Cell, StepTable, type Tier } from "./step-table.ts";
 
 const TICK_MS = 2_000;
@@ -19,7 +19,7 @@ const TOTAL_TIERS = [
 /** The rows of deleted topics are freed this often. */
 export const SWEEP_STEPS = 60;
 
-export interface FigureSamplerOptions extends PeriodicOptions {
+export interface StatsSamplerOptions extends PeriodicOptions {
   readonly flows: Pick<Flows, "isIdle" | "onActive" | "take">;
   readonly getTopic: (topicId: string) => { readonly isInternal: boolean } | undefined;
   readonly latencyBuckets: number;
@@ -40,8 +40,8 @@ export interface CountedCells {
 
 const stepOf = (tick: number): number => Math.floor(tick / TICKS_IN_STEP);
 
-export class FigureSampler {
-  readonly #options: FigureSamplerOptions;
+export class StatsSampler {
+  readonly #options: StatsSamplerOptions;
   readonly #tasks: PeriodicTasks;
   readonly #task: PeriodicTask;
   /** One row: the counts without internal topics, and the latency buckets. */
@@ -59,7 +59,7 @@ export class FigureSampler {
   /** The tick that is being counted. Undefined while idle. */
   #openTick: number | undefined;
 
-  constructor(options: FigureSamplerOptions) {
+  constructor(options: StatsSamplerOptions) {
     this.#options = options;
     this.#totalsWidth = FLOW_COUNTS + options.latencyBuckets;
     this.#totals = new StepTable(TOTAL_TIERS, this.#totalsWidth);

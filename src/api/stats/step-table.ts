@@ -5,7 +5,7 @@
  * 16 bits a value. It is allocated when it first has a value, so an idle broker keeps none. Each cell knows its first step, so nothing is
  * cleared while the broker is idle, and the wall clock may jump.
  */
-import type { HistorySpan } from "../../protocol/figure-report.ts";
+import type { HistorySpan } from "../../protocol/stats-report.ts";
 
 /**
  * Tiers are listed from fine to coarse. The length of a cell is a multiple of the finer ones. A tier reaches further back than the one

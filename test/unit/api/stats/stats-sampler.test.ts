@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { FigureSampler } from "../../../../src/api/figures/figure-sampler.ts";
+import { StatsSampler } from "../../../../src/api/stats/stats-sampler.ts";
 import { Flow, Flows } from "../../../../src/partition/flows.ts";
-import { DAY_STEPS, HISTORY_STEPS, STEP_MS } from "../../../../src/protocol/figure-report.ts";
+import { DAY_STEPS, HISTORY_STEPS, STEP_MS } from "../../../../src/protocol/stats-report.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 function setUp() {
@@ -9,7 +9,7 @@ function setUp() {
   const onBug = (error: unknown) => expect.unreachable(String(error));
   const deleted = new Set<string>();
   const getTopic = (id: string) => (deleted.has(id) ? undefined : { isInternal: id === "internal" });
-  const sampler = new FigureSampler({ clock, onBug, flows, getTopic, latencyBuckets: 2, countLatencies: () => latencies });
+  const sampler = new StatsSampler({ clock, onBug, flows, getTopic, latencyBuckets: 2, countLatencies: () => latencies });
   const last = (steps: number) => ({ endStep: Math.floor(clock.wallMs() / STEP_MS), steps });
   return {
     clock,

@@ -1,13 +1,13 @@
 import { expect, test } from "bun:test";
-import { addTopics, estimateLatency } from "../../../../../src/console/api/figures/add-figures.ts";
-import type { FigureReport } from "../../../../../src/protocol/figure-report.ts";
+import { addTopics, estimateLatency } from "../../../../../src/console/api/stats/add-stats.ts";
+import type { StatsReport } from "../../../../../src/protocol/stats-report.ts";
 
-const report = (more: Partial<FigureReport>): FigureReport => ({ rates: [], tailBytes: 0, topics: [], ...more });
+const report = (more: Partial<StatsReport>): StatsReport => ({ rates: [], tailBytes: 0, topics: [], ...more });
 
 test("uploaded bytes count once, and the tails and rates of all brokers are added", () => {
   const share = (tailBytes: number) => report({ topics: [{ name: "a", rates: [1, 2, 3, 4], uploadedBytes: 1000, tailBytes }] });
-  const figures = { producedBytes: 2, producedRecords: 4, fetchedBytes: 6, fetchedRecords: 8, storedBytes: 1030 };
-  expect(addTopics([share(10), share(20)])).toEqual(new Map([["a", figures]]));
+  const stats = { producedBytes: 2, producedRecords: 4, fetchedBytes: 6, fetchedRecords: 8, storedBytes: 1030 };
+  expect(addTopics([share(10), share(20)])).toEqual(new Map([["a", stats]]));
 });
 
 test("quantiles are interpolated in their bucket, and end at the last bound", () => {

@@ -1,14 +1,14 @@
 /** Brokers' samplers and ownership logs over one metadata log, and the sum of their reports. */
 import { expect, test } from "bun:test";
-import { FigureSampler } from "../../../../../src/api/figures/figure-sampler.ts";
-import type { FigureSources } from "../../../../../src/api/figures/figure-sources.ts";
-import { OwnershipLog } from "../../../../../src/api/figures/ownership-log.ts";
-import { reportTopicHistory } from "../../../../../src/api/figures/report-history.ts";
 import type { ApiServices } from "../../../../../src/api/services.ts";
-import { addHistories } from "../../../../../src/console/api/figures/add-histories.ts";
+import { OwnershipLog } from "../../../../../src/api/stats/ownership-log.ts";
+import { reportTopicHistory } from "../../../../../src/api/stats/report-history.ts";
+import { StatsSampler } from "../../../../../src/api/stats/stats-sampler.ts";
+import type { StatsSources } from "../../../../../src/api/stats/stats-sources.ts";
+import { addHistories } from "../../../../../src/console/api/stats/add-histories.ts";
 import { Flow, Flows } from "../../../../../src/partition/flows.ts";
 import { Ownership } from "../../../../../src/partition/ownership.ts";
-import { DAY_STEPS, HISTORY_STEPS, type HistoryFields, STEP_MS } from "../../../../../src/protocol/figure-report.ts";
+import { DAY_STEPS, HISTORY_STEPS, type HistoryFields, STEP_MS } from "../../../../../src/protocol/stats-report.ts";
 import { FakeMetadata } from "../../../support/fake-metadata.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { onBug } from "../../../support/on-bug.ts";
@@ -27,7 +27,7 @@ function withLastingImages(metadata: FakeMetadata) {
 class Cluster {
   readonly clock = new ManualClock();
   readonly metadata = new FakeMetadata();
-  readonly brokers = new Map<number, { flows: Flows; figures: FigureSources }>();
+  readonly brokers = new Map<number, { flows: Flows; stats: StatsSources }>();
   topicId = "";
 
   /** Brokers 1 and 2 have run for a minute, and broker 1 owns a new topic. */
@@ -42,7 +42,7 @@ class Cluster {
   startBroker(nodeId: number): void {
     const { clock, metadata } = this;
     const flows = new Flows();
-    const sampler = new FigureSampler({
+    const sampler = new StatsSampler({
       clock,
       onBug,
       flows,
@@ -51,7 +51,7 @@ class Cluster {
       countLatencies: () => [],
     });
     const ownershipLog = new OwnershipLog({ clock, metadata: withLastingImages(metadata), ownership: new Ownership({ metadata, nodeId }) });
-    this.brokers.set(nodeId, { flows, figures: { sampler, ownershipLog } as FigureSources });
+    this.brokers.set(nodeId, { flows, stats: { sampler, ownershipLog } as StatsSources });
   }
 
   move(partition: number, ownerNodeId: number): void {
@@ -73,8 +73,8 @@ class Cluster {
   read(count: number, steps = HISTORY_STEPS, more: readonly HistoryFields[] = []) {
     const { clock, metadata } = this;
     const span = { endStep: clock.wallMs() / STEP_MS, steps };
-    const histories = [...this.brokers].map(([nodeId, { figures }]) =>
-      reportTopicHistory({ clock, metadata, config: { nodeId } } as unknown as ApiServices, figures, [this.topicId], false, span),
+    const histories = [...this.brokers].map(([nodeId, { stats }]) =>
+      reportTopicHistory({ clock, metadata, config: { nodeId } } as unknown as ApiServices, stats, [this.topicId], false, span),
     );
     const reports = [...histories, ...more].map((history) => ({ rates: [], tailBytes: 0, topics: [], history }));
     const { producedBytes, isPartial } = addHistories(reports, span, true);

@@ -1,6 +1,6 @@
 /** What a manifest says about a file, from the footer that the addon has just written. */
 import type { Footer, ParquetColumn } from "../../native/parquet-addon.ts";
-import type { ColumnFigures, DataFile, FileFigures } from "../files/data-file.ts";
+import type { ColumnStats, DataFile, FileStats } from "../files/data-file.ts";
 import { BOUND_LENGTH, joinBounds, type PlainRange } from "./bounds.ts";
 
 /** Manifests grow with each column that they describe. Iceberg's own writers have the same limit. */
@@ -10,7 +10,7 @@ const WITHOUT_BOUNDS = new Set(["_kafka_value", "_kafka_error"]);
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);
 
-export function describeFile(footer: Footer, sizeBytes: number, content: DataFile["content"]): FileFigures {
+export function describeFile(footer: Footer, sizeBytes: number, content: DataFile["content"]): FileStats {
   const rowCounts = footer.listRowCounts();
   const groups = [...rowCounts.keys()];
   // Counts and bounds inside lists and maps say nothing about rows.
@@ -26,13 +26,7 @@ export function describeFile(footer: Footer, sizeBytes: number, content: DataFil
   };
 }
 
-function describeColumn(
-  footer: Footer,
-  groups: readonly number[],
-  index: number,
-  column: ParquetColumn,
-  boundLength: number,
-): ColumnFigures {
+function describeColumn(footer: Footer, groups: readonly number[], index: number, column: ParquetColumn, boundLength: number): ColumnStats {
   const chunks = groups.map((group) => ({ ...footer.getPlace(group, index), ...footer.getStatistics(group, index) }));
   const isFloat = column.physical === "FLOAT" || column.physical === "DOUBLE";
   const counts = {

@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
 import type { ColumnType, PrimitiveType } from "../../../../src/schema/columns/table-schema.ts";
-import type { ColumnFigures } from "../../../../src/table/files/data-file.ts";
+import type { ColumnStats } from "../../../../src/table/files/data-file.ts";
 import { encodePrimitive, makeRandomRows, makeSchema, PRIMITIVES, writeRows } from "../../../support/lake/parquet-rows.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
 /** Each list of values is a row group. */
-function describeValues(type: ColumnType, ...groups: unknown[][]): ColumnFigures {
+function describeValues(type: ColumnType, ...groups: unknown[][]): ColumnStats {
   return writeRows(makeSchema({ a: type }), ...groups.map((values) => values.map((a) => ({ a })))).columns[0]!;
 }
 
@@ -87,8 +87,8 @@ test.each([...PRIMITIVES])("random values of %s lie within their bounds", (type)
   let boundCount = 0;
   for (let round = 0; round < 60; round++) {
     const groups = Array.from({ length: 1 + random.nextInt(3) }, () => makeRandomRows(random, schema, 1 + random.nextInt(3)));
-    const figures = writeRows(schema, ...groups).columns[0]!;
-    const [lower, upper] = [figures.lower, figures.upper].map((bound) => {
+    const stats = writeRows(schema, ...groups).columns[0]!;
+    const [lower, upper] = [stats.lower, stats.upper].map((bound) => {
       const bytes = bound === undefined ? undefined : Buffer.from(bound, "base64");
       return bytes && toComparable(type, type.startsWith("decimal") ? bytes.reverse() : bytes);
     });

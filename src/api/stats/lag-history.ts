@@ -5,8 +5,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { TopicLag } from "../../group/lag/watched-group.ts";
-import { DAY_STEPS, type HistorySpan, type LagCell, type LagHistoryFields, STEP_MS } from "../../protocol/figure-report.ts";
-import { FINE_STEPS, SWEEP_STEPS, TOPIC_TIERS } from "./figure-sampler.ts";
+import { DAY_STEPS, type HistorySpan, type LagCell, type LagHistoryFields, STEP_MS } from "../../protocol/stats-report.ts";
+import { FINE_STEPS, SWEEP_STEPS, TOPIC_TIERS } from "./stats-sampler.ts";
 import { StepTable } from "./step-table.ts";
 
 /** Both columns store one more than their value, because 0 stands for no sample. */

@@ -1,7 +1,7 @@
 /** Joins what the present and the earlier coordinators of a group remember. Pure. */
-import { type HistorySpan, type LagCell, type LagHistoryFields, STEP_MS } from "../../../protocol/figure-report.ts";
+import { type HistorySpan, type LagCell, type LagHistoryFields, STEP_MS } from "../../../protocol/stats-report.ts";
 import { planPoints } from "./add-histories.ts";
-import type { LagHistory } from "./figure-schemas.ts";
+import type { LagHistory } from "./stats-schemas.ts";
 
 /** A coordinator with very many offsets samples only every 50 s. */
 const HELD_STEPS = 5;

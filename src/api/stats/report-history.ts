@@ -1,13 +1,13 @@
 /** This broker's share of the history of topics. */
-import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/figure-report.ts";
+import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
 import type { ApiServices } from "../services.ts";
-import { FINE_STEPS } from "./figure-sampler.ts";
-import type { FigureSources } from "./figure-sources.ts";
+import { FINE_STEPS } from "./stats-sampler.ts";
+import type { StatsSources } from "./stats-sources.ts";
 
 /** `isTotal`: the topics are all that exist, and the counts of deleted topics and the latencies are wanted too. */
 export function reportTopicHistory(
   { metadata: { image }, clock, config }: ApiServices,
-  { sampler, ownershipLog }: FigureSources,
+  { sampler, ownershipLog }: StatsSources,
   topicIds: readonly string[],
   isTotal: boolean,
   asked: HistorySpan | undefined,

@@ -1,4 +1,4 @@
-/** The figures of topics, for any route. They contain only what the user may describe. */
+/** The stats of topics, for any route. They contain only what the user may describe. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
@@ -6,26 +6,26 @@ import { sumTopics } from "../../../client/admin/topics/topic-summaries.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askBroker } from "../../../client/own-calls.ts";
 import { tryReadTenantName } from "../../../metadata/tables/tenants.ts";
-import { DAY_STEPS, FIGURES_CALL, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../../protocol/figure-report.ts";
-import { addTopics, nameRates, round } from "./add-figures.ts";
+import { DAY_STEPS, HISTORY_STEPS, type HistorySpan, STATS_CALL, STEP_MS } from "../../../protocol/stats-report.ts";
 import { addHistories } from "./add-histories.ts";
-import type { History, HistoryRange, LagHistory, MissingBroker, TopicFigures } from "./figure-schemas.ts";
+import { addTopics, nameRates, round } from "./add-stats.ts";
 import { joinLagHistories } from "./join-lag-histories.ts";
+import type { History, HistoryRange, LagHistory, MissingBroker, TopicStats } from "./stats-schemas.ts";
 
-const IDLE: TopicFigures = { ...nameRates([]), storedBytes: 0 };
+const IDLE: TopicStats = { ...nameRates([]), storedBytes: 0 };
 
-export interface FiguresOfTopics {
+export interface StatsOfTopics {
   /** Zeros for a topic that is empty and idle, unknown or hidden. */
-  get(name: string): TopicFigures;
+  get(name: string): TopicStats;
   readonly missing: MissingBroker[];
 }
 
-export interface SummarizedTopics extends FiguresOfTopics {
+export interface SummarizedTopics extends StatsOfTopics {
   summarize(name: string, partitions: number): { records: string | null; cleanupPolicy: string | null };
 }
 
 /** At most 1,000 names. Without names: of all topics. */
-export async function readTopicFigures(kafka: KafkaClient, names?: readonly string[]): Promise<SummarizedTopics> {
+export async function readTopicStats(kafka: KafkaClient, names?: readonly string[]): Promise<SummarizedTopics> {
   const { reports, missing } = await askBrokers(
     kafka,
     { topics: names ?? "all", isSurveyed: names === undefined, hasSummaries: true },
@@ -41,13 +41,13 @@ export async function readTopicFigures(kafka: KafkaClient, names?: readonly stri
 }
 
 /** `get` takes the name of a tenant, and answers the sum of its topics. */
-export async function readTenantFigures(kafka: KafkaClient): Promise<FiguresOfTopics> {
+export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics> {
   const { reports, missing } = await askBrokers(kafka, { topics: "all", isSurveyed: true }, readAddressedNode);
   const byTenant = Map.groupBy(addTopics(reports.values()), ([name]) => tryReadTenantName(name));
-  const get = (tenant: string): TopicFigures => {
+  const get = (tenant: string): TopicStats => {
     const sum = { ...IDLE };
     for (const [, topic] of byTenant.get(tenant) ?? []) {
-      for (const field of Object.keys(sum) as (keyof TopicFigures)[]) sum[field] = round(sum[field] + topic[field]);
+      for (const field of Object.keys(sum) as (keyof TopicStats)[]) sum[field] = round(sum[field] + topic[field]);
     }
     return sum;
   };
@@ -82,7 +82,7 @@ export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, gr
 
 /** The complete samples of the last hour at the present coordinator, and then `lag`. No other broker can hold this up. */
 export async function readLagTrend(kafka: KafkaClient, group: string, lag: bigint | null): Promise<{ atMs: number; lag: string }[]> {
-  const report = await askBroker(await kafka.coordinator(group), FIGURES_CALL, { group, span: getLagSpan(kafka, "hour") });
+  const report = await askBroker(await kafka.coordinator(group), STATS_CALL, { group, span: getLagSpan(kafka, "hour") });
   const cells = report?.lagHistory?.cells.filter(({ isPartial }) => !isPartial) ?? [];
   const past = cells.map((cell) => ({ atMs: (cell.endStep - 1) * STEP_MS, lag: String(BigInt(cell.lag)) }));
   return lag === null ? past : [...past, { atMs: kafka.options.clock.wallMs(), lag: String(lag) }];

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { LagHistory } from "../../../../../src/api/figures/lag-history.ts";
-import { joinLagHistories } from "../../../../../src/console/api/figures/join-lag-histories.ts";
-import { DAY_STEPS, HISTORY_STEPS, STEP_MS } from "../../../../../src/protocol/figure-report.ts";
+import { LagHistory } from "../../../../../src/api/stats/lag-history.ts";
+import { joinLagHistories } from "../../../../../src/console/api/stats/join-lag-histories.ts";
+import { DAY_STEPS, HISTORY_STEPS, STEP_MS } from "../../../../../src/protocol/stats-report.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 function setUp() {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { openEventStream, QUEUED_ROUNDS_MAX, ROUND_MS, SKIPPED_ROUNDS_MAX } from "../../../../../src/console/api/figures/event-stream.ts";
+import { openEventStream, QUEUED_ROUNDS_MAX, ROUND_MS, SKIPPED_ROUNDS_MAX } from "../../../../../src/console/api/stats/event-stream.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 function setUp() {

@@ -1,26 +1,26 @@
-/** Answers the console's question for live figures. Rights are asked for quietly, and before anything is added up. */
+/** Answers the console's question for live stats. Rights are asked for quietly, and before anything is added up. */
 
 import { isRunning } from "../../metadata/broker-status.ts";
 import { formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import type { VitalFields } from "../../protocol/figure-report.ts";
+import type { VitalFields } from "../../protocol/stats-report.ts";
 import {
   addTo,
-  type FigureQuestion,
-  type FigureReport,
   type HistoryFields,
   type HistorySpan,
   type MoveFields,
+  type StatsReport,
+  type StatsRequest,
   type SurveyFields,
   type TopicRowFields,
-} from "../../protocol/figure-report.ts";
+} from "../../protocol/stats-report.ts";
 import { type StreamId, streamKey } from "../../storage/types.ts";
 import type { RequestContext } from "../handler.ts";
 import { getVisibility, HIDDEN_TOPICS } from "../own/own-service.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
-import type { FigureSources } from "./figure-sources.ts";
 import { reportTopicHistory } from "./report-history.ts";
+import type { StatsSources } from "./stats-sources.ts";
 import { summarizeTopics } from "./topic-summaries.ts";
 import { countUploadedBytes, surveyTopics, type TopicSurvey } from "./topic-survey.ts";
 
@@ -32,7 +32,7 @@ const NO_RATES = [0, 0, 0, 0] as const;
 
 interface Asked {
   readonly services: ApiServices;
-  readonly figures: FigureSources;
+  readonly stats: StatsSources;
   readonly mayDescribeCluster: boolean;
   /** Undefined: it is gone or hidden. */
   findById(topicId: string): TopicView | undefined;
@@ -40,18 +40,13 @@ interface Asked {
   survey(): TopicSurvey;
 }
 
-export function reportFigures(
-  services: ApiServices,
-  figures: FigureSources,
-  context: RequestContext,
-  question: FigureQuestion,
-): FigureReport {
+export function reportStats(services: ApiServices, stats: StatsSources, context: RequestContext, question: StatsRequest): StatsReport {
   const { image } = services.metadata;
   const isVisible = getVisibility(services, context);
   const ifVisible = (topic: TopicView | undefined) => (topic !== undefined && isVisible(topic.name) ? topic : undefined);
   const asked: Asked = {
     services,
-    figures,
+    stats,
     mayDescribeCluster: isAllowedOnCluster(services, context, RIGHTS[60].reports, true),
     findById: (topicId) => ifVisible(image.getTopicById(topicId)),
     findByName: (name) => ifVisible(image.getTopic(name)),
@@ -60,10 +55,10 @@ export function reportFigures(
   if (question.group !== undefined && question.span !== undefined) {
     const isShown = (topicId: string): boolean => asked.findById(topicId) !== undefined;
     const mayDescribe = isAllowed(services, context, RIGHTS[15].group, question.group, true);
-    const lagHistory = mayDescribe ? figures.lagHistory.read(question.group, isShown, question.span) : undefined;
+    const lagHistory = mayDescribe ? stats.lagHistory.read(question.group, isShown, question.span) : undefined;
     return { rates: NO_RATES, tailBytes: 0, topics: [], lagHistory };
   }
-  const { rates, latencies } = figures.sampler.readRecent();
+  const { rates, latencies } = stats.sampler.readRecent();
   const tails = countTails(asked);
   const active = [...new Set([...rates.keys(), ...tails.keys()])].flatMap((topicId) => asked.findById(topicId) ?? []);
   const summed = active.filter(({ isInternal }) => !isInternal);
@@ -74,7 +69,7 @@ export function reportFigures(
     tailBytes: tails.get(topic.topicId) ?? 0,
   });
   const bytesOf = ({ topicId }: TopicView): number => (rates.get(topicId)?.[0] ?? 0) + (rates.get(topicId)?.[2] ?? 0);
-  const pickTopics = ({ topics = [], isSurveyed }: FigureQuestion): readonly TopicView[] => {
+  const pickTopics = ({ topics = [], isSurveyed }: StatsRequest): readonly TopicView[] => {
     if (topics === "all") return isSurveyed ? [...image.topics()].filter(({ name }) => isVisible(name)) : active;
     if (topics === "busiest") return summed.toSorted((left, right) => bytesOf(right) - bytesOf(left)).slice(0, BUSIEST_TOPICS);
     return [...new Set(topics)].flatMap((name) => asked.findByName(name) ?? []);
@@ -89,7 +84,7 @@ export function reportFigures(
     survey: question.isSurveyed && question.topics !== "all" ? reportSurvey(asked) : undefined,
     vitals: asked.mayDescribeCluster
       ? {
-          ...figures.getVitals(),
+          ...stats.getVitals(),
           latencies,
           moves: question.hasMoves ? listMoves(asked) : [],
           oldFormat: question.isSurveyed ? findOldFormat(asked) : undefined,
@@ -100,10 +95,10 @@ export function reportFigures(
 }
 
 /** By topic id. */
-function countTails({ services, figures }: Asked): ReadonlyMap<string, number> {
+function countTails({ services, stats }: Asked): ReadonlyMap<string, number> {
   const tails = new Map<string, number>();
   for (const { topicId, stream } of services.partitions.listOpen()) {
-    if (stream.nextOffset > stream.committedEndOffset) tails.set(topicId, (tails.get(topicId) ?? 0) + figures.getTailBytes(stream.id));
+    if (stream.nextOffset > stream.committedEndOffset) tails.set(topicId, (tails.get(topicId) ?? 0) + stats.getTailBytes(stream.id));
   }
   return tails;
 }
@@ -122,8 +117,7 @@ function reportSurvey({ services: { metadata, admin }, survey }: Asked): SurveyF
 }
 
 function reportHistory(asked: Asked, name: string | null, span: HistorySpan | undefined): HistoryFields | undefined {
-  const report = (topicIds: readonly string[], isTotal = false) =>
-    reportTopicHistory(asked.services, asked.figures, topicIds, isTotal, span);
+  const report = (topicIds: readonly string[], isTotal = false) => reportTopicHistory(asked.services, asked.stats, topicIds, isTotal, span);
   if (name !== null) {
     const topic = asked.findByName(name);
     return topic && report([topic.topicId]);
@@ -134,16 +128,16 @@ function reportHistory(asked: Asked, name: string | null, span: HistorySpan | un
   return topicIds.length === 0 || topicIds.length > SUMMED_TOPICS_MAX ? undefined : report(topicIds);
 }
 
-function listMoves({ figures, findById }: Asked): readonly MoveFields[] {
+function listMoves({ stats, findById }: Asked): readonly MoveFields[] {
   const name = (ids: readonly StreamId[]) => ({
     count: ids.length,
     partitions: ids
       .slice(0, NAMED_PARTITIONS)
       .map(({ topicId, partition }) => ({ topic: findById(topicId)?.name ?? HIDDEN_TOPICS, partition })),
   });
-  const notes = figures.listHandOvers();
+  const notes = stats.listHandOvers();
   const running = new Set(notes.flatMap(({ end, partitions }) => (end === undefined ? partitions.map(streamKey) : [])));
-  const waiting = figures.listRequestedMoves().filter((move) => !running.has(streamKey(move)));
+  const waiting = stats.listRequestedMoves().filter((move) => !running.has(streamKey(move)));
   return [
     ...notes.map(({ toNodeId, why, partitions, end }): MoveFields => {
       const state = end === undefined ? "running" : "done";

@@ -1,7 +1,7 @@
 /** This broker's share of the records of topics. It reads the metadata image and the open logs, and opens no partition. */
 import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import type { TopicSummaryFields } from "../../protocol/figure-report.ts";
+import type { TopicSummaryFields } from "../../protocol/stats-report.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";

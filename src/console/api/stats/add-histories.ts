@@ -1,7 +1,7 @@
 /** Adds up the histories of brokers, and finds the steps of which a share is forgotten. Pure. */
-import { addTo, type FigureReport, HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../../protocol/figure-report.ts";
-import { estimateLatency, round } from "./add-figures.ts";
-import type { History } from "./figure-schemas.ts";
+import { addTo, HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS, type StatsReport } from "../../../protocol/stats-report.ts";
+import { estimateLatency, round } from "./add-stats.ts";
+import type { History } from "./stats-schemas.ts";
 
 const RATE_COUNT = 4;
 /** A day has points of five minutes. */
@@ -21,7 +21,7 @@ export function planPoints({ endStep, steps }: HistorySpan): { readonly pointSte
 }
 
 /** `isOfTopic`: before its creation a topic has no history, whereas a sum of no topics is 0. */
-export function addHistories(reports: readonly FigureReport[], span: HistorySpan, isOfTopic: boolean): Omit<History, "missing"> {
+export function addHistories(reports: readonly StatsReport[], span: HistorySpan, isOfTopic: boolean): Omit<History, "missing"> {
   const known = spreadCells(
     reports.flatMap(({ history }) => history ?? []),
     span,

@@ -1,10 +1,10 @@
-/** Collects what the console's live figures are made of. */
+/** Collects what the console's live stats are made of. */
 
-import { FigureSampler } from "../api/figures/figure-sampler.ts";
-import type { FigureSources } from "../api/figures/figure-sources.ts";
-import { LagHistory } from "../api/figures/lag-history.ts";
-import { OwnershipLog } from "../api/figures/ownership-log.ts";
 import type { LagSources } from "../api/services.ts";
+import { LagHistory } from "../api/stats/lag-history.ts";
+import { OwnershipLog } from "../api/stats/ownership-log.ts";
+import { StatsSampler } from "../api/stats/stats-sampler.ts";
+import type { StatsSources } from "../api/stats/stats-sources.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
 import { produceApi } from "../protocol/messages/produce.ts";
 import { LATENCY_BUCKETS_SECONDS } from "../server/dispatcher.ts";
@@ -14,13 +14,13 @@ import type { Cluster } from "./wire-cluster.ts";
 import type { HttpStatus } from "./wire-http.ts";
 
 /** Undefined in a world without HTTP. There nobody could look, and the sampler's timers would change what each seed of the simulator does. */
-export function wireFigures(
+export function wireStats(
   { world, metadata, owned, server }: ServingParts,
   cluster: Cluster,
   status: HttpStatus,
   groups: GroupCoordinator,
   lag: LagSources | undefined,
-): FigureSources | undefined {
+): StatsSources | undefined {
   if (world.startHttpServer === undefined) return undefined;
   const { wal, storage, ownership, partitions, handOver } = owned;
   const lagHistory = new LagHistory({ clock: world.clock, hasTopic: (topicId) => metadata.image.getTopicById(topicId) !== undefined });
@@ -28,7 +28,7 @@ export function wireFigures(
   groups.onGroupDeleted = (groupId) => lagHistory.forget(groupId);
   return {
     lagHistory,
-    sampler: new FigureSampler({
+    sampler: new StatsSampler({
       clock: world.clock,
       onBug: world.onBug,
       flows: partitions.flows,

@@ -1,4 +1,4 @@
-/** Live figures, as all parts of the API show them. */
+/** Live stats, as all parts of the API show them. */
 import { z } from "@hono/zod-openapi";
 import { TopicName } from "../api-router.ts";
 
@@ -9,15 +9,15 @@ export type Rates = z.infer<typeof Rates>;
 
 const storedBytes = z.number().openapi({ description: "Of record batches in the object store and in WALs, before Weir's compression." });
 
-export const TopicFigures = z.object({ ...Rates.shape, storedBytes }).openapi("TopicFigures");
-export type TopicFigures = z.infer<typeof TopicFigures>;
+export const TopicStats = z.object({ ...Rates.shape, storedBytes }).openapi("TopicStats");
+export type TopicStats = z.infer<typeof TopicStats>;
 
-export const NamedTopicFigures = z.object({ name: TopicName, ...TopicFigures.shape }).openapi("NamedTopicFigures");
-export type NamedTopicFigures = z.infer<typeof NamedTopicFigures>;
+export const NamedTopicStats = z.object({ name: TopicName, ...TopicStats.shape }).openapi("NamedTopicStats");
+export type NamedTopicStats = z.infer<typeof NamedTopicStats>;
 
 export const MissingBroker = z
   .object({ id: z.number().int(), reason: z.string() })
-  .openapi("MissingBroker", { description: "A broker whose share the figures lack." });
+  .openapi("MissingBroker", { description: "A broker whose share the stats lack." });
 export type MissingBroker = z.infer<typeof MissingBroker>;
 
 export const Latency = z
@@ -64,6 +64,6 @@ export const LagHistory = z
 export type LagHistory = z.infer<typeof LagHistory>;
 
 export const TopicsEvent = z
-  .object({ atMs: z.number(), topics: z.array(NamedTopicFigures), missing: z.array(MissingBroker) })
+  .object({ atMs: z.number(), topics: z.array(NamedTopicStats), missing: z.array(MissingBroker) })
   .openapi("TopicsEvent");
 export type TopicsEvent = z.infer<typeof TopicsEvent>;

@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
-import { FigureSampler } from "../../../../src/api/figures/figure-sampler.ts";
-import type { FigureSources } from "../../../../src/api/figures/figure-sources.ts";
-import { LagHistory } from "../../../../src/api/figures/lag-history.ts";
-import { OwnershipLog } from "../../../../src/api/figures/ownership-log.ts";
-import { reportFigures } from "../../../../src/api/figures/report-figures.ts";
 import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
+import { LagHistory } from "../../../../src/api/stats/lag-history.ts";
+import { OwnershipLog } from "../../../../src/api/stats/ownership-log.ts";
+import { reportStats } from "../../../../src/api/stats/report-stats.ts";
+import { StatsSampler } from "../../../../src/api/stats/stats-sampler.ts";
+import type { StatsSources } from "../../../../src/api/stats/stats-sources.ts";
 import { Flow, Flows } from "../../../../src/partition/flows.ts";
-import { FIGURES_CALL, type FigureQuestion, HISTORY_STEPS, STEP_MS } from "../../../../src/protocol/figure-report.ts";
+import { HISTORY_STEPS, STATS_CALL, STEP_MS, type StatsRequest } from "../../../../src/protocol/stats-report.ts";
 import { ALLOW_ALL, CLUSTER_NAME } from "../../../../src/security/authorizer.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -16,8 +16,8 @@ test("the histories and the moves tell nothing of a hidden topic, even with DESC
   for (const name of ["open", "secret"]) harness.metadata.addTopic(name, 1);
   const idOf = (name: string) => harness.metadata.image.getTopic(name)!.topicId;
   const onBug = (error: unknown) => expect.unreachable(String(error));
-  const figures: FigureSources = {
-    sampler: new FigureSampler({
+  const stats: StatsSources = {
+    sampler: new StatsSampler({
       clock,
       onBug,
       flows,
@@ -40,16 +40,16 @@ test("the histories and the moves tell nothing of a hidden topic, even with DESC
     listHandOvers: () => [],
     listRequestedMoves: () => ["open", "secret"].map((name) => ({ topicId: idOf(name), partition: 0, toNodeId: 2 })),
   };
-  const ask = (allowed: readonly string[], question: FigureQuestion) => {
+  const ask = (allowed: readonly string[], question: StatsRequest) => {
     const authorizer = { ...ALLOW_ALL, isEnabled: true, isAllowed: (...asked: unknown[]) => allowed.includes(asked[3] as string) };
     const context = { ...harness.context(2), connection: { ...harness.connection } };
-    return reportFigures({ ...harness.services, clock, authorizer }, figures, context, question);
+    return reportStats({ ...harness.services, clock, authorizer }, stats, context, question);
   };
   const bytesOf = (allowed: readonly string[], history: string | null) => ask(allowed, { history }).history?.rows.map((row) => row[1]);
   new Flow(idOf("open"), flows).countProduced(10, 1);
   new Flow(idOf("secret"), flows).countProduced(700, 1);
   const lagOf = (topic: string, lag: number) => ({ groupId: "billing", topic, topicId: idOf(topic), lag, lagMs: lag * 2 });
-  figures.lagHistory.record([lagOf("open", 9), lagOf("secret", 900)], clock.wallMs());
+  stats.lagHistory.record([lagOf("open", 9), lagOf("secret", 900)], clock.wallMs());
   await clock.advance(STEP_MS);
   const ofGroup = { group: "billing", span: { endStep: clock.wallMs() / STEP_MS, steps: HISTORY_STEPS } };
   expect(ask(["open", "secret", "billing"], ofGroup).lagHistory?.cells).toMatchObject([{ lag: 909, lagMs: 1800 }]);
@@ -67,8 +67,8 @@ test("the histories and the moves tell nothing of a hidden topic, even with DESC
 });
 
 test("a malformed question is ignored", () => {
-  const { tag } = FIGURES_CALL.question.write({})[0]!;
-  const read = (text: string) => FIGURES_CALL.question.read({ unknownTaggedFields: [{ tag, data: Buffer.from(text) }] });
+  const { tag } = STATS_CALL.question.write({})[0]!;
+  const read = (text: string) => STATS_CALL.question.read({ unknownTaggedFields: [{ tag, data: Buffer.from(text) }] });
   expect(read("{")).toBeUndefined();
   expect(read("null")).toEqual({ isSurveyed: false, hasMoves: false });
   expect(read('{"topics":[1,"a",{}],"history":5,"span":{"endStep":1,"steps":1e9}}')).toEqual({

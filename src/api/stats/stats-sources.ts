@@ -1,13 +1,13 @@
 /** What a broker knows of itself for the console, apart from the services that all handlers have. */
 import type { HandOverNote } from "../../partition/hand-over.ts";
-import type { VitalFields } from "../../protocol/figure-report.ts";
+import type { VitalFields } from "../../protocol/stats-report.ts";
 import type { StreamId } from "../../storage/types.ts";
-import type { FigureSampler } from "./figure-sampler.ts";
 import type { LagHistory } from "./lag-history.ts";
 import type { OwnershipLog } from "./ownership-log.ts";
+import type { StatsSampler } from "./stats-sampler.ts";
 
-export interface FigureSources {
-  readonly sampler: FigureSampler;
+export interface StatsSources {
+  readonly sampler: StatsSampler;
   readonly ownershipLog: OwnershipLog;
   readonly lagHistory: LagHistory;
   getVitals(): Omit<VitalFields, "latencies" | "moves">;
