@@ -53,7 +53,7 @@ const evidence = `## What the tests run against
 | Kafka Connect 4.3.2 | a distributed worker starts from its three compacted topics and continues where it was (\`test/nightly/applications/connect.test.ts\`) |
 | kafka-features | describes, upgrades, also to a release, and downgrades; answers beside recorded ones of Apache Kafka 4.4 (\`test/long/kafka/features.test.ts\`) |
 | kafka-reassign-partitions, kafka-leader-election, kafka-metadata-quorum and kafka-cluster | plan, move, check, move back; describe; unregister; answers beside recorded ones of Apache Kafka 4.4 (\`test/long/kafka/admin.test.ts\`) |
-| kafka-acls | adds, lists, removes (\`test/long/security/acls.test.ts\`); what each API and version refuses, beside recorded answers of Apache Kafka 4.4 (\`test/unit/api/rights.test.ts\`) |
+| kafka-acls | adds, lists, removes (\`test/long/security/acls.test.ts\`); what each API and version refuses, beside recorded answers of Apache Kafka 4.4 (\`test/unit/api/permissions.test.ts\`) |
 | kafka-configs for clients, users and addresses | sets, describes, deletes; answers beside recorded ones of Apache Kafka 4.4 (\`test/conformance/kafka/raw-answers.test.ts\`, \`quotas.test.ts\`) |
 | kafka-client-metrics; Java and librdkafka clients that push their metrics | subscriptions, and what /metrics shows (\`test/long/kafka/client-metrics.test.ts\`) |
 | kafka-consumer-groups and the formatters of \`__consumer_offsets\` | list, describe, reset, delete, read (\`test/long/kafka/groups-tools.test.ts\`) |

@@ -41,7 +41,7 @@ const ALWAYS_HARMLESS = `errorMessage acknowledgeErrorMessage batchIndexErrorMes
   clusterId host hostFilter rack rackId clientId clientHost memberId instanceId groupInstanceId processId subtopologyId
   groupState groupType protocolType protocolName assignorName transactionState principalType tokenRequesterPrincipalType tokenId`;
 
-/** Quotas need a right on the cluster, which no member has. The name of a group's dead-letter topic is stored as a short name. */
+/** Quotas need a permission on the cluster, which no member has. The name of a group's dead-letter topic is stored as a short name. */
 const HARMLESS: Fields = {
   ApiVersions: "clientSoftwareName clientSoftwareVersion name",
   SaslHandshake: "mechanism mechanisms",

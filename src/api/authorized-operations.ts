@@ -1,7 +1,7 @@
 /** Bit fields of the operations that a client may do on a resource (KIP-430), among those that Kafka knows for its type (AclEntry.supportedOperations). */
 import { AclResource, CLUSTER_NAME, Operation } from "../security/authorizer.ts";
 import type { RequestContext } from "./handler.ts";
-import { isAllowedOnCluster, type Right } from "./rights.ts";
+import { isAllowedOnCluster, type Right } from "./permissions.ts";
 import type { ApiServices } from "./services.ts";
 
 const { READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE } = Operation;

@@ -19,14 +19,14 @@ import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { ApiError } from "./answers.ts";
 import type { RequestContext } from "./handler.ts";
+import { findConfigRefusal, mayAdoptSchemas, PERMISSIONS } from "./permissions.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
-import { findConfigRefusal, mayAdoptSchemas, RIGHTS } from "./rights.ts";
 import { readOnIfUnconfigured } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
 import { findLetterTopicError } from "./tenants/letter-topic.ts";
 import { findPlacementRefusal } from "./tenants/placement.ts";
 import { findRegistryTopicError, pinRegistrySettings, readOnIfSchemas } from "./topics/registry-topic.ts";
-import { findTableChangeError, getTopicRights } from "./topics/table-topic.ts";
+import { findTableChangeError, getTopicPermissions } from "./topics/table-topic.ts";
 import { findInternalSettingError, findRepeated, findTopicNameError } from "./topics/topic-names.ts";
 
 export interface ConfigResource {
@@ -93,7 +93,7 @@ async function alterOne(
   alteration: Alteration,
   isDryRun: boolean,
 ): Promise<ApiError | undefined> {
-  const refusal = alteration.error ?? findConfigRefusal(services, context, RIGHTS[33], alteration.resource);
+  const refusal = alteration.error ?? findConfigRefusal(services, context, PERMISSIONS[33], alteration.resource);
   if (refusal !== undefined) return refusal;
   const { metadata, logger } = services;
   const { resourceType, resourceName } = alteration.resource;
@@ -149,7 +149,7 @@ function plan(services: ApiServices, context: RequestContext, { resource, edit }
   const error =
     registryError ??
     findPlacementRefusal(services, context, { name: resourceName, configs: sets }) ??
-    findTableChangeError(image, { ...topic, configs: wanted }, current, getTopicRights(services, context));
+    findTableChangeError(image, { ...topic, configs: wanted }, current, getTopicPermissions(services, context));
   return error ?? { resource: { kind: "topic", topicId: topic.topicId }, sets: pinRegistrySettings(topic, sets) };
 }
 

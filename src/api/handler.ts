@@ -37,7 +37,7 @@ export interface ConnectionView extends Who {
   rack?: string | undefined;
   /**
    * "shop." for a member's Kafka client, which uses short names. Handlers see stored names all the same. Empty or missing: the client uses
-   * stored names. It may still be a member, so rights never depend on this.
+   * stored names. It may still be a member, so permissions never depend on this.
    */
   namePrefix?: string;
   /** Set for `weir`, which asks for it in ApiVersions, and for users of the HTTP API. */
@@ -84,7 +84,7 @@ export interface SerialHandler<Request, Response> {
   noteArrival?(): Arrival;
   /** Begins when every earlier request of the connection has been answered. */
   handle(request: Request, context: RequestContext): Response | undefined | Promise<Response | undefined>;
-  /** The answer to a client that lacks the permission to the whole API; see `rights.ts`. */
+  /** The answer to a client that lacks the permission to the whole API; see `permissions.ts`. */
   refuse?(request: Request, error: ApiError, context: RequestContext): Response;
 }
 

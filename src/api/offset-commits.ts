@@ -8,7 +8,7 @@ import type {
 } from "../protocol/messages/offset-commit.ts";
 import { resolveTopic } from "./group-answers.ts";
 import type { RequestContext } from "./handler.ts";
-import { isAllowed, type Right } from "./rights.ts";
+import { isAllowed, type Right } from "./permissions.ts";
 import type { ApiServices } from "./services.ts";
 
 export interface PlannedCommit {

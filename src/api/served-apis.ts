@@ -82,10 +82,10 @@ import { AlterShareGroupOffsetsHandler } from "./handlers/91-alter-share-group-o
 import { DeleteShareGroupOffsetsHandler } from "./handlers/92-delete-share-group-offsets.ts";
 import { StreamsGroupTopologyDescriptionUpdateHandler } from "./handlers/93-streams-group-topology-description-update.ts";
 import { UnregisterControllerHandler } from "./handlers/94-unregister-controller.ts";
+import { guardHandlers } from "./permissions.ts";
 import { addRelaying } from "./relay/add-relaying.ts";
 import { RelayedProduce } from "./relay/relayed-produce.ts";
 import { timeHandlers } from "./request-time.ts";
-import { guardHandlers } from "./rights.ts";
 import type { ApiServices } from "./services.ts";
 import { declareTenantMetrics } from "./stats/tenant-metrics.ts";
 import { addShortNames } from "./tenants/short-names.ts";

@@ -36,7 +36,7 @@ function listenTrouble(setting: string, host: string, port: number, error: unkno
     return new Trouble({
       code: "listen-failed",
       message: `${setting}: cannot listen on ${place}: this user may not open the port`,
-      remedy: "take a port above 1023, or give the process the right to it",
+      remedy: "take a port above 1023, or give the process the permission to it",
       retryable: false,
       cause: error,
     });

@@ -62,10 +62,10 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
   DELEGATION_TOKEN_AUTH_DISABLED: { remedy: "set delegation.token.secret.key on every broker" },
   DELEGATION_TOKEN_NOT_FOUND: { commandRemedy: "`weir token list` shows the tokens that you can see" },
   DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: { remedy: "log in with a password or a certificate" },
-  TOPIC_AUTHORIZATION_FAILED: { text: "a right on the topic is missing", remedy: ASK_FOR_RIGHT },
-  GROUP_AUTHORIZATION_FAILED: { text: "a right on the group is missing", remedy: ASK_FOR_RIGHT },
-  CLUSTER_AUTHORIZATION_FAILED: { text: "a right on the cluster is missing", remedy: ASK_FOR_RIGHT },
-  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: { text: "a right on the transactional id is missing", remedy: ASK_FOR_RIGHT },
+  TOPIC_AUTHORIZATION_FAILED: { text: "a permission on the topic is missing", remedy: ASK_FOR_RIGHT },
+  GROUP_AUTHORIZATION_FAILED: { text: "a permission on the group is missing", remedy: ASK_FOR_RIGHT },
+  CLUSTER_AUTHORIZATION_FAILED: { text: "a permission on the cluster is missing", remedy: ASK_FOR_RIGHT },
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: { text: "a permission on the transactional id is missing", remedy: ASK_FOR_RIGHT },
 };
 
 /** Sentences of brokers that say no more than the error's name. */
@@ -147,6 +147,6 @@ export function explainRefusal(name: string, { action, needs }: Task): { readonl
 }
 
 function includes(role: keyof typeof ROLES, [operation, kind]: Need): boolean {
-  const rights: ReadonlyMap<number, readonly number[]> = ROLES[role].rights;
-  return rights.get(RESOURCES[kind])?.includes(Operation[operation]) === true;
+  const permissions: ReadonlyMap<number, readonly number[]> = ROLES[role].permissions;
+  return permissions.get(RESOURCES[kind])?.includes(Operation[operation]) === true;
 }

@@ -1,6 +1,6 @@
 /**
- * The schema registry over HTTP, on either listener. `../registry/` answers the requests, and checks the user's rights. This file loads
- * neither the API nor the pages.
+ * The schema registry over HTTP, on either listener. `../registry/` answers the requests, and checks the user's permissions. This file
+ * loads neither the API nor the pages.
  *
  * A fleet of applications shares one principal, and may start at once. So requests beyond the limit wait for their turn.
  */

@@ -545,7 +545,7 @@ export class Evaluation implements DraftEditor {
       return { kind: "done" };
     }
     if (!hasLeft(broker)) return refused("broker-not-ended", `broker ${nodeId} has not left the cluster`);
-    // The message goes to a client, which may have no right to the topic's name.
+    // The message goes to a client, which may have no permission to the topic's name.
     const hasPartitions = this.#findTopic((partition) => partition.ownerNodeId === nodeId) !== undefined;
     if (hasPartitions) return refused("broker-owns-partitions", `broker ${nodeId} owns partitions`);
     forgetBroker(this, nodeId);

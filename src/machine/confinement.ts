@@ -1,4 +1,4 @@
-/** A child process that handles untrusted input gives up its rights here. It cannot get them back. */
+/** A child process that handles untrusted input gives up its permissions here. It cannot get them back. */
 import { dlopen, FFIType, ptr, read } from "bun:ffi";
 import { readdirSync, writeFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";

@@ -41,7 +41,7 @@ export const OwnResourceType = {
   LINKED_TOPIC: 219,
   /** By group id: the groups whose offsets a link copies (`links/link-tables.ts`). */
   LINKED_GROUP: 220,
-  /** By link and resource: the ACLs and quotas that a link has added (`links/linked-rights.ts`). */
+  /** By link and resource: the ACLs and quotas that a link has added (`links/linked-permissions.ts`). */
   LINKED_RIGHT: 225,
   /** By node id: recent events, and the last failure (`events/event-tables.ts`). */
   EVENT: 230,

@@ -124,7 +124,7 @@ export interface LagHistoryFields {
   readonly deletionStep?: number | undefined;
 }
 
-/** Everything about topics is filtered by the client's rights before it is added up. */
+/** Everything about topics is filtered by the client's permissions before it is added up. */
 export interface StatsReport {
   /** Without internal topics. */
   readonly rates: RateFields;

@@ -3,7 +3,7 @@
  * `shop.T-key` and `shop.T-value` of the default context, which an adopted topic brings along.
  *
  * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. Members call it
- * `orders-value`, and others `shop.orders-value`. These names are only convenience: `registry-rights.ts` decides by the stored name.
+ * `orders-value`, and others `shop.orders-value`. These names are only convenience: `registry-permissions.ts` decides by the stored name.
  */
 import type { ConfigSource } from "../metadata/tables/metadata-table.ts";
 import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/tables/tenants.ts";
@@ -65,7 +65,7 @@ export class TenantSubjects {
     return toTenantPrefix(context.slice(1)) + toResource(name);
   }
 
-  /** The stored name of what the caller has written. Without `state` it is one with the same rights. */
+  /** The stored name of what the caller has written. Without `state` it is one with the same permissions. */
   read(written: string, state?: RegistryState, context = this.home): string {
     if (written.startsWith(":.") || context !== this.home) return qualify(written, context);
     const named = this.#hasStoredNames && this.findTenant(written) === this.member ? written : qualify(written, context);

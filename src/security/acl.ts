@@ -10,7 +10,10 @@ export const Permission = { ANY: 1, DENY: 2, ALLOW: 3 } as const;
 export const WILDCARD = "*";
 export const EVERY_USER = "User:*";
 
-/** The topic resource on which WRITE allows the subjects that Protobuf serializers register for imports (`registry/registry-rights.ts`). */
+/**
+ * The topic resource on which WRITE allows the subjects that Protobuf serializers register for imports
+ * (`registry/registry-permissions.ts`).
+ */
 export const PROTO_IMPORTS = "subject:*.proto";
 
 /** "alice", or "User:alice" or "Group:admins" as in ACLs. */

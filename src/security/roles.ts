@@ -2,7 +2,7 @@
  * Roles: names for the ACLs that one kind of user needs. Nothing of a role is stored but its ACLs, so that Kafka's tools see and change them. Which roles a user has
  * is therefore read from its ACLs.
  *
- * `api/rights.ts` says what each API needs; `test/unit/security/roles.test.ts` compares.
+ * `api/permissions.ts` says what each API needs; `test/unit/security/roles.test.ts` compares.
  */
 
 import { tryReadTenantName } from "../metadata/tables/tenants.ts";
@@ -16,7 +16,7 @@ const { ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALT
 interface Role {
   readonly summary: string;
   /** Operations by type of resource. */
-  readonly rights: ReadonlyMap<number, readonly Operation[]>;
+  readonly permissions: ReadonlyMap<number, readonly Operation[]>;
   /** Types of resources that must be named, if need be with "*": nobody gets all of them by accident. */
   readonly needs: readonly number[];
 }
@@ -27,13 +27,13 @@ const SEES = [DESCRIBE, DESCRIBE_CONFIGS] as const;
 export const ROLES = {
   admin: {
     summary: "everything, also users and ACLs",
-    rights: new Map([TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER].map((type) => [type, [ALL]])),
+    permissions: new Map([TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER].map((type) => [type, [ALL]])),
     needs: [],
   },
   // Kafka asks for READ on a topic to reset offsets. ALTER on the cluster would let it give permissions.
   operator: {
     summary: "create, change and delete topics and groups, reset offsets; no users, no ACLs, no writing of records",
-    rights: new Map<number, readonly Operation[]>([
+    permissions: new Map<number, readonly Operation[]>([
       [TOPIC, [...SEES, READ, CREATE, DELETE, ALTER, ALTER_CONFIGS]],
       [GROUP, [...SEES, READ, DELETE, ALTER_CONFIGS]],
       [TRANSACTIONAL_ID, [DESCRIBE]],
@@ -43,7 +43,7 @@ export const ROLES = {
   },
   producer: {
     summary: "write to topics, create them, and register their schemas",
-    rights: new Map<number, readonly Operation[]>([
+    permissions: new Map<number, readonly Operation[]>([
       [TOPIC, [WRITE, DESCRIBE, CREATE]],
       [TRANSACTIONAL_ID, [WRITE, DESCRIBE]],
     ]),
@@ -51,7 +51,7 @@ export const ROLES = {
   },
   consumer: {
     summary: "read topics as a member of groups",
-    rights: new Map<number, readonly Operation[]>([
+    permissions: new Map<number, readonly Operation[]>([
       [TOPIC, [READ, DESCRIBE]],
       [GROUP, [READ]],
     ]),
@@ -59,7 +59,7 @@ export const ROLES = {
   },
   viewer: {
     summary: "describe topics, groups and the cluster, read no records; also for monitoring",
-    rights: new Map<number, readonly Operation[]>([
+    permissions: new Map<number, readonly Operation[]>([
       [TOPIC, SEES],
       [GROUP, SEES],
       [TRANSACTIONAL_ID, [DESCRIBE]],
@@ -98,14 +98,14 @@ const isImportsAcl = (acl: Acl): boolean =>
 const isTopicProducer = ({ pattern, roles }: HeldRoles): boolean => pattern.resourceType === TOPIC && roles.includes("producer");
 
 function expandScope(role: RoleName, principal: string, scope: readonly AclPattern[]): readonly Acl[] {
-  const { rights }: Role = ROLES[role];
-  const everything = [...rights.keys()].map((resourceType) => ({
+  const { permissions }: Role = ROLES[role];
+  const everything = [...permissions.keys()].map((resourceType) => ({
     resourceType,
     patternType: PatternType.LITERAL,
     resourceName: resourceType === CLUSTER ? CLUSTER_NAME : WILDCARD,
   }));
   return (scope.length === 0 ? everything : scope).flatMap((pattern) =>
-    (rights.get(pattern.resourceType) ?? []).map((operation) => ({
+    (permissions.get(pattern.resourceType) ?? []).map((operation) => ({
       ...pattern,
       principal,
       host: WILDCARD,
@@ -122,8 +122,8 @@ export function findMissingType(role: RoleName, scope: readonly AclPattern[]): n
 
 /** A type of resource that `scope` names and the role cannot be limited to. */
 export function findForeignType(role: RoleName, scope: readonly AclPattern[]): number | undefined {
-  const { rights }: Role = ROLES[role];
-  return scope.find(({ resourceType }) => role === "admin" || !rights.has(resourceType))?.resourceType;
+  const { permissions }: Role = ROLES[role];
+  return scope.find(({ resourceType }) => role === "admin" || !permissions.has(resourceType))?.resourceType;
 }
 
 /** What a user has on one pattern of resources. */
@@ -203,6 +203,7 @@ export function listRevocations(role: RoleName, scope: readonly AclPattern[], he
   return [...revoked.filter((acl) => !isImportsAcl(acl)), ...(isLastProducer ? held.filter(isImportsAcl) : [])];
 }
 
-const listOperations = (name: RoleName, resourceType: number): readonly number[] => (ROLES[name] as Role).rights.get(resourceType) ?? [];
+const listOperations = (name: RoleName, resourceType: number): readonly number[] =>
+  (ROLES[name] as Role).permissions.get(resourceType) ?? [];
 
 const keyOfPattern = ({ resourceType, patternType, resourceName }: AclPattern): string => `${resourceType}:${patternType}:${resourceName}`;

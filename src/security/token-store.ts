@@ -23,7 +23,7 @@ export interface DelegationToken {
   readonly expiresMs: number;
   /** It cannot be renewed beyond this time. */
   readonly maxMs: number;
-  /** The login that has asked for it had groups. The token has none of their rights, and must not escape their DENY. */
+  /** The login that has asked for it had groups. The token has none of their permissions, and must not escape their DENY. */
   readonly hasUnknownGroups?: true;
 }
 

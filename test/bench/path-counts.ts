@@ -1,6 +1,6 @@
 /**
  * Counts what the broker does for one request or batch: system calls, thread switches, objects, promises and allocated bytes. Counts vary
- * much less than times. Needs Go, and perf(1) with the right to trace for the system calls.
+ * much less than times. Needs Go, and perf(1) with the permission to trace for the system calls.
  *
  *   bun test/bench/path-counts.ts [--seconds 2] [--warm-up 8] [--against EXECUTABLE]
  *

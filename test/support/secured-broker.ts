@@ -22,7 +22,7 @@ export class SecuredBroker {
     this.url = `http://${weir.host}:${weir.httpPort}`;
   }
 
-  /** `users` have no rights. */
+  /** `users` have no permissions. */
   static async start(
     users: readonly string[] = [],
     more: Readonly<Record<string, string>> = {},

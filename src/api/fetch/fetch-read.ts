@@ -20,7 +20,7 @@ import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { findCachedRange, resolveRange } from "../../storage/stream/paged-ranges.ts";
 import type { ReadLimits, RecordsSlice } from "../../storage/types.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
+import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { beginInTurns, findColdTurns } from "./cold-turns.ts";
@@ -187,7 +187,7 @@ function startTarget(services: ApiServices, image: ImageView, target: FetchTarge
   const topic = findTargetTopic(image, target, options.usesTopicIds);
   if (!mayRead(services, options.context, topic, target.topicName)) {
     one.topic = topic;
-    one.errorCode = RIGHTS[1].topic.refusal;
+    one.errorCode = PERMISSIONS[1].topic.refusal;
     return one;
   }
   if (topic === undefined) {
@@ -209,8 +209,8 @@ function startTarget(services: ApiServices, image: ImageView, target: FetchTarge
 
 /** `name` is empty for an id that has never stood for anything. */
 export function mayRead(services: ApiServices, context: RequestContext, topic: TopicView | undefined, name: string): boolean {
-  if (topic !== undefined) return mayUseRecords(services, context, RIGHTS[1], topic.name, topic.isInternal);
-  return name === "" || isAllowed(services, context, RIGHTS[1].topic, name);
+  if (topic !== undefined) return mayUseRecords(services, context, PERMISSIONS[1], topic.name, topic.isInternal);
+  return name === "" || isAllowed(services, context, PERMISSIONS[1].topic, name);
 }
 
 export function findTargetTopic(image: ImageView, { topicName, topicId }: FetchTarget, usesTopicIds: boolean): TopicView | undefined {

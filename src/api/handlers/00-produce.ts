@@ -18,7 +18,7 @@
  * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids, or values that match their schema
  *   (`produce/schema-demands.ts`).
  * - Links: a batch for a copy is forwarded to its source, or gets POLICY_VIOLATION (`produce/linked-produce.ts`).
- * - Rights come before existence. What is refused takes no part in the transaction.
+ * - Permissions come before existence. What is refused takes no part in the transaction.
  * - Takeovers: a duplicate, and an error about a producer's sequence, epoch or transaction, come from memory and wait for a confirmation. A broker
  *   without its lease appends nothing.
  * - Overload: a request waits until it can be durable soon (`storage/admission.ts`). Its response then carries a throttle time.
@@ -53,6 +53,7 @@ import {
 } from "../../protocol/messages/produce.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { beginAfter, type PipelinedHandler, type RequestContext } from "../handler.ts";
+import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { makeContentCodecs } from "../produce/content-codecs.ts";
 import { FirstBatchGuard } from "../produce/first-batch-guard.ts";
 import { LinkedProduce } from "../produce/linked-produce.ts";
@@ -68,7 +69,6 @@ import {
 import { hasSeveralProducers, needsVerification, type VerifiedAppend } from "../produce/produce-verification.ts";
 import { hasDoubtedIds, hasLease, listAsked, ProduceWaits } from "../produce/produce-waits.ts";
 import { SchemaDemands } from "../produce/schema-demands.ts";
-import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
 import { codeOfUnavailable, findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { RecordCounts } from "../topics/record-counts.ts";
@@ -193,7 +193,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
         partitions.push(answer);
         if (typeof firstLook === "object") describeRefusal(answer, firstLook, -1);
         else if (refusedTransaction) answer.errorCode = ErrorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-        else if (!mayWrite) answer.errorCode = RIGHTS[0].topic.refusal;
+        else if (!mayWrite) answer.errorCode = PERMISSIONS[0].topic.refusal;
         else if (topic === undefined) answer.errorCode = unknownTopicCode(context.apiVersion);
         else if (topic.isInternal && context.clientId !== ADMIN_CLIENT_ID) answer.errorCode = ErrorCodes.INVALID_TOPIC_EXCEPTION;
         else this.#preparePartition(produce, topic, answer, records, image);
@@ -204,13 +204,13 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   }
 
   #mayUseTransaction(transactionalId: string | null, context: RequestContext): boolean {
-    return transactionalId !== null && isAllowed(this.#services, context, RIGHTS[0].transaction, transactionalId);
+    return transactionalId !== null && isAllowed(this.#services, context, PERMISSIONS[0].transaction, transactionalId);
   }
 
   /** `name` is empty when the request gives an id. An id that stands for nothing is told as such. */
   #mayWrite(topic: TopicView | undefined, name: string, context: RequestContext): boolean {
-    if (topic !== undefined) return mayUseRecords(this.#services, context, RIGHTS[0], topic.name, topic.isInternal);
-    return name === "" || isAllowed(this.#services, context, RIGHTS[0].topic, name);
+    if (topic !== undefined) return mayUseRecords(this.#services, context, PERMISSIONS[0], topic.name, topic.isInternal);
+    return name === "" || isAllowed(this.#services, context, PERMISSIONS[0].topic, name);
   }
 
   #preparePartition(produce: Produce, topic: TopicView, answer: PartitionProduceResponse, records: Records | null, image: ImageView): void {

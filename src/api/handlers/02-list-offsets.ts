@@ -25,7 +25,7 @@ import {
 } from "../../protocol/messages/list-offsets.ts";
 import { checkLeaderEpoch } from "../fetch/fetch-read.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, findServedLog, findTopic } from "../served-log.ts";
 
 const LATEST = -1n;
@@ -57,8 +57,8 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
     const response = newListOffsetsResponse();
     const repeated = findRepeatedPartitions(request);
     for (const { name, partitions } of request.topics) {
-      if (!isAllowed(this.services, context, RIGHTS[2].topic, name)) {
-        const refused = partitions.map(({ partitionIndex }) => describeError(partitionIndex, RIGHTS[2].topic.refusal));
+      if (!isAllowed(this.services, context, PERMISSIONS[2].topic, name)) {
+        const refused = partitions.map(({ partitionIndex }) => describeError(partitionIndex, PERMISSIONS[2].topic.refusal));
         response.topics.push(newListOffsetsTopicResponse({ name, partitions: refused }));
         continue;
       }

@@ -30,8 +30,8 @@ import { AclResource } from "../../security/authorizer.ts";
 import { findEndpoint } from "../answers.ts";
 import { listAuthorized, listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import { routeReplicas } from "../relay/client-routes.ts";
-import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { planTopic } from "../topics/topic-creation.ts";
@@ -77,7 +77,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
     }
     const { apiVersion } = context;
     if (withOperations && apiVersion >= 8 && apiVersion <= 10) {
-      response.clusterAuthorizedOperations = listClusterOperations(this.services, context, RIGHTS[3].operations);
+      response.clusterAuthorizedOperations = listClusterOperations(this.services, context, PERMISSIONS[3].operations);
     }
     return response;
   }
@@ -86,7 +86,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
     const answers: MetadataResponseTopic[] = [];
     const replicas = new Replicas(image, this.services.admin);
     for (const topic of image.topics()) {
-      if (isAllowed(this.services, context, RIGHTS[3].topic, topic.name, true))
+      if (isAllowed(this.services, context, PERMISSIONS[3].topic, topic.name, true))
         answers.push(this.#describeTopic(request, replicas, topic, context));
     }
     return answers;
@@ -106,14 +106,15 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
       seen.add(key);
       const topic = usesIds ? image.getTopicById(topicId) : image.getTopic(name ?? "");
       const asked = topic?.name ?? name;
-      const isRefused = asked !== null && !isAllowed(this.services, context, RIGHTS[3].topic, asked);
+      const isRefused = asked !== null && !isAllowed(this.services, context, PERMISSIONS[3].topic, asked);
       // The client gets back what it has said itself.
-      if (isRefused) answers.push(newMetadataResponseTopic({ errorCode: RIGHTS[3].topic.refusal, name: usesIds ? null : asked, topicId }));
+      if (isRefused)
+        answers.push(newMetadataResponseTopic({ errorCode: PERMISSIONS[3].topic.refusal, name: usesIds ? null : asked, topicId }));
       else if (topic !== undefined) answers.push(this.#describeTopic(request, replicas, topic, context));
       else if (usesIds) answers.push(newMetadataResponseTopic({ errorCode: ErrorCodes.UNKNOWN_TOPIC_ID, name: null, topicId }));
       else if (this.#createsTopics(request) && !this.#mayCreate(name ?? "", context)) {
         const isInternal = isInternalTopicName(name ?? "");
-        answers.push(newMetadataResponseTopic({ errorCode: RIGHTS[3].create.refusal, name, isInternal }));
+        answers.push(newMetadataResponseTopic({ errorCode: PERMISSIONS[3].create.refusal, name, isInternal }));
       } else answers.push(describeUnknown(name ?? ""));
     }
     return answers;
@@ -141,7 +142,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
     const quota = this.services.quotas.limitMutations(context, true);
     for (const { name, topicId } of request.topics ?? []) {
       if (topicId !== ZERO_UUID || name === null || isInternalTopicName(name) || metadata.image.getTopic(name) !== undefined) continue;
-      if (!isAllowed(this.services, context, RIGHTS[3].topic, name, true) || !this.#mayCreate(name, context, true)) continue;
+      if (!isAllowed(this.services, context, PERMISSIONS[3].topic, name, true) || !this.#mayCreate(name, context, true)) continue;
       const plan = planTopic(this.services, { name, partitionCount: -1, replicationFactor: -1, assignments: [], configs: [] });
       if ("name" in plan && !plans.has(name) && quota.tryCount(plan.partitionCount)) plans.set(name, plan);
     }
@@ -161,7 +162,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
   }
 
   #mayCreate(name: string, context: RequestContext, isQuiet = false): boolean {
-    const { create, createAny } = RIGHTS[3];
+    const { create, createAny } = PERMISSIONS[3];
     return isAllowedOnCluster(this.services, context, createAny, true) || isAllowed(this.services, context, create, name, isQuiet);
   }
 

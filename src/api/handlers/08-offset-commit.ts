@@ -16,7 +16,7 @@ import {
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { planCommit, refuseTopic } from "../offset-commits.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class OffsetCommitHandler extends BaseHandler<OffsetCommitRequest, OffsetCommitResponse> {
   readonly api = offsetCommitApi;
@@ -25,8 +25,9 @@ export class OffsetCommitHandler extends BaseHandler<OffsetCommitRequest, Offset
 
   async handle(request: OffsetCommitRequest, context: RequestContext): Promise<OffsetCommitResponse> {
     const { apiVersion } = context;
-    if (!isAllowed(this.services, context, RIGHTS[8].group, request.groupId)) return refuseCommit(request, RIGHTS[8].group.refusal);
-    const { topics, offsets, answers } = planCommit(this.services, context, RIGHTS[8].topic, request.topics, apiVersion >= 10);
+    if (!isAllowed(this.services, context, PERMISSIONS[8].group, request.groupId))
+      return refuseCommit(request, PERMISSIONS[8].group.refusal);
+    const { topics, offsets, answers } = planCommit(this.services, context, PERMISSIONS[8].topic, request.topics, apiVersion >= 10);
     if (offsets.length > 0) {
       const { groupId, memberId, groupInstanceId, retentionTimeMs } = request;
       const results = await this.services.groups.commit(

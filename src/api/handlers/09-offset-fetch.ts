@@ -28,7 +28,7 @@ import {
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { groupErrorCode, topicIdOf } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 /** From here on a group's error stands above its topics. */
 const FIRST_WITH_TOP_LEVEL_ERROR = 2;
@@ -54,13 +54,13 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, OffsetFe
   ): Promise<OffsetFetchResponseGroup> {
     const { image } = this.services.metadata;
     const byId = context.apiVersion >= FIRST_WITH_TOPIC_IDS;
-    if (!this.#mayDescribeGroup(groupId, context)) return newOffsetFetchResponseGroup({ groupId, errorCode: RIGHTS[9].group.refusal });
+    if (!this.#mayDescribeGroup(groupId, context)) return newOffsetFetchResponseGroup({ groupId, errorCode: PERMISSIONS[9].group.refusal });
     const refused: OffsetFetchResponseTopics[] = [];
     const wanted = topics?.flatMap((topic) => {
       const known = byId ? image.getTopicById(topic.topicId) : { name: topic.name, topicId: topicIdOf(this.services, topic.name) };
-      const mayDescribe = known === undefined || isAllowed(this.services, context, RIGHTS[9].topic, known.name);
+      const mayDescribe = known === undefined || isAllowed(this.services, context, PERMISSIONS[9].topic, known.name);
       if (known === undefined) refused.push(refuseTopic(topic, ErrorCodes.UNKNOWN_TOPIC_ID));
-      else if (!mayDescribe) refused.push(refuseTopic(topic, RIGHTS[9].topic.refusal));
+      else if (!mayDescribe) refused.push(refuseTopic(topic, PERMISSIONS[9].topic.refusal));
       return known === undefined || !mayDescribe ? [] : [{ topic: known.name, topicId: known.topicId, partitions: topic.partitionIndexes }];
     });
     const found = await this.services.groups.fetch(groupId, wanted, requireStable, fetcherOf(memberId, memberEpoch));
@@ -70,12 +70,12 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, OffsetFe
   }
 
   #mayDescribeGroup(groupId: string, context: RequestContext): boolean {
-    return isAllowed(this.services, context, RIGHTS[9].group, groupId);
+    return isAllowed(this.services, context, PERMISSIONS[9].group, groupId);
   }
 
   /** Of all topics that a group has offsets of. */
   #listDescribable(found: readonly TopicOffsets[], context: RequestContext): readonly TopicOffsets[] {
-    return found.filter(({ topic }) => isAllowed(this.services, context, RIGHTS[9].topic, topic, true));
+    return found.filter(({ topic }) => isAllowed(this.services, context, PERMISSIONS[9].topic, topic, true));
   }
 
   #describe(found: readonly TopicOffsets[], byId: boolean): OffsetFetchResponseTopics[] {
@@ -94,8 +94,8 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, OffsetFe
   async #fetchOld(request: OffsetFetchRequest, context: RequestContext): Promise<OffsetFetchResponse> {
     const { groupId, topics, requireStable } = request;
     const refuseAll = (errorCode: number): OffsetFetchResponse => refuseOffsetFetch(request, context.apiVersion, errorCode);
-    if (!this.#mayDescribeGroup(groupId, context)) return refuseAll(RIGHTS[9].group.refusal);
-    const mayDescribe = ({ name }: OffsetFetchRequestTopic): boolean => isAllowed(this.services, context, RIGHTS[9].topic, name);
+    if (!this.#mayDescribeGroup(groupId, context)) return refuseAll(PERMISSIONS[9].group.refusal);
+    const mayDescribe = ({ name }: OffsetFetchRequestTopic): boolean => isAllowed(this.services, context, PERMISSIONS[9].topic, name);
     const [allowed, refused] = topics === null ? [undefined, []] : partition(topics, mayDescribe);
     const wanted = allowed?.map(({ name, partitionIndexes }) => ({
       topic: name,
@@ -105,7 +105,7 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, OffsetFe
     const found = await this.services.groups.fetch(groupId, wanted, requireStable);
     if (typeof found === "string") return refuseAll(fetchErrorCode(found));
     const shown = wanted === undefined ? this.#listDescribable(found, context) : found;
-    return newOffsetFetchResponse({ topics: [...describeOld(shown), ...refuseOld(refused, RIGHTS[9].topic.refusal)] });
+    return newOffsetFetchResponse({ topics: [...describeOld(shown), ...refuseOld(refused, PERMISSIONS[9].topic.refusal)] });
   }
 }
 

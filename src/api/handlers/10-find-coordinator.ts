@@ -21,7 +21,7 @@ import { nameState } from "../../share/state/stored-state.ts";
 import { findBroker, findEndpoint } from "../answers.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 
 const GROUP_KEY = 0;
 const TRANSACTION_KEY = 1;
@@ -48,7 +48,7 @@ export class FindCoordinatorHandler extends BaseHandler<FindCoordinatorRequest, 
     const { groups, transactions } = this.services;
     if (keyType === SHARE_KEY) return this.#findShare(key, context);
     if (keyType !== GROUP_KEY && keyType !== TRANSACTION_KEY) return refuse(key, ErrorCodes.INVALID_REQUEST);
-    const right = keyType === GROUP_KEY ? RIGHTS[10].group : RIGHTS[10].transaction;
+    const right = keyType === GROUP_KEY ? PERMISSIONS[10].group : PERMISSIONS[10].transaction;
     if (!isAllowed(this.services, context, right, key)) return refuse(key, right.refusal);
     return this.#describe(key, await (keyType === GROUP_KEY ? groups : transactions).findCoordinator(key), context);
   }
@@ -56,7 +56,7 @@ export class FindCoordinatorHandler extends BaseHandler<FindCoordinatorRequest, 
   async #findShare(key: string, context: RequestContext): Promise<Coordinator> {
     const invalid = { ...refuse(key, ErrorCodes.INVALID_REQUEST), errorMessage: "" };
     if (context.apiVersion < FIRST_WITH_SHARE_KEY) return context.apiVersion < 4 ? refuse(key, invalid.errorCode) : invalid;
-    const { share } = RIGHTS[10];
+    const { share } = PERMISSIONS[10];
     if (!isAllowedOnCluster(this.services, context, share)) return refuse(key, share.refusal);
     const [, groupId = "", topicId = "", partition] = SHARE_KEY_FORM.exec(key) ?? [];
     if (groupId.trim() === "" || Number(partition) !== (Number(partition) | 0)) return invalid;

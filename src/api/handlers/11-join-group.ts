@@ -17,7 +17,7 @@ import {
 } from "../../protocol/messages/join-group.ts";
 import { clientHostOf, groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
 export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupResponse> {
@@ -30,8 +30,8 @@ export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupRes
     const { apiVersion } = context;
     // Below v7 a name must be there.
     const noName = apiVersion >= 7 ? null : "";
-    if (!isAllowed(this.services, context, RIGHTS[11].group, groupId))
-      return newJoinGroupResponse({ errorCode: RIGHTS[11].group.refusal, protocolName: noName });
+    if (!isAllowed(this.services, context, PERMISSIONS[11].group, groupId))
+      return newJoinGroupResponse({ errorCode: PERMISSIONS[11].group.refusal, protocolName: noName });
     const refusal = namesForeignTopic(this.services, context, request) ? ErrorCodes.TOPIC_AUTHORIZATION_FAILED : this.#findRefusal(request);
     if (refusal !== ErrorCodes.NONE) return newJoinGroupResponse({ errorCode: refusal, memberId, protocolName: noName });
     const answer = await this.services.groups.join({

@@ -11,7 +11,7 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type HeartbeatRequest, type HeartbeatResponse, heartbeatApi, newHeartbeatResponse } from "../../protocol/messages/heartbeat.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class HeartbeatHandler extends BaseHandler<HeartbeatRequest, HeartbeatResponse> {
   readonly api = heartbeatApi;
@@ -20,7 +20,8 @@ export class HeartbeatHandler extends BaseHandler<HeartbeatRequest, HeartbeatRes
 
   async handle(request: HeartbeatRequest, context: RequestContext): Promise<HeartbeatResponse> {
     const { groupId, memberId, groupInstanceId, generationId } = request;
-    if (!isAllowed(this.services, context, RIGHTS[12].group, groupId)) return newHeartbeatResponse({ errorCode: RIGHTS[12].group.refusal });
+    if (!isAllowed(this.services, context, PERMISSIONS[12].group, groupId))
+      return newHeartbeatResponse({ errorCode: PERMISSIONS[12].group.refusal });
     if (groupId === "") return newHeartbeatResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
     const identity = { memberId, groupInstanceId: groupInstanceId ?? undefined, zone: this.services.clientZones.find(context) };
     const error = await this.services.groups.heartbeat(groupId, identity, generationId);

@@ -17,7 +17,7 @@ import {
 } from "../../protocol/messages/leave-group.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class LeaveGroupHandler extends BaseHandler<LeaveGroupRequest, LeaveGroupResponse> {
   readonly api = leaveGroupApi;
@@ -26,7 +26,7 @@ export class LeaveGroupHandler extends BaseHandler<LeaveGroupRequest, LeaveGroup
 
   async handle(request: LeaveGroupRequest, context: RequestContext): Promise<LeaveGroupResponse> {
     const hasMany = context.apiVersion >= 3;
-    const { group } = RIGHTS[13];
+    const { group } = PERMISSIONS[13];
     if (!isAllowed(this.services, context, group, request.groupId)) return newLeaveGroupResponse({ errorCode: group.refusal });
     if (request.groupId === "") return newLeaveGroupResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
     const identities = hasMany

@@ -11,7 +11,7 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { newSyncGroupResponse, type SyncGroupRequest, type SyncGroupResponse, syncGroupApi } from "../../protocol/messages/sync-group.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
 export class SyncGroupHandler extends BaseHandler<SyncGroupRequest, SyncGroupResponse> {
@@ -24,7 +24,8 @@ export class SyncGroupHandler extends BaseHandler<SyncGroupRequest, SyncGroupRes
     if (context.apiVersion >= 5 && (protocolType === null || protocolName === null)) {
       return newSyncGroupResponse({ errorCode: ErrorCodes.INCONSISTENT_GROUP_PROTOCOL });
     }
-    if (!isAllowed(this.services, context, RIGHTS[14].group, groupId)) return newSyncGroupResponse({ errorCode: RIGHTS[14].group.refusal });
+    if (!isAllowed(this.services, context, PERMISSIONS[14].group, groupId))
+      return newSyncGroupResponse({ errorCode: PERMISSIONS[14].group.refusal });
     if (groupId === "") return newSyncGroupResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
     if (namesForeignTopic(this.services, context, request))
       return newSyncGroupResponse({ errorCode: ErrorCodes.TOPIC_AUTHORIZATION_FAILED });

@@ -19,7 +19,7 @@ import { AclResource } from "../../security/authorizer.ts";
 import { listAuthorized } from "../authorized-operations.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { hideForeignTopics } from "../tenants/embedded-topics.ts";
 
 const FIRST_WITH_INSTANCE_IDS = 4;
@@ -43,8 +43,8 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, De
 
   async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {
     const { apiVersion } = context;
-    if (!isAllowed(this.services, context, RIGHTS[15].group, groupId))
-      return newDescribedGroup({ groupId, errorCode: RIGHTS[15].group.refusal });
+    if (!isAllowed(this.services, context, PERMISSIONS[15].group, groupId))
+      return newDescribedGroup({ groupId, errorCode: PERMISSIONS[15].group.refusal });
     const found = await this.services.groups.describe(groupId);
     if (found === "other-type") return describeMissing(groupId, apiVersion, `Group ${groupId} is not a classic group.`);
     if (found === "group-not-found") return describeMissing(groupId, apiVersion, `Group ${groupId} not found.`);

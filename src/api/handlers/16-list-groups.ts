@@ -13,7 +13,7 @@ import {
 } from "../../protocol/messages/list-groups.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 
 export class ListGroupsHandler extends BaseHandler<ListGroupsRequest, ListGroupsResponse> {
   readonly api = listGroupsApi;
@@ -34,8 +34,8 @@ export class ListGroupsHandler extends BaseHandler<ListGroupsRequest, ListGroups
     );
     const types = new Set(request.typesFilter.map((type) => type.trim().toLowerCase()));
     const isWanted = (wanted: ReadonlySet<string>, word: string): boolean => wanted.size === 0 || wanted.has(word.toLowerCase());
-    const isEveryShown = isAllowedOnCluster(this.services, context, RIGHTS[16].every, true);
-    const isShown = (groupId: string): boolean => isEveryShown || isAllowed(this.services, context, RIGHTS[16].group, groupId, true);
+    const isEveryShown = isAllowedOnCluster(this.services, context, PERMISSIONS[16].every, true);
+    const isShown = (groupId: string): boolean => isEveryShown || isAllowed(this.services, context, PERMISSIONS[16].group, groupId, true);
     const groups = listed.filter((group) => isWanted(types, group.type) && isWanted(states, group.state) && isShown(group.groupId));
     return newListGroupsResponse({
       groups: groups.map(({ groupId, type, protocolType, state }) =>

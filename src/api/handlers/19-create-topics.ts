@@ -32,9 +32,9 @@ import {
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, RIGHTS } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, PERMISSIONS } from "../permissions.ts";
 import { findPlacementRefusal } from "../tenants/placement.ts";
-import { findSameTable, getTopicRights, nameTaken } from "../topics/table-topic.ts";
+import { findSameTable, getTopicPermissions, nameTaken } from "../topics/table-topic.ts";
 import {
   ABOVE_MUTATION_QUOTA,
   findCountError,
@@ -95,7 +95,7 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
 
   /** As Kafka: names that are wrong in any request are reported as such. */
   #listRefused({ topics }: CreateTopicsRequest, repeated: ReadonlySet<string>, context: RequestContext): ReadonlySet<string> {
-    const { topic, any } = RIGHTS[19];
+    const { topic, any } = PERMISSIONS[19];
     if (isAllowedOnCluster(this.services, context, any, true)) return new Set();
     const names = topics.map(({ name }) => name).filter((name) => !repeated.has(name) && name !== CLUSTER_METADATA_TOPIC);
     return new Set(names.filter((name) => !isAllowed(this.services, context, topic, name)));
@@ -129,8 +129,11 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
     };
     const misplaced = findPlacementRefusal(this.services, context, wanted);
     if (misplaced !== undefined) return misplaced;
-    const rights = { ...getTopicRights(this.services, context), mayAdopt: () => mayAdoptSchemas(this.services, context, topic.name) };
-    if (!isFork(wanted) && !isUndelete(wanted)) return planTopic(this.services, wanted, rights);
+    const permissions = {
+      ...getTopicPermissions(this.services, context),
+      mayAdopt: () => mayAdoptSchemas(this.services, context, topic.name),
+    };
+    if (!isFork(wanted) && !isUndelete(wanted)) return planTopic(this.services, wanted, permissions);
     // A coordinator would take the records for its own state.
     if (isInternalTopicName(topic.name)) {
       return {
@@ -138,17 +141,18 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
         message: `Topic ${topic.name} is internal, and cannot begin with the records of another topic.`,
       };
     }
-    const mayRead = (name: string): boolean => isAllowed(this.services, context, RIGHTS[19].forked, name);
-    const mayDescribeConfigs = (name: string): boolean => isAllowed(this.services, context, RIGHTS[19].configs, name, true);
+    const mayRead = (name: string): boolean => isAllowed(this.services, context, PERMISSIONS[19].forked, name);
+    const mayDescribeConfigs = (name: string): boolean => isAllowed(this.services, context, PERMISSIONS[19].configs, name, true);
     const mayDelete = (name: string): boolean =>
-      isAllowedOnCluster(this.services, context, RIGHTS[20].any, true) || isAllowed(this.services, context, RIGHTS[20].topic, name, true);
+      isAllowedOnCluster(this.services, context, PERMISSIONS[20].any, true) ||
+      isAllowed(this.services, context, PERMISSIONS[20].topic, name, true);
     const options = { timeoutMs, isDryRun, mayRead, mayDescribeConfigs, mayDelete };
     const planned = await (isUndelete(wanted) ? planUndelete : planFork)(this.services, wanted, options);
     if ("code" in planned) return planned;
     // A deleted topic may have grown beyond what one request can create. It is in the image already.
     const { partitionCount } = planned.request;
     const checkedCount = isUndelete(wanted) ? Math.min(partitionCount, MAX_PARTITIONS_PER_REQUEST) : partitionCount;
-    const plan = planTopic(this.services, { ...planned.request, partitionCount: checkedCount }, rights);
+    const plan = planTopic(this.services, { ...planned.request, partitionCount: checkedCount }, permissions);
     if (!("code" in plan))
       return { ...plan, partitionCount, fork: planned.fork, isWithheld: planned.settings === "withheld", leftTable: planned.leftTable };
     // The message of a conflict between settings quotes their values.
@@ -175,7 +179,7 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
   }
 
   #describe(plan: Plan, created: TopicView | undefined, context: RequestContext): CreatableTopicResult {
-    const { configs: right } = RIGHTS[19];
+    const { configs: right } = PERMISSIONS[19];
     if (!isAllowed(this.services, context, right, plan.name, true)) {
       const hidden = newCreatableTopicResult({ name: plan.name, errorMessage: null, topicConfigErrorCode: right.refusal });
       return created === undefined ? hidden : { ...hidden, topicId: created.topicId };
@@ -205,7 +209,7 @@ const INVALID_WITH_SOURCE: ApiError = {
   code: ErrorCodes.INVALID_CONFIG,
   message: "A setting is invalid, or conflicts with one of the source. Details need DESCRIBE_CONFIGS on the source.",
 };
-const NOT_ALLOWED: ApiError = { code: RIGHTS[19].topic.refusal, message: "Authorization failed." };
+const NOT_ALLOWED: ApiError = { code: PERMISSIONS[19].topic.refusal, message: "Authorization failed." };
 
 function describeError(name: string, error: ApiError): CreatableTopicResult {
   return newCreatableTopicResult({

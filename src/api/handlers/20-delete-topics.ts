@@ -21,7 +21,7 @@ import {
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import { uploadBeforeDeletion } from "../topics/last-upload.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
@@ -76,7 +76,7 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
     const hiddenByName = new Map(hidden.map((topic) => [topic.name, topic]));
     const hiddenById = new Map(hidden.map((topic) => [topic.topicId, topic]));
     const told = new Set<string>();
-    const isEveryAllowed = isAllowedOnCluster(this.services, context, RIGHTS[20].any, true);
+    const isEveryAllowed = isAllowedOnCluster(this.services, context, PERMISSIONS[20].any, true);
     for (const ref of refs) {
       const { name, topicId } = ref;
       const isRepeated = name !== null ? repeatedNames.has(name) : repeatedIds.has(topicId);
@@ -108,7 +108,7 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
   #refuse(ref: TopicRef, topic: TopicView | undefined, context: RequestContext): DeletableTopicResult | undefined {
     const name = topic?.name ?? ref.name;
     if (name === null) return undefined;
-    const { name: describeRight, topic: deleteRight } = RIGHTS[20];
+    const { name: describeRight, topic: deleteRight } = PERMISSIONS[20];
     const mayDescribe = isAllowed(this.services, context, describeRight, name, ref.name === null);
     if (mayDescribe && (topic === undefined || isAllowed(this.services, context, deleteRight, name))) return undefined;
     const told = ref.name === null && mayDescribe ? { ...ref, name } : ref;

@@ -25,7 +25,7 @@ import {
 } from "../../protocol/messages/delete-records.ts";
 import { clampDeadline } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { findServedLog } from "../served-log.ts";
 
 const TO_HIGH_WATERMARK = -1n;
@@ -47,7 +47,7 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
     const evenCompacted = EVEN_COMPACTED.read(request) !== undefined;
     const topics = await Promise.all(
       request.topics.map(async ({ name, partitions }) => {
-        if (!isAllowed(this.services, context, RIGHTS[21].topic, name)) return refuse(name, partitions);
+        if (!isAllowed(this.services, context, PERMISSIONS[21].topic, name)) return refuse(name, partitions);
         const topic = image.getTopic(name);
         const results = await Promise.all(partitions.map((partition) => this.#prepare(topic, partition, deletions, evenCompacted)));
         return newDeleteRecordsTopicResult({ name, partitions: results });
@@ -112,7 +112,7 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
 }
 
 function refuse(name: string, partitions: readonly DeleteRecordsPartition[]) {
-  const errorCode = RIGHTS[21].topic.refusal;
+  const errorCode = PERMISSIONS[21].topic.refusal;
   const results = partitions.map(({ partitionIndex }) => newDeleteRecordsPartitionResult({ partitionIndex, lowWatermark: -1n, errorCode }));
   return newDeleteRecordsTopicResult({ name, partitions: results });
 }

@@ -20,7 +20,7 @@ import {
   newInitProducerIdResponse,
 } from "../../protocol/messages/init-producer-id.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
 
@@ -63,7 +63,7 @@ export class InitProducerIdHandler extends BaseHandler<InitProducerIdRequest, In
   }
 
   #findRefusal({ transactionalId, enable2Pc }: InitProducerIdRequest, context: RequestContext): number | undefined {
-    const { transaction, twoPhaseCommit, idempotent, anyTopic } = RIGHTS[22];
+    const { transaction, twoPhaseCommit, idempotent, anyTopic } = PERMISSIONS[22];
     if (transactionalId === null) {
       const { authorizer } = this.services;
       const isRight =

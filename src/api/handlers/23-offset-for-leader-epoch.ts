@@ -17,7 +17,7 @@ import {
 } from "../../protocol/messages/offset-for-leader-epoch.ts";
 import { checkLeaderEpoch } from "../fetch/fetch-read.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, findServedLog, findTopic } from "../served-log.ts";
 
 export class OffsetForLeaderEpochHandler extends BaseHandler<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse> {
@@ -28,7 +28,7 @@ export class OffsetForLeaderEpochHandler extends BaseHandler<OffsetForLeaderEpoc
   async handle(request: OffsetForLeaderEpochRequest, context: RequestContext): Promise<OffsetForLeaderEpochResponse> {
     const response = newOffsetForLeaderEpochResponse();
     for (const { topic, partitions } of request.topics) {
-      const right = RIGHTS[23].topic;
+      const right = PERMISSIONS[23].topic;
       const answers = isAllowed(this.services, context, right, topic)
         ? await Promise.all(partitions.map((partition) => this.#findEpochEnd(topic, partition)))
         : partitions.map(({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal }));

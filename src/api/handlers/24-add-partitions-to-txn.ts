@@ -24,7 +24,7 @@ import type { TransactionVersion } from "../../transaction/transaction-entry.ts"
 import type { AddPartitionsRequest } from "../../transaction/transaction-types.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
 
 const FIRST_OF_BROKERS = 4;
@@ -71,7 +71,7 @@ export class AddPartitionsToTxnHandler extends BaseHandler<AddPartitionsToTxnReq
     const { apiVersion } = context;
     const { transactions } = this.services;
     const partitions = listPartitions(addition.topics);
-    const { transaction } = RIGHTS[24];
+    const { transaction } = PERMISSIONS[24];
     if (apiVersion < FIRST_OF_BROKERS && !isAllowed(this.services, context, transaction, addition.transactionalId))
       return answer(partitions, () => transaction.refusal);
     const codes = partitions.map((partition) => this.#findError(partition, context));
@@ -90,7 +90,7 @@ export class AddPartitionsToTxnHandler extends BaseHandler<AddPartitionsToTxnReq
   }
 
   #findError({ topic, partition }: TopicPartition, context: RequestContext): number {
-    const right = RIGHTS[24].topic;
+    const right = PERMISSIONS[24].topic;
     if (context.apiVersion < FIRST_OF_BROKERS && !isAllowed(this.services, context, right, topic)) return right.refusal;
     const { image } = this.services.metadata;
     const topicId = image.getTopic(topic)?.topicId;

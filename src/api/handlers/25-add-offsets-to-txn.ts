@@ -13,7 +13,7 @@ import {
   newAddOffsetsToTxnResponse,
 } from "../../protocol/messages/add-offsets-to-txn.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
 
 const KNOWS_FENCED_FROM = 2;
@@ -27,7 +27,7 @@ export class AddOffsetsToTxnHandler extends BaseHandler<AddOffsetsToTxnRequest, 
     const { apiVersion } = context;
     const { groups, transactions } = this.services;
     const { transactionalId, producerId, producerEpoch, groupId } = request;
-    const { transaction, group } = RIGHTS[25];
+    const { transaction, group } = PERMISSIONS[25];
     if (!isAllowed(this.services, context, transaction, transactionalId))
       return newAddOffsetsToTxnResponse({ errorCode: transaction.refusal });
     if (!isAllowed(this.services, context, group, groupId)) return newAddOffsetsToTxnResponse({ errorCode: group.refusal });

@@ -7,7 +7,7 @@
 
 import { type EndTxnRequest, type EndTxnResponse, endTxnApi, newEndTxnResponse } from "../../protocol/messages/end-txn.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
 
 const KNOWS_FENCED_FROM = 2;
@@ -20,7 +20,7 @@ export class EndTxnHandler extends BaseHandler<EndTxnRequest, EndTxnResponse> {
 
   async handle(request: EndTxnRequest, context: RequestContext): Promise<EndTxnResponse> {
     const { apiVersion } = context;
-    const { transaction } = RIGHTS[26];
+    const { transaction } = PERMISSIONS[26];
     if (!isAllowed(this.services, context, transaction, request.transactionalId))
       return newEndTxnResponse({ errorCode: transaction.refusal, producerId: -1n, producerEpoch: -1 });
     const answer = await this.services.transactions.end({

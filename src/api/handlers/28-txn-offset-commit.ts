@@ -22,7 +22,7 @@ import {
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { planCommit, refuseTopic } from "../offset-commits.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { toProducerId } from "../transaction-answers.ts";
 
 const KNOWS_LOADING_FROM = 2;
@@ -40,13 +40,13 @@ export class TxnOffsetCommitHandler extends BaseHandler<TxnOffsetCommitRequest, 
 
   async handle(request: TxnOffsetCommitRequest, context: RequestContext): Promise<TxnOffsetCommitResponse> {
     const { apiVersion } = context;
-    const { transaction, group } = RIGHTS[28];
+    const { transaction, group } = PERMISSIONS[28];
     if (!isAllowed(this.services, context, transaction, request.transactionalId)) return refuseTxnCommit(request, transaction.refusal);
     if (!isAllowed(this.services, context, group, request.groupId)) return refuseTxnCommit(request, group.refusal);
     const { topics, offsets, answers } = planCommit(
       this.services,
       context,
-      RIGHTS[28].topic,
+      PERMISSIONS[28].topic,
       request.topics,
       apiVersion >= FIRST_WITH_TOPIC_IDS,
     );

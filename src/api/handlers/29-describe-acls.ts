@@ -12,7 +12,7 @@ import { readAcls, storedResourceName } from "../../security/acl-store.ts";
 import { findFilterError, toAclFilter } from "../acl-answers.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { RIGHTS } from "../rights.ts";
+import { PERMISSIONS } from "../permissions.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 
 export class DescribeAclsHandler extends BaseHandler<DescribeAclsRequest, DescribeAclsResponse> {
@@ -27,7 +27,7 @@ export class DescribeAclsHandler extends BaseHandler<DescribeAclsRequest, Descri
     const filter = toAclFilter(request);
     const error = findFilterError(filter);
     if (error !== undefined) return this.refuse(request, error);
-    const scope = new AccessScope(this.services, context, RIGHTS[29]);
+    const scope = new AccessScope(this.services, context, PERMISSIONS[29]);
     // Another broker may have changed them a moment ago.
     await metadata.readOn();
     const matching = [...readAcls(metadata.image)].filter((acl) => scope.matches(filter, acl));

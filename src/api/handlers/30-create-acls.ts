@@ -19,7 +19,7 @@ import { changeAcls, NO_AUTHORIZER } from "../acl-answers.ts";
 import type { ApiError } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { RIGHTS } from "../rights.ts";
+import { PERMISSIONS } from "../permissions.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 
 export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAclsResponse> {
@@ -29,7 +29,7 @@ export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAcls
 
   async handle(request: CreateAclsRequest, context: RequestContext): Promise<CreateAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
-    const scope = new AccessScope(this.services, context, RIGHTS[30]);
+    const scope = new AccessScope(this.services, context, PERMISSIONS[30]);
     const acls = request.creations.map((creation) => scope.toStored(toAcl(creation)));
     const errors = acls.map((acl) => findAclError(acl) ?? scope.findAclRefusal(acl));
     const valid = acls.filter((_, index) => errors[index] === undefined);

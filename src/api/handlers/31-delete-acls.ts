@@ -14,7 +14,7 @@ import type { Acl } from "../../security/acl.ts";
 import { changeAcls, findFilterError, NO_AUTHORIZER, toAclFilter } from "../acl-answers.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { RIGHTS } from "../rights.ts";
+import { PERMISSIONS } from "../permissions.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 
 export class DeleteAclsHandler extends BaseHandler<DeleteAclsRequest, DeleteAclsResponse> {
@@ -24,7 +24,7 @@ export class DeleteAclsHandler extends BaseHandler<DeleteAclsRequest, DeleteAcls
 
   async handle(request: DeleteAclsRequest, context: RequestContext): Promise<DeleteAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
-    const scope = new AccessScope(this.services, context, RIGHTS[31]);
+    const scope = new AccessScope(this.services, context, PERMISSIONS[31]);
     const filters = request.filters.map((each) => {
       const filter = toAclFilter(each);
       return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };

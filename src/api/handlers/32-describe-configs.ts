@@ -31,7 +31,7 @@ import {
   describeTopicConfigs,
 } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { findConfigRefusal, RIGHTS } from "../rights.ts";
+import { findConfigRefusal, PERMISSIONS } from "../permissions.ts";
 import { readOnIfUnconfigured } from "../served-log.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { findTopicNameError } from "../topics/topic-names.ts";
@@ -60,7 +60,7 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
 
   #describe(resource: DescribeConfigsResource, options: Options, context: RequestContext): DescribeConfigsResult {
     const { resourceType, resourceName } = resource;
-    const configs = findConfigRefusal(this.services, context, RIGHTS[32], resource) ?? this.#list(resource);
+    const configs = findConfigRefusal(this.services, context, PERMISSIONS[32], resource) ?? this.#list(resource);
     if (!Array.isArray(configs)) {
       return newDescribeConfigsResult({ resourceType, resourceName, errorCode: configs.code, errorMessage: configs.message });
     }

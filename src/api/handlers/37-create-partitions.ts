@@ -20,7 +20,7 @@ import {
 } from "../../protocol/messages/create-partitions.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS, refusalOf } from "../rights.ts";
+import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import { findPlacementRefusal } from "../tenants/placement.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
@@ -58,7 +58,7 @@ export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest
     const repeated = findRepeated(request.topics.map((topic) => topic.name));
     const results = new Map<string, CreatePartitionsTopicResult>();
     const growths: Growth[] = [];
-    const { topic: right } = RIGHTS[37];
+    const { topic: right } = PERMISSIONS[37];
     const names = new Set(request.topics.map(({ name }) => name).filter((name) => !repeated.has(name)));
     const refused = new Set([...names].filter((name) => !isAllowed(this.services, context, right, name)));
     const tooMany = this.#findTotalError(request.topics.filter(({ name }) => names.has(name) && !refused.has(name)));

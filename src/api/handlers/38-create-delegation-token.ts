@@ -18,9 +18,9 @@ import type { Who } from "../../security/authorizer.ts";
 import type { DelegationToken } from "../../security/token-store.ts";
 import { formatPrincipal, isWithinReach, mayUseTokens, parsePrincipal, UNKNOWN_MS } from "../delegation-tokens.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { awaitGrant } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
 
 const MAX_TOKENS = 10_000;
 /** Of owner and renewers together. */
@@ -50,9 +50,10 @@ export class CreateDelegationTokenHandler extends BaseHandler<CreateDelegationTo
     const requester = context.connection.principal;
     const { tokens, authorizer } = this.services;
     if (!mayUseTokens(context.connection)) return ErrorCodes.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
-    if (owner !== requester && !isAllowed(this.services, context, RIGHTS[38].owner, owner)) return RIGHTS[38].owner.refusal;
+    if (owner !== requester && !isAllowed(this.services, context, PERMISSIONS[38].owner, owner)) return PERMISSIONS[38].owner.refusal;
     if (renewers.some(({ principalType }) => principalType !== "User")) return ErrorCodes.INVALID_PRINCIPAL_TYPE;
-    if (!renewers.every((renewer) => isWithinReach(this.services, requester, formatPrincipal(renewer)))) return RIGHTS[38].owner.refusal;
+    if (!renewers.every((renewer) => isWithinReach(this.services, requester, formatPrincipal(renewer))))
+      return PERMISSIONS[38].owner.refusal;
     if (!tokens.isEnabled) return ErrorCodes.DELEGATION_TOKEN_AUTH_DISABLED;
     if (JSON.stringify([owner, renewers]).length > MAX_NAMES_LENGTH) return ErrorCodes.INVALID_REQUEST;
     const payerOf = (principal: string): string => authorizer.findTenant({ principal })?.name ?? principal;

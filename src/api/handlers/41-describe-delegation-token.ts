@@ -16,7 +16,7 @@ import {
 import type { DelegationToken } from "../../security/token-store.ts";
 import { formatPrincipal, isWithinReach, mayRenew, mayUseTokens, parsePrincipal } from "../delegation-tokens.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class DescribeDelegationTokenHandler extends BaseHandler<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse> {
   readonly api = describeDelegationTokenApi;
@@ -51,9 +51,10 @@ export class DescribeDelegationTokenHandler extends BaseHandler<DescribeDelegati
 
   #maySee(context: RequestContext, tokenId: string, token: DelegationToken): boolean {
     if (isOf(token, context.connection.principal)) return true;
-    const rights = RIGHTS[41];
+    const permissions = PERMISSIONS[41];
     return (
-      isAllowed(this.services, context, rights.token, tokenId, true) || isAllowed(this.services, context, rights.owner, token.owner, true)
+      isAllowed(this.services, context, permissions.token, tokenId, true) ||
+      isAllowed(this.services, context, permissions.owner, token.owner, true)
     );
   }
 

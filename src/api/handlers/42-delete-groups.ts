@@ -14,7 +14,7 @@ import {
 } from "../../protocol/messages/delete-groups.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class DeleteGroupsHandler extends BaseHandler<DeleteGroupsRequest, DeleteGroupsResponse> {
   readonly api = deleteGroupsApi;
@@ -28,7 +28,7 @@ export class DeleteGroupsHandler extends BaseHandler<DeleteGroupsRequest, Delete
   }
 
   async #delete(groupId: string, context: RequestContext): Promise<number> {
-    const { group } = RIGHTS[42];
+    const { group } = PERMISSIONS[42];
     if (!isAllowed(this.services, context, group, groupId)) return group.refusal;
     return groupErrorCode(await this.services.groups.deleteGroup(groupId));
   }

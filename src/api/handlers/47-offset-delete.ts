@@ -19,7 +19,7 @@ import {
 } from "../../protocol/messages/offset-delete.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class OffsetDeleteHandler extends BaseHandler<OffsetDeleteRequest, OffsetDeleteResponse> {
   readonly api = offsetDeleteApi;
@@ -28,7 +28,7 @@ export class OffsetDeleteHandler extends BaseHandler<OffsetDeleteRequest, Offset
 
   async handle(request: OffsetDeleteRequest, context: RequestContext): Promise<OffsetDeleteResponse> {
     const { image } = this.services.metadata;
-    const { group, topic: topicRight } = RIGHTS[47];
+    const { group, topic: topicRight } = PERMISSIONS[47];
     if (!isAllowed(this.services, context, group, request.groupId)) return newOffsetDeleteResponse({ errorCode: group.refusal });
     if (request.groupId === "") return newOffsetDeleteResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
     const known: TopicPartition[] = [];

@@ -15,7 +15,7 @@ import {
 import { SCRAM_MECHANISMS, scramTypeOf } from "../../security/scram.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { RIGHTS } from "../rights.ts";
+import { PERMISSIONS } from "../permissions.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 
@@ -29,7 +29,7 @@ export class DescribeUserScramCredentialsHandler extends BaseHandler<
 
   async handle({ users }: DescribeUserScramCredentialsRequest, context: RequestContext): Promise<DescribeUserScramCredentialsResponse> {
     const { credentials, metadata } = this.services;
-    const scope = new AccessScope(this.services, context, RIGHTS[50]);
+    const scope = new AccessScope(this.services, context, PERMISSIONS[50]);
     await metadata.readOn();
     const named =
       users === null || users.length === 0 ? credentials.users().filter((user) => scope.hasUser(user)) : users.map(({ name }) => name);

@@ -18,9 +18,9 @@ import type { CredentialChange } from "../../security/credential-store.ts";
 import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
 import { type ApiError, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { PERMISSIONS } from "../permissions.ts";
 import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
-import { RIGHTS } from "../rights.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 
@@ -37,7 +37,7 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScram
 
   async handle(request: AlterUserScramCredentialsRequest, context: RequestContext): Promise<AlterUserScramCredentialsResponse> {
     const { credentials, metadata } = this.services;
-    const scope = new AccessScope(this.services, context, RIGHTS[51]);
+    const scope = new AccessScope(this.services, context, PERMISSIONS[51]);
     await metadata.readOn();
     const planned = this.#plan(request, scope);
     const users = planned.flatMap((each) => ("code" in each ? [] : [each.user]));

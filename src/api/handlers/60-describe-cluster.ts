@@ -15,7 +15,7 @@ import { type ApiError, findEndpoint } from "../answers.ts";
 import { listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { OWN_SERVICES } from "../own/own-calls.ts";
-import { isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
+import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 
 const BROKER_ENDPOINTS = 1;
 const CONTROLLER_ENDPOINTS = 2;
@@ -69,7 +69,7 @@ export class DescribeClusterHandler extends BaseHandler<DescribeClusterRequest, 
       );
     }
     if (request.includeClusterAuthorizedOperations) {
-      response.clusterAuthorizedOperations = listClusterOperations(this.services, context, RIGHTS[60].reports);
+      response.clusterAuthorizedOperations = listClusterOperations(this.services, context, PERMISSIONS[60].reports);
     }
     return response;
   }

@@ -20,7 +20,7 @@ import {
   type ProducerState,
 } from "../../protocol/messages/describe-producers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS, refusalOf } from "../rights.ts";
+import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { findServedLog } from "../served-log.ts";
 import { findTopicNameError } from "../topics/topic-names.ts";
 
@@ -44,7 +44,7 @@ export class DescribeProducersHandler extends BaseHandler<DescribeProducersReque
     if (problem !== undefined) {
       return newPartitionResponse({ partitionIndex, errorCode: ErrorCodes.INVALID_TOPIC_EXCEPTION, errorMessage: problem });
     }
-    const right = RIGHTS[61].topic;
+    const right = PERMISSIONS[61].topic;
     if (!isAllowed(this.services, context, right, topicName)) {
       const { code, message } = refusalOf(right);
       return newPartitionResponse({ partitionIndex, errorCode: code, errorMessage: message });

@@ -17,7 +17,7 @@ import {
 } from "../../protocol/messages/describe-transactions.ts";
 import { transactionErrorCode } from "../../transaction/transaction-errors.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class DescribeTransactionsHandler extends BaseHandler<DescribeTransactionsRequest, DescribeTransactionsResponse> {
   readonly api = describeTransactionsApi;
@@ -32,7 +32,7 @@ export class DescribeTransactionsHandler extends BaseHandler<DescribeTransaction
   }
 
   async #describe(transactionalId: string, context: RequestContext): Promise<TransactionState> {
-    const { transaction, topic } = RIGHTS[65];
+    const { transaction, topic } = PERMISSIONS[65];
     if (!isAllowed(this.services, context, transaction, transactionalId))
       return newTransactionState({ transactionalId, errorCode: transaction.refusal });
     const found = await this.services.transactions.describe(transactionalId);

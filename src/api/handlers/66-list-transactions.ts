@@ -16,7 +16,7 @@ import {
 } from "../../protocol/messages/list-transactions.ts";
 import { transactionErrorCode } from "../../transaction/transaction-errors.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { toProducerId } from "../transaction-answers.ts";
 
 export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest, ListTransactionsResponse> {
@@ -34,7 +34,7 @@ export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest
     });
     if (typeof listed === "string") return newListTransactionsResponse({ errorCode: transactionErrorCode(listed) });
     const shown = listed.transactions.filter(({ transactionalId }) =>
-      isAllowed(this.services, context, RIGHTS[66].transaction, transactionalId, true),
+      isAllowed(this.services, context, PERMISSIONS[66].transaction, transactionalId, true),
     );
     return newListTransactionsResponse({
       unknownStateFilters: [...listed.unknownStateNames],

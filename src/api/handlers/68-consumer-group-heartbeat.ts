@@ -19,7 +19,7 @@ import {
 import type { ApiError } from "../answers.ts";
 import { clientHostOf, type ErrorFields, groupErrorCode, isBlank, isConsumerProtocolServed, withMessage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS, refusalOf } from "../rights.ts";
+import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
 /** From here on the client makes the member id. */
@@ -72,7 +72,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<ConsumerGroupHear
   }
 
   #findRefusal({ groupId, subscribedTopicNames }: ConsumerGroupHeartbeatRequest, context: RequestContext): ApiError | undefined {
-    const { group, topic } = RIGHTS[68];
+    const { group, topic } = PERMISSIONS[68];
     if (!isAllowed(this.services, context, group, groupId)) return refusalOf(group);
     const mayDescribe = (name: string): boolean => isAllowed(this.services, context, topic, name);
     return subscribedTopicNames === null || subscribedTopicNames.every(mayDescribe) ? undefined : refusalOf(topic);
@@ -84,7 +84,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<ConsumerGroupHear
     const asker = { connection: { principal, host, groups }, apiName: context.apiName };
     return {
       key: JSON.stringify([principal, host, groups]),
-      mayDescribe: (name) => isAllowed(this.services, asker, RIGHTS[68].topic, name, true),
+      mayDescribe: (name) => isAllowed(this.services, asker, PERMISSIONS[68].topic, name, true),
     };
   }
 

@@ -24,7 +24,7 @@ import { AclResource } from "../../security/authorizer.ts";
 import { listAuthorized } from "../authorized-operations.ts";
 import { groupErrorCode, isConsumerProtocolServed } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 const CLASSIC_MEMBER = 0;
 const CONSUMER_MEMBER = 1;
@@ -47,7 +47,7 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
 
   async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {
     if (!isConsumerProtocolServed(this.services)) return newDescribedGroup({ groupId, errorCode: ErrorCodes.UNSUPPORTED_VERSION });
-    const { group, topic } = RIGHTS[69];
+    const { group, topic } = PERMISSIONS[69];
     if (!isAllowed(this.services, context, group, groupId)) return newDescribedGroup({ groupId, errorCode: group.refusal });
     if (groupId === "") return newDescribedGroup({ groupId, errorCode: ErrorCodes.INVALID_GROUP_ID });
     const found = await this.services.groups.ask(groupId, (kinds) => kinds.consumer.describe(groupId));

@@ -19,7 +19,7 @@ import {
 import { AclResource } from "../../security/authorizer.ts";
 import { listAuthorized } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 
@@ -40,8 +40,8 @@ export class DescribeTopicPartitionsHandler extends BaseHandler<DescribeTopicPar
     const response = newDescribeTopicPartitionsResponse();
     const refused: DescribeTopicPartitionsResponseTopic[] = [];
     const mayDescribe = (name: string): boolean => {
-      const isRight = isAllowed(this.services, context, RIGHTS[75].topic, name, isAll);
-      if (!isRight && !isAll) refused.push(newDescribeTopicPartitionsResponseTopic({ errorCode: RIGHTS[75].topic.refusal, name }));
+      const isRight = isAllowed(this.services, context, PERMISSIONS[75].topic, name, isAll);
+      if (!isRight && !isAll) refused.push(newDescribeTopicPartitionsResponseTopic({ errorCode: PERMISSIONS[75].topic.refusal, name }));
       return isRight;
     };
     const operationsOn = (name: string): number => listAuthorized(this.services, context, AclResource.TOPIC, name);

@@ -15,7 +15,7 @@ import {
 } from "../../protocol/messages/share-group-heartbeat.ts";
 import { clientHostOf, describeUnserved, groupErrorCode, isBlank, withMessage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 /** A UUID in its usual form. */
 const LONGEST_MEMBER_ID = 36;
@@ -62,7 +62,7 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<ShareGroupHeartbeatR
 
   /** In Kafka's order. These have no message. */
   #findRefusal({ groupId, memberId, subscribedTopicNames }: ShareGroupHeartbeatRequest, context: RequestContext): number | undefined {
-    const { group, topic } = RIGHTS[76];
+    const { group, topic } = PERMISSIONS[76];
     if (!isAllowed(this.services, context, group, groupId)) return group.refusal;
     if (memberId === "" || memberId.length > LONGEST_MEMBER_ID) return ErrorCodes.INVALID_REQUEST;
     return (subscribedTopicNames ?? []).every((name) => isAllowed(this.services, context, topic, name)) ? undefined : topic.refusal;

@@ -21,7 +21,7 @@ import { AclResource } from "../../security/authorizer.ts";
 import { listAuthorized } from "../authorized-operations.ts";
 import { describeRefusal, describeUnserved } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeRequest, ShareGroupDescribeResponse> {
   readonly api = shareGroupDescribeApi;
@@ -41,7 +41,7 @@ export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeReq
   async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {
     const { metadata, groups } = this.services;
     if (getShareLevel(metadata.image) === 0) return newDescribedGroup({ groupId, ...describeUnserved(metadata.image) });
-    const { group, topic } = RIGHTS[77];
+    const { group, topic } = PERMISSIONS[77];
     if (!isAllowed(this.services, context, group, groupId)) return newDescribedGroup({ groupId, errorCode: group.refusal });
     if (groupId === "") return newDescribedGroup({ groupId, errorCode: ErrorCodes.INVALID_GROUP_ID });
     const found = await groups.ask(groupId, ({ share }) => share.describe(groupId));
@@ -69,7 +69,7 @@ export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeReq
       memberEpoch: progress.epoch,
       clientId: subscription.clientId,
       clientHost: subscription.clientHost,
-      subscribedTopicNames: subscription.topics.filter((name) => isAllowed(this.services, context, RIGHTS[77].topic, name, true)),
+      subscribedTopicNames: subscription.topics.filter((name) => isAllowed(this.services, context, PERMISSIONS[77].topic, name, true)),
       assignment: { topicPartitions },
     };
   }

@@ -4,7 +4,7 @@
  * Behaviour: share sessions, acknowledgements and a long poll that acquires records (KIP-932). Version 2 adds the mode `record_limit`
  * (KIP-1206) and renewals (KIP-1222). The acknowledgements are stored before anything is acquired.
  *
- * Rights, the quota and the lease are checked in the step that acquires, so also after a wait. A throttled fetch still applies its
+ * Permissions, the quota and the lease are checked in the step that acquires, so also after a wait. A throttled fetch still applies its
  * acknowledgements and advances its epoch. A broker that was taken over can repeat deliveries until its lease ends or a write is refused.
  *
  * Unlike Kafka, markers and empty batches are never acquired, and aborted batches are not sent.

@@ -2,8 +2,8 @@
  * StreamsGroupHeartbeat (key 88), versions 0-1 (KIP-1071).
  *
  * Behaviour: a member joins with its topology (epoch 0), reports its tasks, receives its assignment, and leaves (-1, or -2 for a static member
- * that will be back). Missing internal topics are created with its rights. The list of statuses is always sent, because a client keeps the
- * last one that it received.
+ * that will be back). Missing internal topics are created with its permissions. The list of statuses is always sent, because a client keeps
+ * the last one that it received.
  *
  * Not done, as in Kafka 4.4: source patterns, changes of the topology, warm-up tasks.
  */
@@ -22,7 +22,7 @@ import {
 } from "../../protocol/messages/streams-group-heartbeat.ts";
 import { clientHostOf, type ErrorFields, groupErrorCode, isBlank } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { describeError, findStreamsUnserved, keepsTopologyDescriptions, shorten } from "../streams-answers.ts";
 import { hasForeignTopic } from "../tenants/embedded-topics.ts";
@@ -53,7 +53,7 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartb
     );
     if (isRefusal(answer)) return newStreamsGroupHeartbeatResponse(describeError(groupErrorCode(answer.error), answer.message));
     if (answer.topology !== undefined && hasForeignTopic(services, context, answer.topology))
-      return newStreamsGroupHeartbeatResponse(describeError(RIGHTS[88].topic.refusal));
+      return newStreamsGroupHeartbeatResponse(describeError(PERMISSIONS[88].topic.refusal));
     const { memberId, memberEpoch } = request;
     return memberEpoch < 0
       ? newStreamsGroupHeartbeatResponse({ memberId, memberEpoch, status: [] })
@@ -61,7 +61,7 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartb
   }
 
   #findRefusal({ groupId, topology }: StreamsGroupHeartbeatRequest, context: RequestContext): ErrorFields | undefined {
-    const { group, topic } = RIGHTS[88];
+    const { group, topic } = PERMISSIONS[88];
     if (!isAllowed(this.services, context, group, groupId)) return describeError(group.refusal);
     const names = topology === null ? [] : [...new Set(listNamedTopics(topology))];
     const internal = names.filter(isInternalTopicName).join(",");

@@ -23,7 +23,7 @@ import { AclResource } from "../../security/authorizer.ts";
 import { listAuthorized } from "../authorized-operations.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { describeError, findStreamsUnserved } from "../streams-answers.ts";
 
 const DESCRIPTION_NOT_STORED = 1;
@@ -44,7 +44,7 @@ export class StreamsGroupDescribeHandler extends BaseHandler<StreamsGroupDescrib
     const fail = (code: number, message?: string): DescribedGroup => newDescribedGroup({ groupId, ...describeError(code, message) });
     const unserved = findStreamsUnserved(services);
     if (unserved !== undefined) return newDescribedGroup({ groupId, ...unserved });
-    const { group, topic } = RIGHTS[89];
+    const { group, topic } = PERMISSIONS[89];
     if (!isAllowed(services, context, group, groupId)) return fail(group.refusal);
     if (groupId === "") return fail(ErrorCodes.INVALID_GROUP_ID);
     const found = await services.groups.ask(groupId, (kinds) => kinds.streams.describe(groupId));

@@ -24,7 +24,7 @@ import {
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { describeCode, describeRefusal, describeUnserved, type ErrorFields } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 const FIRST_WITH_LAG = 1;
 
@@ -47,7 +47,7 @@ export class DescribeShareGroupOffsetsHandler extends BaseHandler<DescribeShareG
   async #describe({ groupId, topics }: GroupRequest, context: RequestContext): Promise<GroupAnswer> {
     const { metadata, groups } = this.services;
     if (getShareLevel(metadata.image) === 0) return newGroup({ groupId, ...describeUnserved(metadata.image) });
-    const { group, topic } = RIGHTS[90];
+    const { group, topic } = PERMISSIONS[90];
     if (!isAllowed(this.services, context, group, groupId)) return newGroup({ groupId, errorCode: group.refusal });
     if (topics !== null) {
       const { allowed = [], refused = [] } = Object.groupBy(topics, ({ topicName }) =>

@@ -21,7 +21,7 @@ import { ZERO_UUID } from "../../protocol/reader.ts";
 import { toOffset } from "../answers.ts";
 import { describeCode, describeRefusal } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class AlterShareGroupOffsetsHandler extends BaseHandler<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse> {
   readonly api = alterShareGroupOffsetsApi;
@@ -32,19 +32,19 @@ export class AlterShareGroupOffsetsHandler extends BaseHandler<AlterShareGroupOf
     const { image } = this.services.metadata;
     const refuse = (code: number, message?: string) => newAlterShareGroupOffsetsResponse(describeCode(code, message));
     if (getShareLevel(image) === 0) return refuse(ErrorCodes.UNSUPPORTED_VERSION, findQueuesFormatError(image));
-    const rights = RIGHTS[91];
-    if (!isAllowed(this.services, context, rights.group, groupId)) return refuse(rights.group.refusal);
+    const permissions = PERMISSIONS[91];
+    if (!isAllowed(this.services, context, permissions.group, groupId)) return refuse(permissions.group.refusal);
     if (groupId === "") return refuse(ErrorCodes.INVALID_GROUP_ID);
     const refused: AlterShareGroupOffsetsResponseTopic[] = [];
     const taken: AlterShareGroupOffsetsResponseTopic[] = [];
     // Of a partition that is named twice, the last offset counts.
     const starts = new Map<string, NewStart>();
     for (const asked of topics) {
-      const mayRead = isAllowed(this.services, context, rights.topic, asked.topicName);
+      const mayRead = isAllowed(this.services, context, permissions.topic, asked.topicName);
       const topic = mayRead ? image.getTopic(asked.topicName) : undefined;
       if (topic === undefined) {
         if (asked.partitions.length > 0)
-          refused.push(refuseTopic(asked, mayRead ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : rights.topic.refusal));
+          refused.push(refuseTopic(asked, mayRead ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : permissions.topic.refusal));
         continue;
       }
       const { topicId, name, partitionCount } = topic;

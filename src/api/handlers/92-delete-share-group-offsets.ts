@@ -16,7 +16,7 @@ import {
 } from "../../protocol/messages/delete-share-group-offsets.ts";
 import { describeCode, describeRefusal } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class DeleteShareGroupOffsetsHandler extends BaseHandler<DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse> {
   readonly api = deleteShareGroupOffsetsApi;
@@ -27,7 +27,7 @@ export class DeleteShareGroupOffsetsHandler extends BaseHandler<DeleteShareGroup
     const { image } = this.services.metadata;
     const refuse = (code: number, message?: string) => newDeleteShareGroupOffsetsResponse(describeCode(code, message));
     if (getShareLevel(image) === 0) return refuse(ErrorCodes.UNSUPPORTED_VERSION, findQueuesFormatError(image));
-    const { group, topic } = RIGHTS[92];
+    const { group, topic } = PERMISSIONS[92];
     if (!isAllowed(this.services, context, group, groupId)) return refuse(group.refusal);
     if (groupId === "") return refuse(ErrorCodes.INVALID_GROUP_ID);
     const names = new Set(topics.map(({ topicName }) => topicName));

@@ -14,7 +14,7 @@ import {
 } from "../../protocol/messages/streams-group-topology-description-update.ts";
 import { type ErrorFields, groupErrorCode, isBlank } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { describeError, findStreamsUnserved, keepsTopologyDescriptions } from "../streams-answers.ts";
 
 const SOURCE = 1;
@@ -39,7 +39,7 @@ export class StreamsGroupTopologyDescriptionUpdateHandler extends BaseHandler<Up
   }
 
   #findError({ groupId, memberId, topologyDescription }: UpdateRequest, context: RequestContext): ErrorFields | undefined {
-    const { group } = RIGHTS[93];
+    const { group } = PERMISSIONS[93];
     if (!isAllowed(this.services, context, group, groupId)) return describeError(group.refusal);
     if (!keepsTopologyDescriptions(this.services))
       return describeError(ErrorCodes.UNSUPPORTED_VERSION, "The broker has no streams group topology description plugin configured.");

@@ -10,7 +10,7 @@ import {
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { type ApiError, TIMED_OUT } from "../answers.ts";
-import { RIGHTS } from "../rights.ts";
+import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts";
 
@@ -18,7 +18,7 @@ const REPORT_WITHIN_MS = 8_000;
 
 export const BALANCE_SERVICE: OwnService<BalanceQuestion, BalanceReport> = {
   call: BALANCE_CALL,
-  permission: RIGHTS[60].reports,
+  permission: PERMISSIONS[60].reports,
   answer: (services, question, context) => reportBalance(services, question, getVisibility(services, context)),
 };
 

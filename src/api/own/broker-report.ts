@@ -3,7 +3,7 @@ import { listMarks } from "../../metadata/balance/marks.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
-import { RIGHTS } from "../rights.ts";
+import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
 
@@ -14,7 +14,7 @@ const countsOfImage = new WeakMap<ImageView, ReadonlyMap<number, number>>();
 
 export const BROKERS_SERVICE: OwnService<null, readonly BrokerReportFields[]> = {
   call: BROKERS_CALL,
-  permission: RIGHTS[60].reports,
+  permission: PERMISSIONS[60].reports,
   answer: reportBrokers,
 };
 

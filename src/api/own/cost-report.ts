@@ -11,13 +11,13 @@ import {
   type ZoneBucketFields,
   type ZoneCostFields,
 } from "../../protocol/cost-report.ts";
-import { RIGHTS } from "../rights.ts";
+import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts";
 
 export const COSTS_SERVICE: OwnService<null, CostReportFields> = {
   call: COSTS_CALL,
-  permission: RIGHTS[60].reports,
+  permission: PERMISSIONS[60].reports,
   answer: (services, _question, context) => reportCosts(services, getVisibility(services, context)),
 };
 

@@ -1,4 +1,4 @@
-/** Lag and open transactions. Rights are asked for quietly, and before anything is added up. */
+/** Lag and open transactions. Permissions are asked for quietly, and before anything is added up. */
 import { findGreatestLagMs, type WatchedGroup } from "../../group/lag/watched-group.ts";
 import {
   type FindingKind,
@@ -16,7 +16,7 @@ import {
 } from "../../protocol/lag/lag-report.ts";
 import { TRANSACTION_OUTCOME_CALL, type TransactionOutcome, type TransactionPlace } from "../../protocol/lag/transaction-abort.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
@@ -28,7 +28,7 @@ export const GROUP_LAG_SERVICE: OwnService<LagQuestion, { readonly groups: reado
   permission: "per-resource",
   isBare: true,
   async answer(services, { groups, hasPartitions }, context) {
-    const allowed = groups.filter((groupId) => isAllowed(services, context, RIGHTS[60].group, groupId, true));
+    const allowed = groups.filter((groupId) => isAllowed(services, context, PERMISSIONS[60].group, groupId, true));
     const measured = await services.lag?.sampler.measure(allowed, hasPartitions);
     const isVisible = getVisibility(services, context);
     return measured && { groups: measured.map((group) => describeGroup(services, group, isVisible, hasPartitions)) };
@@ -73,7 +73,9 @@ export const LAG_FINDINGS_SERVICE: OwnService<null, LagFindings> = {
     };
     const visible = services.lag.sampler
       .listFindings()
-      .filter((each) => isAllowed(services, context, RIGHTS[60].group, each.group, true) && (!("topic" in each) || isVisible(each.topic)));
+      .filter(
+        (each) => isAllowed(services, context, PERMISSIONS[60].group, each.group, true) && (!("topic" in each) || isVisible(each.topic)),
+      );
     const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind));
     const old = (await services.lag.transactions.list(isVisible, OLD_TRANSACTION_MS)).sort((left, right) => right.ageMs - left.ageMs);
     const worst = groupTransactions(old).map((parts) => parts.reduce((a, b) => (weighTransaction(b) > weighTransaction(a) ? b : a)));
@@ -81,11 +83,11 @@ export const LAG_FINDINGS_SERVICE: OwnService<null, LagFindings> = {
   },
 };
 
-/** By the rights of DescribeTransactions and DescribeProducers. */
+/** By the permissions of DescribeTransactions and DescribeProducers. */
 function hideProducer(services: ApiServices, context: RequestContext, open: OpenTransactionFields): OpenTransactionFields {
   const { transactionalId, topic } = open;
-  if (transactionalId !== null && isAllowed(services, context, RIGHTS[65].transaction, transactionalId, true)) return open;
-  const producer = isAllowed(services, context, RIGHTS[61].topic, topic, true) ? open.producer : null;
+  if (transactionalId !== null && isAllowed(services, context, PERMISSIONS[65].transaction, transactionalId, true)) return open;
+  const producer = isAllowed(services, context, PERMISSIONS[61].topic, topic, true) ? open.producer : null;
   return { ...open, producer, transactionalId: null, coordinator: null, timesOutInMs: null, startTimestampMs: undefined };
 }
 

@@ -6,7 +6,7 @@ import { LINK_CALL, type LinkAnswer, type LinkQuestion } from "../../protocol/li
 import type { LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
 import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";
-import { CHANGE_LINKS, isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
+import { CHANGE_LINKS, isAllowed, isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
@@ -17,7 +17,7 @@ export const LINK_SERVICE: OwnService<unknown, LinkAnswer> = {
   async answer(services, unchecked, context) {
     const commands = services.links?.commands;
     if (commands === undefined) return undefined;
-    const right = (unchecked as Partial<LinkQuestion> | null)?.verb === "status" ? RIGHTS[60].reports : CHANGE_LINKS;
+    const right = (unchecked as Partial<LinkQuestion> | null)?.verb === "status" ? PERMISSIONS[60].reports : CHANGE_LINKS;
     if (!isAllowedOnCluster(services, context, right)) return refusalOf(right);
     let question: LinkQuestion;
     try {
@@ -30,7 +30,7 @@ export const LINK_SERVICE: OwnService<unknown, LinkAnswer> = {
       audit(services, context, question, answer);
       return answer;
     }
-    const showsGroup = (group: string) => isAllowed(services, context, RIGHTS[60].group, group, true);
+    const showsGroup = (group: string) => isAllowed(services, context, PERMISSIONS[60].group, group, true);
     return { ...answer, links: answer.links.map((link) => hideNames(link, getVisibility(services, context), showsGroup)) };
   },
 };

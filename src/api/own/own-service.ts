@@ -2,7 +2,7 @@
 import type { OwnCall } from "../../protocol/own-tags.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS, type Right } from "../rights.ts";
+import { isAllowed, PERMISSIONS, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
 /** An error becomes the error of the DescribeCluster response. With undefined, the broker answers as if it did not know the call. */
@@ -11,7 +11,7 @@ type Outcome<Answer> = Answer | ApiError | undefined;
 /** Only an error has a `code`. */
 export interface OwnService<Question, Answer extends object & { readonly code?: never }> {
   readonly call: OwnCall<Question, Answer>;
-  /** A right on the cluster, or "per-resource" if `answer` asks for the right to each thing that it shows or changes. */
+  /** A permission on the cluster, or "per-resource" if `answer` asks for the permission to each thing that it shows or changes. */
   readonly permission: Right | "per-resource";
   /** True: the response does not describe the cluster. */
   readonly isBare?: boolean;
@@ -23,5 +23,5 @@ export const HIDDEN_TOPICS = "(hidden by ACLs)";
 
 /** Whether a report may name a topic. */
 export function getVisibility(services: ApiServices, context: RequestContext): (topicName: string) => boolean {
-  return (name) => isAllowed(services, context, RIGHTS[60].topic, name, true);
+  return (name) => isAllowed(services, context, PERMISSIONS[60].topic, name, true);
 }

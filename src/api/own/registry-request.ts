@@ -1,4 +1,4 @@
-/** Requests to the schema registry that arrive over Kafka's protocol. The registry checks the rights to its subjects. */
+/** Requests to the schema registry that arrive over Kafka's protocol. The registry checks the permissions to its subjects. */
 import {
   answerError,
   type RegistryAnswer,

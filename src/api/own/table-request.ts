@@ -1,6 +1,6 @@
 /**
  * The commands of `weir table`. A table's state needs DESCRIBE on its topic, and what tells of the records needs READ. A drop destroys rows
- * that the topic may no longer have, so it needs the right to delete the topic.
+ * that the topic may no longer have, so it needs the permission to delete the topic.
  */
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
@@ -20,7 +20,7 @@ import {
 import { RESUMABLE_CODES, type TableFields, type TableProblem } from "../../protocol/tables/table-report.ts";
 import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, READ_TABLE, RIGHTS, refusalOf } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS, READ_TABLE, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 import { describeReading } from "./table-reading.ts";
@@ -65,9 +65,9 @@ export const DROP_TABLE_SERVICE: OwnService<DropQuestion, DropAnswer> = {
   async answer(services, { topic: name, isDryRun }, context) {
     const { metadata, tables, config } = services;
     if (tables === undefined) return undefined;
-    const rights = RIGHTS[20];
-    const mayDelete = isAllowedOnCluster(services, context, rights.any, true) || isAllowed(services, context, rights.topic, name);
-    if (!mayDelete) return refusalOf(rights.topic);
+    const permissions = PERMISSIONS[20];
+    const mayDelete = isAllowedOnCluster(services, context, permissions.any, true) || isAllowed(services, context, permissions.topic, name);
+    if (!mayDelete) return refusalOf(permissions.topic);
     await metadata.readOn();
     const topic = metadata.image.getTopic(name);
     if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: null };
@@ -81,7 +81,7 @@ export const DROP_TABLE_SERVICE: OwnService<DropQuestion, DropAnswer> = {
   },
 };
 
-/** It needs the right to change the topic's settings, as turning the table off and on does. */
+/** It needs the permission to change the topic's settings, as turning the table off and on does. */
 export const RESUME_TABLE_SERVICE: OwnService<{ readonly topic: string; readonly isDryRun: boolean }, ResumeAnswer> = {
   call: RESUME_TABLE_CALL,
   permission: "per-resource",
@@ -89,7 +89,7 @@ export const RESUME_TABLE_SERVICE: OwnService<{ readonly topic: string; readonly
   async answer(services, { topic: name, isDryRun }, context) {
     const { metadata, tables } = services;
     if (tables === undefined) return undefined;
-    if (!isAllowed(services, context, RIGHTS[33].topic, name)) return refusalOf(RIGHTS[33].topic);
+    if (!isAllowed(services, context, PERMISSIONS[33].topic, name)) return refusalOf(PERMISSIONS[33].topic);
     await metadata.readOn();
     const topic = metadata.image.getTopic(name);
     if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: null };

@@ -5,7 +5,7 @@
 import { listTenants, type Tenant, tryReadTenantName } from "../../metadata/tables/tenants.ts";
 import { type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
 import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
-import { isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
+import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { reportStoreUsage, sumStoredBytes } from "./cost-report.ts";
 import type { OwnService } from "./own-service.ts";
@@ -18,9 +18,9 @@ export const TENANT_COSTS_SERVICE: OwnService<null, TenantCostReport> = {
     const { authorizer, metadata } = services;
     const member = authorizer.findTenant(context.connection);
     const own = member?.isClosed === false ? [member] : authorizer.listAdministered(context.connection);
-    if (isAllowedOnCluster(services, context, RIGHTS[60].reports, own.length > 0))
+    if (isAllowedOnCluster(services, context, PERMISSIONS[60].reports, own.length > 0))
       return report(services, listTenants(metadata.image), true);
-    return own.length === 0 ? refusalOf(RIGHTS[60].reports) : report(services, own, false);
+    return own.length === 0 ? refusalOf(PERMISSIONS[60].reports) : report(services, own, false);
   },
 };
 

@@ -15,9 +15,9 @@ import {
 import type { ApiError } from "../answers.ts";
 import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";
+import { CHANGE_TENANTS, isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
-import { CHANGE_TENANTS, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
 import { findTakenName } from "../tenants/taken-names.ts";
 import type { OwnService } from "./own-service.ts";
@@ -121,7 +121,7 @@ function applySettings(tenant: Tenant, { addAdmins = [], removeAdmins = [], limi
 
 function listVisible(services: ApiServices, context: RequestContext): readonly Tenant[] {
   const { authorizer, metadata } = services;
-  if (isAllowedOnCluster(services, context, RIGHTS[60].reports, true)) return listTenants(metadata.image);
+  if (isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true)) return listTenants(metadata.image);
   const own = authorizer.findTenant(context.connection);
   return own === undefined ? authorizer.listAdministered(context.connection) : [own];
 }

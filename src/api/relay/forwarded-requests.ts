@@ -93,7 +93,7 @@ export function isForwarded(handler: ApiHandler): handler is SerialHandler<unkno
   return Object.hasOwn(SHAPES, handler.api.name);
 }
 
-/** `own`: as it is served, with its rights and confirmations. The owner applies its own to what it is sent. */
+/** `own`: as it is served, with its permissions and confirmations. The owner applies its own to what it is sent. */
 export function forwardRequests<Request, Response>(
   { metadata }: Pick<ApiServices, "metadata">,
   relay: Relay,

@@ -1,6 +1,6 @@
 /**
  * The owner's end of a lane. A relayed request goes to the handler that a client's own request would reach, under that client's name,
- * groups and address. So rights, sequences, transactions and confirmations are decided here. Only quotas are counted at the relay.
+ * groups and address. So permissions, sequences, transactions and confirmations are decided here. Only quotas are counted at the relay.
  */
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { fetchApi } from "../../protocol/messages/fetch.ts";

@@ -7,7 +7,7 @@ import type { RelayLane } from "../../zones/lanes/relay-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
 import { dropRecords, type FetchRead, type FetchTarget, findTargetTopic, type TargetRead } from "../fetch/fetch-read.ts";
 import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { OwnerFetch, type RelayedTarget } from "./owner-fetch.ts";
 import { PollClient } from "./poll-client.ts";
@@ -49,7 +49,8 @@ export class RelayedFetch {
     for (const target of targets) {
       const topic = findTargetTopic(image, target, usesTopicIds);
       const owner = topic && this.#relay.routes.findOwner(topic, target.partition, false);
-      if (topic === undefined || owner === undefined || !isAllowed(this.#services, context, RIGHTS[1].topic, topic.name, true)) continue;
+      if (topic === undefined || owner === undefined || !isAllowed(this.#services, context, PERMISSIONS[1].topic, topic.name, true))
+        continue;
       target.topicName = topic.name;
       const leaderEpoch = image.getPartition(topic.topicId, target.partition)?.leaderEpoch ?? -1;
       byOwner.getOrInsert(owner, []).push({ target, topic, wanted: { ...target, topicId: topic.topicId, leaderEpoch, isReadCommitted } });

@@ -18,7 +18,7 @@ import type { LentBytes, RelayBuffers } from "../../zones/relay-buffers.ts";
 import { FIRST_BATCHES_MS } from "../../zones/relay-routes.ts";
 import { clampDeadline, listNodeEndpoints } from "../answers.ts";
 import { beginAfter, type ConnectionView, type PipelinedHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { findLeaderFor } from "./client-routes.ts";
@@ -116,14 +116,15 @@ export class RelayedProduce implements Handler {
     );
     const first = looks.find((look) => look !== "plain");
     if (first !== "transactional") return first === undefined;
-    return transactionalId !== null && isAllowed(this.#services, context, RIGHTS[0].transaction, transactionalId, true);
+    return transactionalId !== null && isAllowed(this.#services, context, PERMISSIONS[0].transaction, transactionalId, true);
   }
 
   #findOwner(data: TopicProduceData, partition: number, context: RequestContext): number {
     const { metadata, clock } = this.#services;
     const topic = this.#findTopic(data, context);
     const owner = topic && this.#relay.routes.findOwner(topic, partition, true);
-    if (topic !== undefined && owner !== undefined && isAllowed(this.#services, context, RIGHTS[0].topic, topic.name, true)) return owner;
+    if (topic !== undefined && owner !== undefined && isAllowed(this.#services, context, PERMISSIONS[0].topic, topic.name, true))
+      return owner;
     if (!topic || !metadata.image.getPartition(topic.topicId, partition)) this.#refusedMs.set(context.connection, clock.monotonicMs());
     return HERE;
   }

@@ -7,8 +7,8 @@ import type { SessionRefusal } from "../../share/share-sessions.ts";
 import { type Acknowledgement, AcknowledgeType } from "../../share/window.ts";
 import { type ApiError, listNodeEndpoints, type NodeEndpointFields, toOffset } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
+import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { findLeaderFor } from "../relay/client-routes.ts";
-import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
 
 const MAX_MEMBER_ID_LENGTH = 36;
@@ -60,7 +60,7 @@ export function checkMember(services: ApiServices, context: RequestContext, { gr
   const { image } = services.metadata;
   if (getShareLevel(image) < 1) return { code: ErrorCodes.UNSUPPORTED_VERSION, message: findQueuesFormatError(image) ?? null };
   if (groupId === null) return errorOf(ErrorCodes.INVALID_REQUEST);
-  if (!isAllowed(services, context, RIGHTS[78].group, groupId)) return errorOf(RIGHTS[78].group.refusal);
+  if (!isAllowed(services, context, PERMISSIONS[78].group, groupId)) return errorOf(PERMISSIONS[78].group.refusal);
   if (memberId === null || memberId === "" || memberId.length > MAX_MEMBER_ID_LENGTH) return errorOf(ErrorCodes.INVALID_REQUEST);
   return { groupId, memberId };
 }
@@ -73,7 +73,7 @@ export function checkPartition(
 ): ApiError | undefined {
   const topic = services.metadata.image.getTopicById(topicId);
   if (topic === undefined) return errorOf(ErrorCodes.UNKNOWN_TOPIC_ID);
-  if (!mayUseRecords(services, context, RIGHTS[78], topic.name, topic.isInternal)) return errorOf(RIGHTS[78].topic.refusal);
+  if (!mayUseRecords(services, context, PERMISSIONS[78], topic.name, topic.isInternal)) return errorOf(PERMISSIONS[78].topic.refusal);
   return partition < 0 || partition >= topic.partitionCount ? errorOf(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION) : undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Answers the console's question for live stats. Rights are asked for quietly, and before anything is added up. */
+/** Answers the console's question for live stats. Permissions are asked for quietly, and before anything is added up. */
 
 import { isRunning } from "../../metadata/broker-status.ts";
 import { formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
@@ -17,7 +17,7 @@ import {
 import { type StreamId, streamKey } from "../../storage/types.ts";
 import type { RequestContext } from "../handler.ts";
 import { getVisibility, HIDDEN_TOPICS } from "../own/own-service.ts";
-import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { reportTopicHistory } from "./report-history.ts";
 import type { StatsSources } from "./stats-sources.ts";
@@ -47,14 +47,14 @@ export function reportStats(services: ApiServices, stats: StatsSources, context:
   const asked: Asked = {
     services,
     stats,
-    mayDescribeCluster: isAllowedOnCluster(services, context, RIGHTS[60].reports, true),
+    mayDescribeCluster: isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true),
     findById: (topicId) => ifVisible(image.getTopicById(topicId)),
     findByName: (name) => ifVisible(image.getTopic(name)),
     survey: () => surveyTopics(services, context.connection, isVisible),
   };
   if (question.group !== undefined && question.span !== undefined) {
     const isShown = (topicId: string): boolean => asked.findById(topicId) !== undefined;
-    const mayDescribe = isAllowed(services, context, RIGHTS[15].group, question.group, true);
+    const mayDescribe = isAllowed(services, context, PERMISSIONS[15].group, question.group, true);
     const lagHistory = mayDescribe ? stats.lagHistory.read(question.group, isShown, question.span) : undefined;
     return { rates: NO_RATES, tailBytes: 0, topics: [], lagHistory };
   }

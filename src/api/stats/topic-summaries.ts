@@ -3,7 +3,7 @@ import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { TopicSummaryFields } from "../../protocol/stats-report.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
 /** Topics without a partition at this broker are left out. */
@@ -21,7 +21,7 @@ export function summarizeTopics(services: ApiServices, context: RequestContext, 
       if (count > 0) records += BigInt(count);
     }
     if (owned === 0) return [];
-    const mayDescribe = isAllowed(services, context, RIGHTS[32].topic, name, true);
+    const mayDescribe = isAllowed(services, context, PERMISSIONS[32].topic, name, true);
     const cleanupPolicy = mayDescribe ? getEffectiveTopicSetting(config, configs, "cleanup.policy") : null;
     return { name, partitions: owned, records: String(records), cleanupPolicy };
   });

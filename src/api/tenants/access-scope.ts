@@ -1,6 +1,6 @@
 /**
- * The users and ACLs that one request may see and change: all with the right on the cluster, and otherwise those inside the tenants that its
- * client administers (`security/tenants/tenant-acls.ts`).
+ * The users and ACLs that one request may see and change: all with the permission on the cluster, and otherwise those inside the tenants
+ * that its client administers (`security/tenants/tenant-acls.ts`).
  *
  * Administrators cannot fill the image. Their names are bounded, and so is the number of a tenant's entries. Each broker counts for itself,
  * so requests that reach several brokers at the same moment can pass that number together.
@@ -19,7 +19,7 @@ import {
 } from "../../security/tenants/tenant-acls.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowedOnCluster, type Right } from "../rights.ts";
+import { isAllowedOnCluster, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
 export const MAX_TENANT_ENTRIES = 10_000;

@@ -1,9 +1,9 @@
-/** Where a tenant's partitions lie, and how they are relayed, costs the other tenants too. So it needs a right on the cluster. */
+/** Where a tenant's partitions lie, and how they are relayed, costs the other tenants too. So it needs a permission on the cluster. */
 import { findTenantOfName } from "../../metadata/tables/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowedOnCluster, PLACE_FOR_TENANT } from "../rights.ts";
+import { isAllowedOnCluster, PLACE_FOR_TENANT } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
 const PLACEMENT_SETTING = /^weir\.(?:zone|balance$)/;

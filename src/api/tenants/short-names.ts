@@ -2,7 +2,7 @@
  * The names that the codecs cannot rename for a member's Kafka client, because another field says whether they are names. They are those of
  * settings, ACLs, delegation tokens and the bytes of classic groups. `scripts/protocol/name-fields.ts` lists their fields.
  *
- * These handlers stand before all others. So rights, the audit log and relays see stored names only.
+ * These handlers stand before all others. So permissions, the audit log and relays see stored names only.
  */
 import { FORK_SOURCE, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";

@@ -1,5 +1,5 @@
 /**
- * Creates the internal topics of streams groups, with the rights and the quota of the member whose heartbeat found them missing.
+ * Creates the internal topics of streams groups, with the permissions and the quota of the member whose heartbeat found them missing.
  * The heartbeat does not wait. A topic has one attempt at a time, and after a failure none for a while.
  */
 
@@ -11,10 +11,10 @@ import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { findPlacementRefusal } from "../tenants/placement.ts";
-import { getTopicRights } from "./table-topic.ts";
+import { getTopicPermissions } from "./table-topic.ts";
 import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reservedByLink } from "./topic-creation.ts";
 
 const CREATION_TIMEOUT_MS = 30_000;
@@ -35,7 +35,7 @@ export class StreamsTopics {
   /** Returns what the member should know about why the topics are still missing. `pauseMs` follows a failure. */
   create(topics: readonly TopicInfo[], context: RequestContext, pauseMs: number): string | undefined {
     const services = this.#services;
-    const { created, any } = RIGHTS[88];
+    const { created, any } = PERMISSIONS[88];
     const names = topics.map(({ name }) => name);
     const refused = isAllowedOnCluster(services, context, any, true)
       ? []
@@ -56,7 +56,7 @@ export class StreamsTopics {
 
   #plan(topics: readonly TopicInfo[], context: RequestContext, pauseMs: number): NewTopic[] {
     const quota = this.#services.quotas.limitMutations(context, true);
-    const rights = getTopicRights(this.#services, context);
+    const permissions = getTopicPermissions(this.#services, context);
     const plans: NewTopic[] = [];
     let total = 0;
     for (const { name, partitions, replicationFactor, topicConfigs } of topics) {
@@ -66,7 +66,7 @@ export class StreamsTopics {
       const wanted = { name, partitionCount: partitions, replicationFactor: replicationFactor || -1, assignments: [], configs };
       // It may have come while the heartbeat waited for the log.
       if (this.#services.metadata.image.getTopic(name) !== undefined) continue;
-      const plan = findPlacementRefusal(this.#services, context, wanted) ?? planTopic(this.#services, wanted, rights);
+      const plan = findPlacementRefusal(this.#services, context, wanted) ?? planTopic(this.#services, wanted, permissions);
       if ("code" in plan) this.#fail(name, plan, pauseMs);
       else if (!quota.tryCount(partitions)) this.#fail(name, ABOVE_MUTATION_QUOTA, pauseMs);
       else {

@@ -22,20 +22,20 @@ import { TenantSubjects } from "../../registry/tenant-subjects.ts";
 import { findSubjectFault, trySplitVersion } from "../../schema/subject-names.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, READ_TABLE, RIGHTS } from "../rights.ts";
+import { isAllowed, PERMISSIONS, READ_TABLE } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { isInternalTopicName } from "./topic-names.ts";
 
 /** What the client may do with a topic. */
-export interface TopicRights {
+export interface TopicPermissions {
   /** It may learn that the topic exists. */
   isVisible(name: string): boolean;
   mayRead(name: string): boolean;
 }
 
-export function getTopicRights(services: ApiServices, context: RequestContext): TopicRights {
+export function getTopicPermissions(services: ApiServices, context: RequestContext): TopicPermissions {
   return {
-    isVisible: (name) => isAllowed(services, context, RIGHTS[19].colliding, name, true),
+    isVisible: (name) => isAllowed(services, context, PERMISSIONS[19].colliding, name, true),
     mayRead: (name) => isAllowed(services, context, READ_TABLE, name),
   };
 }
@@ -47,14 +47,14 @@ export function findTableChangeError(
   image: ImageView,
   wanted: ConfiguredTopic,
   current: ConfiguredTopic["configs"],
-  rights: TopicRights,
+  permissions: TopicPermissions,
 ): ApiError | undefined {
   const { name, configs } = wanted;
   const changed = [...configs.keys(), ...current.keys()].filter((key) => isTableSetting(key) && configs.get(key) !== current.get(key));
   const isOn = readTableMode(configs) !== undefined;
   const setting = changed.find((key) => isOn || (key !== TABLE_SETTING && configs.has(key)));
   if (setting === undefined) return undefined;
-  if (!rights.mayRead(name)) {
+  if (!permissions.mayRead(name)) {
     return { code: READ_TABLE.refusal, message: `A change of ${setting} needs READ on topic ${name}, because a table shows its records.` };
   }
   if (isInternalTopicName(name) || name === SCHEMAS_TOPIC) {
@@ -62,7 +62,7 @@ export function findTableChangeError(
   }
   const message = findTopicTableError(wanted);
   if (message !== undefined) return invalid(message);
-  const schemaError = findSchemaChoiceError(image, wanted, changed, rights);
+  const schemaError = findSchemaChoiceError(image, wanted, changed, permissions);
   if (schemaError !== undefined) return schemaError;
   const isNewName = readTableMode(current) === undefined || readTableName({ name, configs: current }) !== readTableName(wanted);
   // An undeletion uses the name also while the table is off. The table of an adopted topic keeps the name that it has.
@@ -71,7 +71,7 @@ export function findTableChangeError(
   const foreign = isNamed && !isBound ? findForeignTableName(image, name, readTableName(wanted)) : undefined;
   if (foreign !== undefined) return invalid(`${foreign.cause}. ${foreign.remedy}.`);
   const holder = isOn && isNewName ? findNameHolder(image, wanted) : undefined;
-  return holder === undefined ? undefined : nameTaken(wanted, rights.isVisible(holder) ? holder : undefined);
+  return holder === undefined ? undefined : nameTaken(wanted, permissions.isVisible(holder) ? holder : undefined);
 }
 
 /** A broker reads the chosen subject, and the table's columns show it. So the client must have the permission to read it. */
@@ -79,7 +79,7 @@ function findSchemaChoiceError(
   image: ImageView,
   topic: ConfiguredTopic,
   changed: readonly string[],
-  rights: TopicRights,
+  permissions: TopicPermissions,
 ): ApiError | undefined {
   for (const part of TABLE_PARTS) {
     const [setting, choice] = [toSchemaSetting(part), readSchemaChoice(topic.configs, part)];
@@ -91,7 +91,7 @@ function findSchemaChoiceError(
     const subject = names.readForTopic(topic.name, written!);
     if (subject === undefined) return invalid(`The subject of ${setting} must have the same tenant as topic ${topic.name}.`);
     const resource = names.toResourceName(subject);
-    if (!rights.mayRead(resource))
+    if (!permissions.mayRead(resource))
       return { code: READ_TABLE.refusal, message: `${setting} needs READ on topic ${resource}, because a table shows its schema.` };
   }
   return undefined;

@@ -14,7 +14,7 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
 import { findRegistryTopicError } from "./registry-topic.ts";
-import { findTableChangeError, type TopicRights } from "./table-topic.ts";
+import { findTableChangeError, type TopicPermissions } from "./table-topic.ts";
 import { findInternalSettingError, findTopicNameError } from "./topic-names.ts";
 
 export interface TopicRequest {
@@ -37,7 +37,7 @@ const MAX_REPLICATION_FACTOR = 0x7fff;
 export function planTopic(
   services: PlanSources,
   request: TopicRequest,
-  { isVisible = () => true, mayRead = () => false, mayAdopt = () => false }: Partial<TopicRights & { mayAdopt(): boolean }> = {},
+  { isVisible = () => true, mayRead = () => false, mayAdopt = () => false }: Partial<TopicPermissions & { mayAdopt(): boolean }> = {},
 ): NewTopic | ApiError {
   const { image } = services.metadata;
   const nameError = findTopicNameError(request.name) ?? findTopicNameError(request.name.slice(findNamePrefix(image, request.name).length));

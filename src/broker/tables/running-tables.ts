@@ -54,7 +54,7 @@ export class RunningTables {
     this.catalogs.close();
   }
 
-  /** Rights are asked only for the topics that have a table. */
+  /** Permissions are asked only for the topics that have a table. */
   list(topics: readonly TopicView[], isVisible: (topic: string) => boolean, hasDetail: boolean): Promise<readonly TableFields[]> {
     const { image } = this.#metadata;
     const hasTable = ({ topicId, configs }: TopicView) => readTableMode(configs) !== undefined || isBound(image, topicId);

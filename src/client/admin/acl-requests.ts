@@ -25,7 +25,7 @@ export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAd
     const { results } = await (await client.any()).request(createAclsApi, newCreateAclsRequest({ creations }));
     for (const [index, { errorCode }] of results.entries()) if (errorCode === ErrorCodes.NONE) onAdded?.(acls[index]!);
     for (const [index, { errorCode, errorMessage }] of results.entries())
-      expectNone(errorCode, task(describe(acls[index]!), "grant rights", ["ALTER", "cluster"]), errorMessage);
+      expectNone(errorCode, task(describe(acls[index]!), "grant permissions", ["ALTER", "cluster"]), errorMessage);
   });
 }
 
@@ -59,7 +59,7 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
     const removed = matches.filter(({ errorCode }) => errorCode === ErrorCodes.NONE);
     const failure = removed.length === 0 ? "no ACL was removed" : `only ${removed.length} of the ACLs were removed`;
     for (const { errorCode, errorMessage } of [...filterResults, ...matches])
-      expectNone(errorCode, task(failure, "revoke rights", ["ALTER", "cluster"]), errorMessage);
+      expectNone(errorCode, task(failure, "revoke permissions", ["ALTER", "cluster"]), errorMessage);
     return removed.map(({ permissionType, ...acl }): Acl => ({ ...acl, permission: permissionType }));
   });
 }

@@ -44,7 +44,7 @@ const FAULTS = [
 export interface ClusterFacts {
   readonly offlinePartitions: number;
   readonly missing: readonly { readonly id: number; readonly reason: string }[];
-  /** About groups, transactions and tables. They need no right on the cluster. */
+  /** About groups, transactions and tables. They need no permission on the cluster. */
   readonly findings?: readonly Attention[];
   /** Undefined: the user may not describe the cluster. */
   readonly cluster:

@@ -1,4 +1,4 @@
-/** What needs an operator in groups and transactions. The brokers find it in the background, and filter it by the client's rights. */
+/** What needs an operator in groups and transactions. The brokers find it in the background, and filter it by the client's permissions. */
 import { showElapsed } from "../../base/text/elapsed.ts";
 import {
   type FindingKind,

@@ -60,7 +60,7 @@ export async function findLossOfDefaults(client: KafkaClient, changes: SettingCh
 interface LossOptions {
   /** The changes apply only to settings that the topic does not have itself. */
   readonly areDefaults?: boolean;
-  /** What a setting is after a reset. Without it, a broker's settings are read, which needs a right on the cluster. */
+  /** What a setting is after a reset. Without it, a broker's settings are read, which needs a permission on the cluster. */
   readonly getDefault?: GetDefault;
 }
 type GetDefault = (setting: TopicSetting) => string;

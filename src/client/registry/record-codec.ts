@@ -137,7 +137,7 @@ async function convertInSlices<Input extends { readonly length: number }, Output
   return outputs;
 }
 
-/** It keeps schemas that were read with the rights of its client, so it serves one user. */
+/** It keeps schemas that were read with the permissions of its client, so it serves one user. */
 export class RecordCodec {
   readonly #registry: RegistryClient;
   readonly #schemas: SchemaCache;

@@ -21,7 +21,7 @@ export const makeCache = <Value>(): LruCache<Value> => new LruCache(MAX_CHARACTE
 
 const invalid = (message: string): Trouble => new Trouble({ code: "schema-invalid", message, retryable: false });
 
-/** Its methods reject with a Trouble. What it keeps was read with the rights of its client, so it serves one user. */
+/** Its methods reject with a Trouble. What it keeps was read with the permissions of its client, so it serves one user. */
 export class SchemaCache {
   readonly #registry: RegistryClient;
   readonly #byId = makeCache<LoadedSchema>();

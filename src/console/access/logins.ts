@@ -34,7 +34,7 @@ export interface Login extends HttpUser {
 
 const ADD_USER = "weir start --add-scram 'SCRAM-SHA-512=[name=admin,password-file=FILE]'";
 const SOME_UNKNOWN =
-  "Some groups of this login are unknown. They give no rights, and the DENY of every group applies. " +
+  "Some groups of this login are unknown. They give no permissions, and the DENY of every group applies. " +
   "If a new login does not help, an administrator finds the cause in the log event login.groups-unknown.";
 
 export class Logins {

@@ -11,13 +11,13 @@ import { addEventRoutes } from "./cluster/event-routes.ts";
 import { addConnectRoutes } from "./connect/connect-routes.ts";
 import { addGroupRoutes } from "./groups/group-routes.ts";
 import { addLinkRoutes } from "./links/link-routes.ts";
+import { addAccessRoutes } from "./permissions/access-routes.ts";
+import { addAclRoutes } from "./permissions/acl-routes.ts";
+import { addQuotaRoutes } from "./permissions/quota-routes.ts";
+import { addRoleRoutes } from "./permissions/role-routes.ts";
+import { addUserRoutes } from "./permissions/user-routes.ts";
 import { ApiProblem } from "./problems.ts";
 import { addRecordRoutes } from "./records/record-routes.ts";
-import { addAccessRoutes } from "./rights/access-routes.ts";
-import { addAclRoutes } from "./rights/acl-routes.ts";
-import { addQuotaRoutes } from "./rights/quota-routes.ts";
-import { addRoleRoutes } from "./rights/role-routes.ts";
-import { addUserRoutes } from "./rights/user-routes.ts";
 import { addSubjectRoutes } from "./schemas/subject-routes.ts";
 import { addSecuritySchemes, addSessionRoutes } from "./session/session-routes.ts";
 import { addTableRoutes } from "./tables/table-routes.ts";
@@ -57,7 +57,7 @@ export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<A
     info: {
       title: "Weir",
       version: services.version,
-      description: "Topics, records, tables, schemas, groups, brokers, links, connectors, rights and tenants of a Weir cluster.",
+      description: "Topics, records, tables, schemas, groups, brokers, links, connectors, permissions and tenants of a Weir cluster.",
     },
     servers: [{ url: (readConsoleUrl(services.config)?.prefix ?? "") + API_PATH }],
     security: addSecuritySchemes(api, logins),

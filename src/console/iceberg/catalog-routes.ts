@@ -1,6 +1,6 @@
 /**
- * The routes of Iceberg's REST API that read. A table has the rights of its topic: DESCRIBE to be seen, and READ to be loaded. For a user
- * without DESCRIBE it does not exist.
+ * The routes of Iceberg's REST API that read. A table has the permissions of its topic: DESCRIBE to be seen, and READ to be loaded. For a
+ * user without DESCRIBE it does not exist.
  *
  * Snapshot ids need 64 bits, so a table's metadata is passed on as text.
  */

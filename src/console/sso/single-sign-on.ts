@@ -106,7 +106,9 @@ export class SingleSignOn {
     return user;
   }
 
-  /** Users can often choose their name at a provider. It must not give them the rights of a user that the cluster knows in another way. */
+  /**
+   * Users can often choose their name at a provider. It must not give them the permissions of a user that the cluster knows in another way.
+   */
   #findObjection(user: string, groups: readonly string[] = []): string | undefined {
     const { listedUsers, listedGroups, takesOthers } = this.settings;
     if (listedUsers.has(user)) return undefined;

@@ -20,7 +20,7 @@ import {
   PRODUCER_ID_FLOOR,
   toDeletedResource,
 } from "../../metadata/links/link-tables.ts";
-import { isResourceOfLink, LINKED_RIGHTS } from "../../metadata/links/linked-rights.ts";
+import { isResourceOfLink, LINKED_PERMISSIONS } from "../../metadata/links/linked-permissions.ts";
 import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
 import type { RecordEditor } from "../removal-rules.ts";
@@ -164,7 +164,7 @@ function deleteLink(editor: RecordEditor, name: string): ChangeOutcome {
   }
   for (const groupId of listLinkedGroups(draft, name).keys()) LINKED_GROUPS.remove(editor, groupId);
   for (const record of DELETED_AFTER_SWITCH.listRemovals(draft, (resource) => resource === toDeletedResource(name))) editor.add(record);
-  for (const record of LINKED_RIGHTS.listRemovals(draft, (resource) => isResourceOfLink(resource, name))) editor.add(record);
+  for (const record of LINKED_PERMISSIONS.listRemovals(draft, (resource) => isResourceOfLink(resource, name))) editor.add(record);
   LINKS.remove(editor, name);
   return DONE;
 }

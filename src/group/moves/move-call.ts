@@ -54,7 +54,7 @@ export interface MoveNews {
   readonly times?: ShardTimes | undefined;
   /** Members whose request was refused because of the move. They are alive. */
   readonly heard: readonly MemberName[];
-  /** The broker that received them has checked the client's rights. */
+  /** The broker that received them has checked the client's permissions. */
   readonly leaves: readonly Leave[];
 }
 

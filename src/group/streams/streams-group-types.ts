@@ -131,7 +131,7 @@ export interface StreamsAnswer {
   readonly endpointsEpoch: number;
   /** Undefined: unchanged. */
   readonly endpoints?: EndpointPartitions[] | undefined;
-  /** The api room creates them with the member's rights. */
+  /** The api room creates them with the member's permissions. */
   readonly missingTopics: readonly TopicInfo[];
   /** The group's, which the statuses and endpoints are about. A member with an older one has not sent it. */
   readonly topology?: Topology;

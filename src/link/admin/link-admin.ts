@@ -1,4 +1,4 @@
-/** Answers the questions of `weir link`. The caller has checked the question and the client's rights. */
+/** Answers the questions of `weir link`. The caller has checked the question and the client's permissions. */
 
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-tables.ts";

@@ -13,7 +13,7 @@ import { POLL_WAIT_MS } from "../keeper/kept-link.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";
-import { listSome } from "../rights/source-rights.ts";
+import { listSome } from "../permissions/source-permissions.ts";
 import {
   type AdminParts,
   edit,
@@ -104,7 +104,7 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, 
   const ended = wish.acls === "follow" && !isRenewed ? [FOLLOWING_ENDED] : [];
   const plan = { ...planned, warnings: [...planned.warnings, ...kept, ...ended] };
   if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
-  // Another mode has rights to copy that the former one may have left out.
+  // Another mode has permissions to copy that the former one may have left out.
   const again = wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
   const renewed = isRenewed ? { hasSwitched: false } : {};
   await edit(parts, { op: "update", name, set: { ...toSettings(wish), ...again, ...renewed }, copiedAgain: wish.topics ?? [] });

@@ -13,7 +13,7 @@ import { nameOf, Operation } from "../../security/authorizer.ts";
 import type { CopiedSettings, SourceSetting } from "../keeper/copied-settings.ts";
 import { toSourceSetting } from "../keeper/source-topics.ts";
 import type { PlannedLink } from "../link-services.ts";
-import { listSome } from "../rights/source-rights.ts";
+import { listSome } from "../permissions/source-permissions.ts";
 import type { Findings } from "./findings.ts";
 
 const TOPICS_PER_REQUEST = 200;

@@ -12,15 +12,15 @@ import type { LinkPlan, LinkProblem } from "../../protocol/links/link-reports.ts
 import { isChosen, matchesPattern } from "../../protocol/links/topic-patterns.ts";
 import { toProblem } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";
-import { listSome } from "../rights/source-rights.ts";
+import { listSome } from "../permissions/source-permissions.ts";
 import type { LinkSources } from "../source/link-sources.ts";
 import { checkAccess, checkGroupAccess, checkTransactions, type Translate } from "./check-source.ts";
 import type { Findings } from "./findings.ts";
 import { type BackfillLimit, estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
-import { planRights, type RightsPlanOptions } from "./plan-rights.ts";
+import { type PermissionsPlanOptions, planPermissions } from "./plan-permissions.ts";
 import { planTenants } from "./plan-tenants.ts";
 
-export interface PlanOptions extends RightsPlanOptions {
+export interface PlanOptions extends PermissionsPlanOptions {
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly sources: Pick<LinkSources, "open" | "refuseFromBesideFile">;
   readonly translate: Translate;
@@ -61,9 +61,9 @@ async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaCl
   const wanted = chosen.filter((name) => !conflicts.has(name)).map((topic) => ({ topic, partition: 0 }));
   const bounds = await readBounds(source, wanted, noteMissing);
   const topics = [...bounds.topics.values()];
-  const rights = await planRights(options, link, source, isDryRun);
-  take(rights);
-  take(await planTenants(options.metadata.image, source, rights.acls, chosen));
+  const permissions = await planPermissions(options, link, source, isDryRun);
+  take(permissions);
+  take(await planTenants(options.metadata.image, source, permissions.acls, chosen));
   const listings = await readListings(source, noteMissing);
   const groups = listings.map(({ groupId }) => groupId).sort();
   const sizes = await readSizes(source, topics).catch(noteMissing);
@@ -81,7 +81,7 @@ async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaCl
     const sample = await measureRead(source, bounds).catch(noteMissing);
     estimatedSeconds = estimateSeconds(planned, sample, options.getBackfillLimit());
   }
-  const { aclCount, quotaCount } = rights;
+  const { aclCount, quotaCount } = permissions;
   return { sourceClusterId: clusterId, topics: planned, groups, aclCount, quotaCount, estimatedSeconds, warnings, obstacles };
 }
 

@@ -4,8 +4,8 @@ import type { ConfigSource } from "../../metadata/tables/metadata-table.ts";
 import { TENANTS, tryReadTenantName } from "../../metadata/tables/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Acl } from "../../security/acl.ts";
-import { describeMissingTenants, readSourceTenants, tryReadMembership } from "../rights/missing-tenants.ts";
-import { listSome } from "../rights/source-rights.ts";
+import { describeMissingTenants, readSourceTenants, tryReadMembership } from "../permissions/missing-tenants.ts";
+import { listSome } from "../permissions/source-permissions.ts";
 import type { Findings } from "./findings.ts";
 
 /** Rejects with a Trouble. */

@@ -14,7 +14,7 @@ const GROUP_SETTINGS = 32;
 export interface Obstacle {
   /** "the topic shop.orders" */
   readonly what: string;
-  /** False: it belongs to a principal, which would lose its rights and see other names. */
+  /** False: it belongs to a principal, which would lose its permissions and see other names. */
   readonly isAdoptable: boolean;
 }
 

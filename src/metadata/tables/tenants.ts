@@ -20,7 +20,7 @@ export interface Tenant {
   /** Principals, such as `User:shop.alice` or `Group:shop-admins`. They may do everything inside the tenant. */
   readonly admins: readonly string[];
   readonly limits: TenantLimits;
-  /** Its members cannot log in, and have no rights. Its data stays. */
+  /** Its members cannot log in, and have no permissions. Its data stays. */
   readonly isClosed: boolean;
   /** Its creation was allowed to take over topics and groups that had the prefix already. */
   readonly adopts?: boolean;

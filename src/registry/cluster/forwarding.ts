@@ -18,7 +18,7 @@ import {
 } from "../../protocol/registry-request.ts";
 import { NOT_NOW, notNow } from "../registry-error.ts";
 import type { RegistryOptions } from "../registry-options.ts";
-import { RegistryRights } from "../registry-rights.ts";
+import { RegistryPermissions } from "../registry-permissions.ts";
 import { TenantSubjects } from "../tenant-subjects.ts";
 import { LastingAnswers } from "./lasting-answers.ts";
 import type { Owner } from "./owner.ts";
@@ -65,7 +65,7 @@ export class Forwarding {
     const names = new TenantSubjects(metadata.image, caller);
     const request = { method, target, body, caller, ...(names.member !== undefined && hasStoredNames && { hasStoredNames }) };
     const found = method === "GET" ? this.#getLasting().get(this.#toKey(request)) : undefined;
-    const known = found !== undefined && new RegistryRights(authorizer, caller, names).may("read", found.subject) ? found : undefined;
+    const known = found !== undefined && new RegistryPermissions(authorizer, caller, names).may("read", found.subject) ? found : undefined;
     if (known !== undefined && startedMs - known.keptAtMs < TRUSTED_MS) return known.answer;
     const failures: Trouble[] = [];
     // The answer to a registration repeats its schema.

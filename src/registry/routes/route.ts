@@ -33,7 +33,7 @@ export function translatesReferences({ names, namesContext }: RouteRequest, subj
 /** An answer that is text already. Any other result of a route is sent as JSON. */
 export class Written {
   readonly text: string;
-  /** For what an id stands for: the subject by whose rights it was read. */
+  /** For what an id stands for: the subject by whose permissions it was read. */
   readonly subject: string | undefined;
 
   constructor(text: string, subject?: string) {

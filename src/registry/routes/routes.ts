@@ -4,7 +4,7 @@ import { DEFAULT_CONTEXT, qualify, toContext } from "../../schema/subject-names.
 import type { RegistryCall } from "../cluster/registry-call.ts";
 import { quote, RegistryError } from "../registry-error.ts";
 import type { RegistryOptions } from "../registry-options.ts";
-import { RegistryRights } from "../registry-rights.ts";
+import { RegistryPermissions } from "../registry-permissions.ts";
 import type { RegistryStore } from "../state/registry-store.ts";
 import { TenantSubjects } from "../tenant-subjects.ts";
 import { VALIDATION_ROUTES } from "../validation/id-route.ts";
@@ -80,9 +80,9 @@ export async function answerRequest(
 ): Promise<RegistryAnswer & { readonly subject?: string | undefined }> {
   const queryAt = target.includes("?") ? target.indexOf("?") : target.length;
   const names = new TenantSubjects(metadata.image, caller, hasStoredNames);
-  const rights = new RegistryRights(authorizer, caller, names);
+  const permissions = new RegistryPermissions(authorizer, caller, names);
   const { run, written, ...path } = findRoute(method, target.slice(0, queryAt), names.home);
-  rights.demandInside(qualify("", path.context));
+  permissions.demandInside(qualify("", path.context));
   const query = new URLSearchParams(target.slice(queryAt));
   refuseMistyped("parameter", query.keys(), PARAMETERS);
   const who = caller === "broker" ? { principal: "broker" } : caller;
@@ -95,7 +95,7 @@ export async function answerRequest(
     wantsShortMaps: query.get("maps") === "short",
     body,
     roomBytes,
-    rights,
+    permissions,
     names,
     config,
     clock,

@@ -66,7 +66,7 @@ async function changeTags(request: RouteRequest, subject: string, content: Schem
 /** A request without a schema changes the contract or the tags of the latest one. Rejects with a RegistryError. */
 export async function readRegistration(request: RouteRequest, subject: string): Promise<Registration> {
   const { state, getDecoder, names } = request;
-  request.rights.demandInside(subject);
+  request.permissions.demandInside(subject);
   const body = parseBody(request, SchemaBody, "INVALID_SCHEMA");
   const contract = { metadata: body.metadata ?? undefined, ruleSet: body.ruleSet ?? undefined };
   const changes = [...toChanges("add", body.schemaTagsToAdd), ...toChanges("remove", body.schemaTagsToRemove)];
@@ -79,7 +79,7 @@ export async function readRegistration(request: RouteRequest, subject: string): 
   const schema = own ?? (changesLatest ? latest : undefined);
   if (schema === undefined) throw invalidSchema('the request has no field "schema", or it is empty');
   if (body.propagateSchemaTags && latest?.type === schema.type) {
-    request.rights.demand("read", subject);
+    request.permissions.demand("read", subject);
     const inherited = await askDecoder(getDecoder().listTags(toSource(state, subject, latest)));
     changes.unshift(...inherited.map((tags) => ({ action: "inherit" as const, ...tags })));
   }

@@ -16,7 +16,7 @@ interface Found {
   readonly versions: readonly Version[];
   /** One that the caller may read. */
   readonly first: Version;
-  /** The subject by whose rights the caller may read it. Undefined: the answer may change without a deletion. */
+  /** The subject by whose permissions the caller may read it. Undefined: the answer may change without a deletion. */
   readonly lastingBy: string | undefined;
 }
 
@@ -71,7 +71,7 @@ function expectReadable(request: RouteRequest, all: readonly Version[], isPrefer
     const lastingBy = findReadingRight(request, [version]);
     if (lastingBy !== undefined) return { versions: all, first: version, lastingBy };
   }
-  request.rights.demand("read", first.subject, `schema ${name}`);
+  request.permissions.demand("read", first.subject, `schema ${name}`);
   return { versions: all, first, lastingBy: undefined };
 }
 
@@ -91,21 +91,21 @@ function findHighestId({ state, names }: RouteRequest): number {
 /** The versions of an id that the caller may see. */
 function listUses(request: RouteRequest): readonly Version[] {
   const isWanted = readDeletedFilter(request);
-  return findById(request).versions.filter(({ subject, isDeleted }) => isWanted(isDeleted) && request.rights.may("list", subject));
+  return findById(request).versions.filter(({ subject, isDeleted }) => isWanted(isDeleted) && request.permissions.may("list", subject));
 }
 
 function listSchemas(request: RouteRequest): Promise<Written> {
-  const { state, rights } = request;
+  const { state, permissions } = request;
   const [hasPrefix, isWanted, isLatestOnly] = [readPrefixFilter(request), readDeletedFilter(request), getFlag(request, "latestOnly")];
   const ruleType = getText(request, "ruleType");
   const hasRule = ({ content }: Version): boolean =>
     ruleType === undefined || RULE_LISTS.some((list) => listRules(content.ruleSet, list).some(({ type }) => type === ruleType));
   const configured = getFlag(request, "aliases") ? state.listScopes("CONFIG") : [];
-  const allAliases = configured.filter((each) => followAlias(state, each) !== each && rights.may("list", each));
+  const allAliases = configured.filter((each) => followAlias(state, each) !== each && permissions.may("list", each));
   const aliasesBySubject = Map.groupBy(allAliases, (alias) => followAlias(state, alias));
   return writeList(request, state.listSubjects(), (subject) => {
     const aliases = aliasesBySubject.get(subject);
-    if (!(hasPrefix(subject) || aliases?.some(hasPrefix)) || !rights.may("read", subject)) return [];
+    if (!(hasPrefix(subject) || aliases?.some(hasPrefix)) || !permissions.may("read", subject)) return [];
     const versions = state.getVersions(subject).filter(({ isDeleted }) => isWanted(isDeleted));
     const shown = aliases?.map((alias) => showSubject(request, alias));
     return versions
@@ -121,7 +121,7 @@ function listContexts(request: RouteRequest): Promise<Written> {
   // "" stands for the caller's own context, which always exists.
   return writeList(request, ["", ...request.state.listSubjects()], (subject) => {
     const context = subject === "" ? home : getContext(subject);
-    if (subject !== "" && (shown.has(context) || !request.rights.may("list", subject))) return [];
+    if (subject !== "" && (shown.has(context) || !request.permissions.may("list", subject))) return [];
     shown.add(context);
     return context.startsWith(prefix) || context.startsWith(`.${prefix}`) ? [context] : [];
   });

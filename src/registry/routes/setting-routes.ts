@@ -48,17 +48,17 @@ const isWithin = (subject: string, scope: string): boolean => scope === GLOBAL_S
 const isRoot = ({ subject, names }: RouteRequest): boolean => subject === qualify("", names.home);
 const nameScope = (subject: string): string => (subject === "" ? "the registry" : quote(subject));
 
-function demandChange({ rights, subject }: RouteRequest): void {
-  if (isContext(subject)) rights.demandContext(subject, `configure ${nameScope(subject)}`);
-  else rights.demand("configure", subject);
+function demandChange({ permissions, subject }: RouteRequest): void {
+  if (isContext(subject)) permissions.demandContext(subject, `configure ${nameScope(subject)}`);
+  else permissions.demand("configure", subject);
   checkSubject(subject, true);
 }
 
 /** `inForce`: with what the subject inherits. */
 function showOne(request: RouteRequest, kind: SettingKind, inForce: JsonObject): JsonObject {
-  const { state, rights, subject } = request;
-  if (isContext(subject)) rights.demandInside(subject);
-  else rights.demand("read the settings of", subject);
+  const { state, permissions, subject } = request;
+  if (isContext(subject)) permissions.demandInside(subject);
+  else permissions.demand("read the settings of", subject);
   if (isRoot(request) || getFlag(request, "defaultToGlobal")) return inForce;
   const own = state.getSetting(kind, subject);
   if (own !== undefined) return showSetting(own);
@@ -66,12 +66,14 @@ function showOne(request: RouteRequest, kind: SettingKind, inForce: JsonObject):
   throw new RegistryError(code, `Subject ${quote(subject)} does not have subject-level ${what} configured`);
 }
 
-/** A table shows the schemas of an alias without a question for rights. So an alias out of a tenant needs the right to read them. */
+/**
+ * A table shows the schemas of an alias without a question for permissions. So an alias out of a tenant needs the permission to read them.
+ */
 function readAlias(request: RouteRequest, written: string): string {
-  const { names, rights, state, subject } = request;
+  const { names, permissions, state, subject } = request;
   const alias = translatesReferences(request, subject) ? names.readReference(subject, written, state) : written;
   const target = qualify(alias, getContext(subject));
-  if (names.findTenant(target) !== names.findTenant(subject)) rights.demand("read", target);
+  if (names.findTenant(target) !== names.findTenant(subject)) permissions.demand("read", target);
   return alias;
 }
 
@@ -116,7 +118,7 @@ function putMode(request: RouteRequest): Promise<JsonObject> {
   demandChange(request);
   const { mode } = parseBody(request, ModeBody, "INVALID_MODE");
   // An import takes ids, which all subjects share.
-  if (mode === "IMPORT") request.rights.demandCluster("set the mode IMPORT");
+  if (mode === "IMPORT") request.permissions.demandCluster("set the mode IMPORT");
   const isForced = getFlag(request, "force");
   return request.change(async ({ write }) => {
     if (mode === "IMPORT" && !isForced && getMode(state, subject) !== mode) {

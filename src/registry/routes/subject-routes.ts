@@ -40,43 +40,45 @@ function readVersion(request: RouteRequest): Version {
 }
 
 function listSubjects(request: RouteRequest): Promise<Written> {
-  const { state, rights } = request;
+  const { state, permissions } = request;
   const [hasPrefix, isWanted] = [readPrefixFilter(request), readDeletedFilter(request)];
   return writeList(request, state.listSubjects(), (subject) => {
     const versions = hasPrefix(subject) ? state.getVersions(subject) : [];
-    return versions.length > 0 && isWanted(!versions.some(isLive)) && rights.may("list", subject) ? [showSubject(request, subject)] : [];
+    return versions.length > 0 && isWanted(!versions.some(isLive)) && permissions.may("list", subject)
+      ? [showSubject(request, subject)]
+      : [];
   });
 }
 
 function listVersions(request: RouteRequest): Promise<Written> {
   const subject = getSubject(request);
   const isWanted = readDeletedFilter(request);
-  request.rights.demand("list", subject);
+  request.permissions.demand("list", subject);
   const versions = expectVersions(request.state, subject, isWanted(true));
   return writeList(request, versions, ({ version, isDeleted }) => (isWanted(isDeleted) ? [version] : []));
 }
 
 async function registerSchema(request: RouteRequest): Promise<unknown> {
   const subject = getSubject(request);
-  request.rights.demand("register", subject);
+  request.permissions.demand("register", subject);
   return show(request, await register(request, await readRegistration(request, subject)));
 }
 
 async function retag(request: RouteRequest): Promise<unknown> {
   const subject = getSubject(request);
-  request.rights.demand("register", subject);
+  request.permissions.demand("register", subject);
   const base = expectVersion(request.state, subject, getVersionName(request), false);
   return show(request, await register(request, await readRetagging(request, base)));
 }
 
 /** A serializer that registers nothing looks up its references too, and may have the right only through them. */
 async function lookUp(request: RouteRequest): Promise<unknown> {
-  const { state, rights } = request;
+  const { state, permissions } = request;
   const subjects = listMeantSubjects(request);
   let refusal: RegistryError | undefined;
   for (const subject of subjects) {
     const readable = state.getVersions(subject).filter((each) => findReadingRight(request, [each]) !== undefined);
-    if (readable.length === 0) rights.demand("read", subject);
+    if (readable.length === 0) permissions.demand("read", subject);
     const wanted = new Set(expectVersions(state, subject, getFlag(request, "deleted")));
     try {
       const versions = readable.filter((each) => wanted.has(each));
@@ -93,7 +95,7 @@ async function lookUp(request: RouteRequest): Promise<unknown> {
 
 function findByMetadata(request: RouteRequest): Promise<unknown> {
   const subject = getSubject(request);
-  request.rights.demand("read", subject);
+  request.permissions.demand("read", subject);
   const [keys, values] = [request.query.getAll("key"), request.query.getAll("value")];
   const versions = expectVersions(request.state, subject, getFlag(request, "deleted"));
   const find = (read: (text: string) => string): Version | undefined =>
@@ -107,7 +109,7 @@ function findByMetadata(request: RouteRequest): Promise<unknown> {
 function listReferrers(request: RouteRequest): Promise<Written> {
   const name = getVersionName(request);
   const referrers = request.state.listReferrers(expectReadable(request, getSubject(request), name, name !== "latest"));
-  const ids = referrers.filter((each) => isLive(each) && request.rights.may("list", each.subject)).map(({ id }) => id);
+  const ids = referrers.filter((each) => isLive(each) && request.permissions.may("list", each.subject)).map(({ id }) => id);
   return writeList(
     request,
     [...new Set(ids)].sort((left, right) => left - right),
@@ -117,9 +119,9 @@ function listReferrers(request: RouteRequest): Promise<Written> {
 
 /** Without a version it is the check of a registration, which a schema passes if the subject has it already. */
 async function testCompatibility(request: RouteRequest): Promise<unknown> {
-  const { state, rights, parameter } = request;
+  const { state, permissions, parameter } = request;
   const subject = getSubject(request);
-  rights.demand("read", subject);
+  permissions.demand("read", subject);
   const live = state.getVersions(subject).filter(isLive);
   // Pipelines ask this before the first registration too.
   const isOfAll = parameter === "" || (getVersionName(request) === "latest" && live.length === 0);

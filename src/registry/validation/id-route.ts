@@ -13,7 +13,7 @@
  * The topic of a tenant has its subjects in the tenant's context, under its short name. Subjects of the default context count too if they
  * begin with its stored name. No topic gets the schema of a tenant that is not its own, not even by an alias.
  *
- * A refusal names only the subject that was expected. The producer may have no right to learn of others, or of the schema's names.
+ * A refusal names only the subject that was expected. The producer may have no permission to learn of others, or of the schema's names.
  */
 import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
 import { pickMessage } from "../../schema/chosen-schema.ts";
@@ -71,7 +71,7 @@ async function findByName(request: RouteRequest, versions: readonly Version[], p
 }
 
 function readQuestion(request: RouteRequest): Question {
-  if (!request.rights.isBroker) throw new RegistryError("NO_SUCH_ROUTE", "HTTP 404 Not Found");
+  if (!request.permissions.isBroker) throw new RegistryError("NO_SUCH_ROUTE", "HTTP 404 Not Found");
   const [topic = "", part, strategy] = ["topic", "part", "strategy"].map((name) => getText(request, name));
   const tenant = request.names.findTenantOfTopic(topic);
   const isUsable = ({ subject }: Version): boolean => [undefined, tenant].includes(request.names.findTenant(subject));

@@ -3,14 +3,14 @@ import type { Clock } from "../../base/clock.ts";
 import type { Config } from "../../config/config.ts";
 import type { SchemaDecoder } from "../../schema/schema-decoder.ts";
 import { quote, RegistryError } from "../registry-error.ts";
-import type { RegistryRights } from "../registry-rights.ts";
+import type { RegistryPermissions } from "../registry-permissions.ts";
 import type { RegistryState, Version } from "../state/registry-state.ts";
 import type { RegistryStore } from "../state/registry-store.ts";
 import { getMode } from "../state/settings.ts";
 import type { TenantSubjects } from "../tenant-subjects.ts";
 
 export interface Asked extends RegistryStore {
-  readonly rights: RegistryRights;
+  readonly permissions: RegistryPermissions;
   readonly names: TenantSubjects;
   readonly config: Config;
   readonly clock: Clock;
@@ -53,29 +53,29 @@ export function expectWritable(state: RegistryState, subject: string): void {
 }
 
 /**
- * The subject by whose rights the caller may read one of `versions`. Whoever may read a schema may also read those that it refers to,
+ * The subject by whose permissions the caller may read one of `versions`. Whoever may read a schema may also read those that it refers to,
  * because it cannot be used without them.
  */
-export function findReadingRight({ state, rights }: Asked, versions: readonly Version[]): string | undefined {
+export function findReadingRight({ state, permissions }: Asked, versions: readonly Version[]): string | undefined {
   const reached = new Set(versions);
   for (const version of reached) {
-    if (rights.may("read", version.subject)) return version.subject;
+    if (permissions.may("read", version.subject)) return version.subject;
     for (const referrer of state.listReferrers(version)) reached.add(referrer);
   }
   return undefined;
 }
 
 /** The subjects of this name in other contexts that have such versions, and that the caller may read. Those of tenants are about other topics. */
-export function listNamesakes({ state, rights, names }: Asked, subject: string, withDeleted: boolean): string[] {
+export function listNamesakes({ state, permissions, names }: Asked, subject: string, withDeleted: boolean): string[] {
   const exists = (each: string): boolean => state.getVersions(each).some((version) => withDeleted || isLive(version));
   if (exists(subject) || names.findTenant(subject) !== undefined) return [];
-  return state.listNamesakes(subject).filter((each) => exists(each) && !names.isInTenantContext(each) && rights.may("read", each));
+  return state.listNamesakes(subject).filter((each) => exists(each) && !names.isInTenantContext(each) && permissions.may("read", each));
 }
 
 /** As `expectVersion`. A caller without the right does not learn what exists. */
 export function expectReadable(asked: Asked, subject: string, name: VersionName, withDeleted: boolean): Version {
   const wanted = name === "latest" ? asked.state.getVersions(subject).findLast(isLive) : asked.state.getVersion(subject, name);
   const isShown = wanted !== undefined && (name !== "latest" || !withDeleted) && findReadingRight(asked, [wanted]) !== undefined;
-  if (!isShown) asked.rights.demand("read", subject);
+  if (!isShown) asked.permissions.demand("read", subject);
   return expectVersion(asked.state, subject, name, withDeleted);
 }

@@ -96,7 +96,7 @@ export class Candidate {
 function resolve(asked: Asked, subject: string, reference: Reference): Reference {
   const target = asked.state.findReferenced(subject, reference);
   if (target === undefined || findReadingRight(asked, [target]) === undefined) {
-    asked.rights.demand("read", qualify(reference.subject, getContext(subject)));
+    asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
   }
   if (target === undefined) throw missingReference(reference);
   return { name: reference.name, subject: reference.subject, version: target.version };

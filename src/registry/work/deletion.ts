@@ -12,8 +12,8 @@ const MAX_NAMED_REFERRERS = 5;
 
 /** Answers the numbers of the deleted versions. The subject's settings are deleted too. */
 export function deleteSubject(asked: Asked, subject: string, isPermanent: boolean): Promise<number[]> {
-  const { state, rights } = asked;
-  rights.demand("delete", subject);
+  const { state, permissions } = asked;
+  permissions.demand("delete", subject);
   return asked.change(async ({ write }) => {
     const all = expectVersions(state, subject, true);
     const live = all.filter(isLive);
@@ -39,8 +39,8 @@ export function deleteSubject(asked: Asked, subject: string, isPermanent: boolea
 
 /** Answers the number of the deleted version. */
 export function deleteVersion(asked: Asked, subject: string, name: VersionName, isPermanent: boolean): Promise<number> {
-  const { state, rights } = asked;
-  rights.demand("delete", subject);
+  const { state, permissions } = asked;
+  permissions.demand("delete", subject);
   return asked.change(async ({ write }) => {
     const found = expectVersion(state, subject, name, isPermanent || name !== "latest");
     const what = `Subject ${quote(subject)} Version ${found.version}`;
@@ -59,8 +59,8 @@ export function deleteVersion(asked: Asked, subject: string, name: VersionName, 
 
 /** A context exists through its subjects, so only its settings are left to delete. */
 export function deleteContext(asked: Asked, context: string): Promise<object> {
-  const { state, rights } = asked;
-  rights.demandContext(qualify("", context), `delete context ${quote(context)}`);
+  const { state, permissions } = asked;
+  permissions.demandContext(qualify("", context), `delete context ${quote(context)}`);
   if (context === DEFAULT_CONTEXT) throw new RegistryError("OPERATION_NOT_PERMITTED", "The default context cannot be deleted.");
   return asked.change(async ({ write }) => {
     if (state.listSubjects().some((subject) => getContext(subject) === context)) {
@@ -82,12 +82,16 @@ function planReset({ state }: Asked, subject: string): StoredRecord[] {
 }
 
 /** A soft-deleted schema still decodes records, so what it refers to must stay. */
-function planDeletion({ state, rights, names: { member } }: Asked, versions: readonly Version[], isPermanent: boolean): StoredRecord[] {
+function planDeletion(
+  { state, permissions, names: { member } }: Asked,
+  versions: readonly Version[],
+  isPermanent: boolean,
+): StoredRecord[] {
   const deleted = new Set(versions);
   for (const version of versions) {
     const referrers = state.listReferrers(version).filter((each) => !deleted.has(each) && (isPermanent || isLive(each)));
     if (referrers.length === 0) continue;
-    const shown = referrers.filter(({ subject }) => rights.may("list", subject)).slice(0, MAX_NAMED_REFERRERS);
+    const shown = referrers.filter(({ subject }) => permissions.may("list", subject)).slice(0, MAX_NAMED_REFERRERS);
     const names = shown.map((each) => `version ${each.version} of ${quote(each.subject)}`);
     if (referrers.length > shown.length) names.push(`${member === undefined ? referrers.length - shown.length : "some"} not named here`);
     throw new RegistryError(

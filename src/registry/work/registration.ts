@@ -85,9 +85,9 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
   const content = { ...registration.content, ...mergeContract({}, registration.content, undefined) };
   const wanted = registration.version === "next" ? undefined : registration.version;
   // All subjects share the ids, so a member must not choose one.
-  if (asked.names.member !== undefined) asked.rights.demandCluster("import a schema");
+  if (asked.names.member !== undefined) asked.permissions.demandCluster("import a schema");
   checkSize(content.text);
-  for (const reference of content.references) asked.rights.demand("read", qualify(reference.subject, getContext(subject)));
+  for (const reference of content.references) asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
   const digest = digestContent(subject, content);
   const { state } = asked;
   return asked.change(async ({ write }) => {

@@ -6,7 +6,7 @@
  *   server   signed: the security layers that it offers (1 byte), and its largest message (3 bytes)
  *   client   signed: the layer that it chooses, its largest message, and perhaps an authorization id
  *
- * No security layer is offered: TLS protects the connection. As in Kafka, the authorization id gives no rights and is not compared,
+ * No security layer is offered: TLS protects the connection. As in Kafka, the authorization id gives no permissions and is not compared,
  * because clients put different things there, and the session does not end with the ticket.
  */
 import type { Gssapi, GssContext, GssStep, ServiceKey } from "../../base/gssapi.ts";

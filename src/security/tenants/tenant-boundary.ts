@@ -1,6 +1,6 @@
 /**
  * What tenants decide before super users, ACLs and `authorizer.log.only`: a member has no right outside its tenant and none on the cluster,
- * and an administrator has all rights inside. Without tenants, a question costs one comparison.
+ * and an administrator has all permissions inside. Without tenants, a question costs one comparison.
  */
 import type { TableSource } from "../../metadata/tables/metadata-table.ts";
 import { listTenants, TENANTS, type Tenant, tryReadTenantName, tryReadUserName } from "../../metadata/tables/tenants.ts";

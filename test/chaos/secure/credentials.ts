@@ -10,7 +10,10 @@ import type { WeirOptions } from "../../support/weir-process.ts";
 export type Step = "plain" | "second listener" | "log only" | "obeyed" | "closed";
 const steps: readonly Step[] = ["plain", "second listener", "log only", "obeyed", "closed"];
 
-/** `admin` is a super user, `operator` has rights by ACLs, `app` is what the load logs in as, `leaver` loses what it has, `rescue` comes after a lock-out. */
+/**
+ * `admin` is a super user, `operator` has permissions by ACLs, `app` is what the load logs in as, `leaver` loses what it has, `rescue`
+ * comes after a lock-out.
+ */
 export type User = "admin" | "operator" | "app" | "leaver" | "rescue";
 export const mechanism = "SCRAM-SHA-512";
 

@@ -1,6 +1,6 @@
 /**
- * The life of a cluster that is secured while clients work: from PLAINTEXT to SASL_SSL in the order of docs/security.md, then new certificates, rights that are taken
- * away, and administrators that are lost and regained.
+ * The life of a cluster that is secured while clients work: from PLAINTEXT to SASL_SSL in the order of docs/security.md, then new
+ * certificates, permissions that are taken away, and administrators that are lost and regained.
  */
 import { connect } from "node:tls";
 import { mustRunTool } from "../../support/tools.ts";
@@ -12,7 +12,7 @@ import type { Credentials, Step } from "./credentials.ts";
 import { Ledger } from "./ledger.ts";
 
 /** What the load and the application on librdkafka need. */
-const APP_RIGHTS = ["--allow-principal", "User:app", "--producer", "--consumer", "--topic", "*", "--group", "*"];
+const APP_PERMISSIONS = ["--allow-principal", "User:app", "--producer", "--consumer", "--topic", "*", "--group", "*"];
 
 /** Restarts of all brokers: before clients move, and after it. */
 export interface Pace {
@@ -67,7 +67,7 @@ class SecuredCluster {
       await clients.begin();
       await this.#moveToLogins();
       const renewed = await this.#renewCertificates();
-      const losses = await this.#takeRightsAway();
+      const losses = await this.#takePermissionsAway();
       await this.#loseAndRegainAdministrators();
       await clients.markFault();
       const seen = await this.#stage.waitAccepting();
@@ -89,7 +89,7 @@ class SecuredCluster {
 
   async #moveToLogins(): Promise<void> {
     for (const step of this.#pace.before) await this.#restartAll(step);
-    await this.#access.mustAcl("admin", 1, "add", ...APP_RIGHTS);
+    await this.#access.mustAcl("admin", 1, "add", ...APP_PERMISSIONS);
     await this.#access.mustAcl("admin", 2, "add", "--allow-principal", "User:operator", "--cluster");
     await this.#access.mustAcl(
       "admin",
@@ -124,7 +124,7 @@ class SecuredCluster {
     return tookMs;
   }
 
-  async #takeRightsAway(): Promise<RoundFigures> {
+  async #takePermissionsAway(): Promise<RoundFigures> {
     const { topic } = this.#ledger;
     const rightGone = await this.#access.measureLoss("leaver", topic, () =>
       this.#access.mustAcl("admin", 2, "remove", "--allow-principal", "User:leaver", "--consumer", "--topic", topic, "--group", "*"),

@@ -154,10 +154,10 @@ testWeir("a mistyped key is not reported as changed, and an option without effec
 });
 
 testWeir("ACLs are removed only for the operation that is named", async () => {
-  const added = await succeed("weir acl add --topic rights --allow-principal User:a --operation Read --operation Write --output json");
+  const added = await succeed("weir acl add --topic permissions --allow-principal User:a --operation Read --operation Write --output json");
   expect(JSON.parse(added).acls).toHaveLength(2);
-  await succeed("weir acl remove --topic rights --operation Write");
-  expect(JSON.parse(await succeed("weir acl list --topic rights --output json")).acls).toMatchObject([{ operation: "READ" }]);
+  await succeed("weir acl remove --topic permissions --operation Write");
+  expect(JSON.parse(await succeed("weir acl list --topic permissions --output json")).acls).toMatchObject([{ operation: "READ" }]);
 });
 
 testWeir("bootstrap.servers may name a listener", async () => {

@@ -141,9 +141,9 @@ testIf(hasWeir, weirMissing)(
     await operator.deleteTopics({ topics: ["by-olga"] });
     await operator.resetOffsets({ groupId: "billing", topic: "orders", earliest: true });
     await operator.deleteGroups(["billing"]);
-    const rights = { resourceType: AclResourceTypes.TOPIC, resourceName: "*", resourcePatternType: ResourcePatternTypes.LITERAL };
+    const permissions = { resourceType: AclResourceTypes.TOPIC, resourceName: "*", resourcePatternType: ResourcePatternTypes.LITERAL };
     const self = { principal: "User:olga", host: "*", operation: AclOperationTypes.ALL, permissionType: AclPermissionTypes.ALLOW };
-    await expect(operator.createAcls({ acl: [{ ...rights, ...self }] })).rejects.toThrow(NOT_AUTHORIZED);
+    await expect(operator.createAcls({ acl: [{ ...permissions, ...self }] })).rejects.toThrow(NOT_AUTHORIZED);
     await operator.disconnect();
     await expect(produce("olga", "orders")).rejects.toThrow(NOT_AUTHORIZED);
 

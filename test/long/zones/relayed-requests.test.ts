@@ -1,4 +1,4 @@
-/** Rights, quotas and Kafka's tools at a relay. Broker 1 in zone a is the owner, and broker 2 is its relay in zone b. */
+/** Permissions, quotas and Kafka's tools at a relay. Broker 1 in zone a is the owner, and broker 2 is its relay in zone b. */
 import { expect } from "bun:test";
 import { join } from "node:path";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";

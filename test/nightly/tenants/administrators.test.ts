@@ -1,5 +1,5 @@
 // Watches: src/api/tenants/access-scope.ts src/security/tenants/tenant-acls.ts src/security/roles.ts src/cli/remote/access src/client/admin/acl-requests.ts
-/** A tenant's administrator gives a new user its rights with `weir user` and `weir acl`, without an operator. */
+/** A tenant's administrator gives a new user its permissions with `weir user` and `weir acl`, without an operator. */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";

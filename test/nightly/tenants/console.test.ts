@@ -1,5 +1,5 @@
 // Watches: src/console/pages/access src/console/pages/overview src/console/pages/frame src/console/pages/kit/session.ts src/console/api/tenants
-/** Tenants in Chromium: the operator's list, and the consoles of an administrator and of a member without rights. */
+/** Tenants in Chromium: the operator's list, and the consoles of an administrator and of a member without permissions. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser } from "playwright-core";
 import { browserMissing, canBrowse, launchBrowser, Tab } from "../../support/browser.ts";

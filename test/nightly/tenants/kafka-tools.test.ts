@@ -9,7 +9,7 @@ import { commitRaw } from "../../support/group-scenes.ts";
 import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
-/** No member can grant a right on the cluster, or assign replicas. The invocations with a time-out only wait. */
+/** No member can grant a permission on the cluster, or assign replicas. The invocations with a time-out only wait. */
 const LEFT_OUT = /--cluster|--idempotent|--replica-assignment|--timeout-ms/;
 const INVOCATIONS = [
   ...OPEN.filter((line) => /^(?:topics|consumer-groups|groups|console-\w+) |^configs .*type (?:topics|groups) --entity-name/.test(line)),

@@ -1,4 +1,4 @@
-// Watches: src/link/rights src/link/plan src/link/forward src/api/produce/linked-produce.ts
+// Watches: src/link/permissions src/link/plan src/link/forward src/api/produce/linked-produce.ts
 /** A link between two clusters with the same tenant, and a member's serializer at the copy. */
 import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";

@@ -152,7 +152,7 @@ check("the HTTP API and the registry know the groups at every broker", async () 
   }
 });
 
-check("a delegation token has no rights of its owner's groups, and escapes no DENY", async () => {
+check("a delegation token has no permissions of its owner's groups, and escapes no DENY", async () => {
   const sendByToken = async (claims: TokenClaims, topic: string): Promise<string> => {
     using connection = await connect(claims);
     const { tokenId, hmac } = await connection.request(createDelegationTokenApi, 3, newCreateDelegationTokenRequest({}));

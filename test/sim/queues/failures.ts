@@ -228,7 +228,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     tests: [[LETTERS, "way 28: the topic's consent is checked at every write"]],
   },
   {
-    failure: "Rights and quotas are checked too late.",
+    failure: "Permissions and quotas are checked too late.",
     closedBy: "Both are checked in the step that acquires. A share session belongs to its principal.",
     bugs: [],
     tests: [
@@ -259,8 +259,8 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     tests: [[STREAMS, "way 32: the topology"]],
   },
   {
-    failure: "Internal topics are wrong, or created without rights.",
-    closedBy: "Partition counts are derived and bounded first. Topics are created with the caller's rights.",
+    failure: "Internal topics are wrong, or created without permissions.",
+    closedBy: "Partition counts are derived and bounded first. Topics are created with the caller's permissions.",
     bugs: [],
     tests: [
       ["test/unit/group/streams/configured-topology.test.ts", "way 33: internal topics"],

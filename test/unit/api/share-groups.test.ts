@@ -158,7 +158,7 @@ test("way 19: the real state ignores a deletion that names older state", async (
   expect((await offsets(0))?.topics).toMatchObject([{ partitions: [{ startOffset: 5n }] }]);
 });
 
-test("a topic without rights is neither named nor changed, and changes are audited", async () => {
+test("a topic without permissions is neither named nor changed, and changes are audited", async () => {
   const { h, ask, beat, alter, remove, offsets, describe } = await start({
     "authorizer.class.name": STANDARD_AUTHORIZER,
     "super.users": "User:admin",

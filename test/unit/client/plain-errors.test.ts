@@ -22,7 +22,7 @@ test("no right is guessed for a refusal that the broker explains, or that the ta
     "nothing was reset: A rule forbids it",
   );
   expect(kafkaTrouble(ErrorCodes.CLUSTER_AUTHORIZATION_FAILED, resetting).message).toBe(
-    "nothing was reset: a right on the cluster is missing",
+    "nothing was reset: a permission on the cluster is missing",
   );
 });
 

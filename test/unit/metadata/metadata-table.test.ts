@@ -14,7 +14,7 @@ import {
   LINKS,
   PRODUCER_ID_FLOOR,
 } from "../../../src/metadata/links/link-tables.ts";
-import { LINKED_RIGHTS } from "../../../src/metadata/links/linked-rights.ts";
+import { LINKED_PERMISSIONS } from "../../../src/metadata/links/linked-permissions.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import type { MetadataRecord, RecordBodies } from "../../../src/metadata/records.ts";
 import { REGISTRY_NOTES } from "../../../src/metadata/registry-notes.ts";
@@ -123,7 +123,7 @@ const ROWS = [
   row(DELETED_AFTER_SWITCH, { link: "old", topic: "t" }, true, 218, "old/deleted", "topic/t", "1"),
   row(LINKED_TOPICS, "t", JSON.parse(PROMOTED_TEXT), 219, "t", "entry", PROMOTED_TEXT),
   row(LINKED_GROUPS, "g", { link: "old", state: "moved" }, 220, "g", "entry", '{"link":"old","state":"moved"}'),
-  row(LINKED_RIGHTS, ["old", { type: 201, resource: "2:3:t", name: "n" }], "1", 225, '["old",201,"2:3:t"]', "n", "1"),
+  row(LINKED_PERMISSIONS, ["old", { type: 201, resource: "2:3:t", name: "n" }], "1", 225, '["old",201,"2:3:t"]', "n", "1"),
   row(
     EVENTS,
     { shelf: "incident", nodeId: 3, slot: 41, index: 0 },

@@ -130,7 +130,7 @@ test("what an operation implies when it is allowed, and that nothing is implied 
   expect(authorizerOf(denied).authorizer.isAllowed(ALICE, DESCRIBE, TOPIC, "t")).toBe(true);
 });
 
-describe("a right on any resource of a type", () => {
+describe("a permission on any resource of a type", () => {
   const mayWriteAny = (...acls: Partial<Acl>[]): boolean =>
     authorizerOf(acls.map((each) => acl({ operation: Operation.WRITE, ...each }))).authorizer.isAllowedOnAny(ALICE, Operation.WRITE, TOPIC);
   const deny = { permission: Permission.DENY };
@@ -219,7 +219,7 @@ test("after any history of changes, the answers are those of an index that was b
   }
 });
 
-test("more names than are remembered, and hosts with rights of their own", () => {
+test("more names than are remembered, and hosts with permissions of their own", () => {
   const { authorizer } = authorizerOf([acl({ host: "10.0.0.1" }), acl({ resourceName: "n1", patternType: PatternType.PREFIXED })]);
   const mayReadFrom = (host: string, name: string) => authorizer.isAllowed({ ...ALICE, host }, Operation.READ, TOPIC, name);
   for (let round = 0; round < 2; round++) {

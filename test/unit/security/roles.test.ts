@@ -1,6 +1,6 @@
-/** Roles give what the table of rights asks for, and no more. Real clients try them in `test/long/security/roles.test.ts`. */
+/** Roles give what the table of permissions asks for, and no more. Real clients try them in `test/long/security/roles.test.ts`. */
 import { expect, test } from "bun:test";
-import { RIGHTS } from "../../../src/api/rights.ts";
+import { PERMISSIONS } from "../../../src/api/permissions.ts";
 import { type Acl, PatternType, Permission, PROTO_IMPORTS } from "../../../src/security/acl.ts";
 import { AclIndex } from "../../../src/security/acl-index.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../src/security/authorizer.ts";
@@ -16,12 +16,15 @@ const ORDERS = named(AclResource.TOPIC, "orders");
 const BILLING = named(AclResource.GROUP, "billing");
 const SHOP = named(AclResource.TRANSACTIONAL_ID, "shop");
 
-type Key = keyof typeof RIGHTS;
+type Key = keyof typeof PERMISSIONS;
 
-/** Rights that only some requests need: to find the coordinator of share state, to read an internal topic, to create the topics of a topology. */
+/**
+ * Permissions that only some requests need: to find the coordinator of share state, to read an internal topic, to create the topics of a
+ * topology.
+ */
 const OCCASIONAL: Partial<Record<Key, readonly string[]>> = { 10: ["share"], 78: ["internalTopic"], 88: ["created", "any"] };
 
-/** Keys of the APIs of which a user with the role gets all rights of the table, on the resources of that name. */
+/** Keys of the APIs of which a user with the role gets all permissions of the table, on the resources of that name. */
 function listServed(role: RoleName, scope: Parameters<typeof expandRole>[2], keys: readonly Key[]): readonly Key[] {
   const index = new AclIndex(expandRole(role, BOB, scope));
   const names: Readonly<Record<number, string>> = {
@@ -31,8 +34,8 @@ function listServed(role: RoleName, scope: Parameters<typeof expandRole>[2], key
     [AclResource.CLUSTER]: CLUSTER_NAME,
   };
   return keys.filter((key) => {
-    const { upTo, ...rights } = RIGHTS[key];
-    const asked = Object.entries(rights)
+    const { upTo, ...permissions } = PERMISSIONS[key];
+    const asked = Object.entries(permissions)
       .filter(([name]) => !OCCASIONAL[key]?.includes(name))
       .flatMap(([, right]) => right)
       .filter((right) => typeof right === "object");
@@ -54,16 +57,16 @@ test("a viewer gets every API that describes, and none that reads or changes", (
   expect(listServed("viewer", [], [0, 1, 8, 11, 19, 20, 21, 22, 30, 31, 33, 37, 42, 47, 49, 51, 61, 76, 78, 88, 91, 92])).toEqual([]);
 });
 
-test("an operator administers topics and groups, and gives no rights", () => {
+test("an operator administers topics and groups, and gives no permissions", () => {
   const administering = [8, 20, 21, 32, 37, 42, 47, 61, 91, 92] as const;
   const missing = administering.filter((key) => !listServed("operator", [], administering).includes(key));
-  // DeleteTopics asks for one of two rights, and the operator has the first.
+  // DeleteTopics asks for one of two permissions, and the operator has the first.
   expect(missing).toEqual([20]);
   expect(listServed("operator", [], [0, 27, 30, 31, 49, 51])).toEqual([]);
 });
 
 test("an administrator gets everything", () => {
-  const keys = Object.keys(RIGHTS).map((key) => Number(key) as Key);
+  const keys = Object.keys(PERMISSIONS).map((key) => Number(key) as Key);
   expect(listServed("admin", [], keys)).toEqual(keys);
 });
 
@@ -94,7 +97,7 @@ test("what another role of the user needs stays", () => {
 
 const isImports = ({ resourceName }: Acl): boolean => resourceName === PROTO_IMPORTS;
 
-test("a producer keeps the right to Protobuf imports until its last topic is revoked", () => {
+test("a producer keeps the permission to Protobuf imports until its last topic is revoked", () => {
   const payments = named(AclResource.TOPIC, "pay", PatternType.PREFIXED);
   const held = expandRole("producer", BOB, [ORDERS, payments, SHOP]);
   expect(held.filter(isImports)).toMatchObject([{ operation: Operation.WRITE, patternType: PatternType.LITERAL }]);
@@ -106,7 +109,7 @@ test("a producer keeps the right to Protobuf imports until its last topic is rev
   expect(listRevocations("consumer", [], [...held, ...expandRole("consumer", BOB, [BILLING])]).filter(isImports)).toEqual([]);
 });
 
-test("a producer without the right to imports is listed and revoked, and that right alone is no role", () => {
+test("a producer without the permission to imports is listed and revoked, and that right alone is no role", () => {
   const acls = expandRole("producer", BOB, [ORDERS]);
   const earlier = acls.filter((acl) => !isImports(acl));
   expect(summarizeRoles(earlier)).toEqual(summarizeRoles(acls));

@@ -85,7 +85,7 @@ test("a client that repeats its nonce logs in, as older ones of librdkafka do", 
 
 test.each([
   ["channel binding", "p=tls-unique,,n=alice,r=x"],
-  ["another user's rights", "n,a=bob,n=alice,r=x"],
+  ["another user's permissions", "n,a=bob,n=alice,r=x"],
   ["an unknown mandatory extension", "n,,m=x,n=alice,r=x"],
   ["a name with a bare equals sign", "n,,n=al=ice,r=x"],
   ["no name", "n,,n=,r=x"],

@@ -1,4 +1,4 @@
-/** Handlers and a registry over fakes, for tests of `_schemas`, of topics that demand schemas, and of the registry's rights. */
+/** Handlers and a registry over fakes, for tests of `_schemas`, of topics that demand schemas, and of the registry's permissions. */
 
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
 import { ConfigResourceType } from "../../../src/protocol/config-resource.ts";

@@ -93,7 +93,9 @@ function warnOfUnusedWords(words: AclWords, used: readonly AclFilter[], warn: Br
   if (words.idempotent && !hasRole(words)) warn("--idempotent has no effect without --producer");
   for (const type of new Set(listResources(words).map(({ resourceType }) => resourceType))) {
     if (used.some(({ resourceType }) => resourceType === type)) continue;
-    warn(`a ${words.producer ? "producer" : "consumer"} needs no right on a ${nameOf(AclResource, type)}, so that resource is left out`);
+    warn(
+      `a ${words.producer ? "producer" : "consumer"} needs no permission on a ${nameOf(AclResource, type)}, so that resource is left out`,
+    );
   }
 }
 
@@ -122,7 +124,7 @@ function listResources(words: AclWords): readonly Resource[] {
 }
 
 /** As kafka-acls.sh: a role stands for what such a client needs, without one each resource gets the operations that are named, or all. */
-function listRights(words: AclWords): readonly (Resource & { readonly operation: number })[] {
+function listPermissions(words: AclWords): readonly (Resource & { readonly operation: number })[] {
   const resources = listResources(words);
   if (resources.length === 0) throw usage("no resource is named", NAME_A_RESOURCE);
   if (!hasRole(words)) {
@@ -131,12 +133,12 @@ function listRights(words: AclWords): readonly (Resource & { readonly operation:
   }
   if (words.operation.length > 0) throw usage("--operation cannot be combined with --producer or --consumer", "name one or the other");
   const roles = [...(words.producer ? [ROLES.producer] : []), ...(words.consumer ? [ROLES.consumer] : [])];
-  const rights = resources.flatMap((each) => {
-    const operations = new Set(roles.flatMap((role) => role.rights.get(each.resourceType) ?? []));
+  const permissions = resources.flatMap((each) => {
+    const operations = new Set(roles.flatMap((role) => role.permissions.get(each.resourceType) ?? []));
     return [...operations].map((operation) => ({ ...each, operation }));
   });
   const idempotent = { resourceType: CLUSTER, resourceName: CLUSTER_NAME, operation: IDEMPOTENT_WRITE };
-  return words.idempotent ? [...rights, idempotent] : rights;
+  return words.idempotent ? [...permissions, idempotent] : permissions;
 }
 
 function listAcls(words: AclWords): readonly Acl[] {
@@ -155,7 +157,7 @@ function listAcls(words: AclWords): readonly Acl[] {
     ...rulesFor(Permission.ALLOW, words.allowPrincipal, words.allowHost),
     ...rulesFor(Permission.DENY, words.denyPrincipal, words.denyHost),
   ];
-  return listRights(words).flatMap((right) => {
+  return listPermissions(words).flatMap((right) => {
     // The cluster has one name: a prefix means nothing there.
     const pattern = right.resourceType === CLUSTER ? PatternType.LITERAL : patternType;
     return rules.map((rule) => ({ ...right, ...rule, patternType: pattern }));

@@ -13,7 +13,7 @@ Examples:
   weir user list
   weir user delete billing
 
-Clients log in with SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN. \`weir acl grant\` gives a user its rights.`;
+Clients log in with SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN. \`weir acl grant\` gives a user its permissions.`;
 
 function refusePassword(): never {
   throw usage(

@@ -61,7 +61,8 @@ export async function importRegistry(session: BrokerSession, wish: ImportWish): 
   const prepared = await prepareImport(options);
   const { conflicts, warnings } = prepared.plan;
   for (const warning of warnings) session.warn(escapeControls(warning));
-  if (prepared.source.versions.length === 0) session.warn(`${source.name} shows no subjects. Check the URL, and the rights of its user`);
+  if (prepared.source.versions.length === 0)
+    session.warn(`${source.name} shows no subjects. Check the URL, and the permissions of its user`);
   const isRefused = conflicts.length > 0 && !wish.skipConflicts;
   if (!wish.dryRun && !isRefused) {
     let isStopped = false;

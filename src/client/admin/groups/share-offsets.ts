@@ -29,7 +29,7 @@ export interface ShareStart extends AssignedPartition {
 
 export interface ShareRow extends ShareStart {
   readonly end: bigint | null;
-  /** By the timestamp of the record at the start offset. Null without lag, or without the right to read the topic. */
+  /** By the timestamp of the record at the start offset. Null without lag, or without the permission to read the topic. */
   readonly oldestAgeSeconds: number | null;
   /** How many the partition is assigned to. */
   readonly members: number;

@@ -6,7 +6,7 @@ import type { ConsoleServices } from "../../console-services.ts";
 import { toWho } from "../../users/http-user.ts";
 import type { ApiEnv } from "../api-router.ts";
 
-/** The handlers check all rights. They are asked here first, so that a page does not fill the audit log with refusals. */
+/** The handlers check all permissions. They are asked here first, so that a page does not fill the audit log with refusals. */
 export interface GroupScope {
   readonly kafka: KafkaClient;
   readonly services: ConsoleServices;

@@ -1,4 +1,4 @@
-/** Asks the questions of `weir link` as the user. The broker's handler checks the rights, and writes the audit log. */
+/** Asks the questions of `weir link` as the user. The broker's handler checks the permissions, and writes the audit log. */
 import { Trouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { type AnswerTo, askLinks } from "../../../client/links/ask-links.ts";

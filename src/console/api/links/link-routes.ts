@@ -3,7 +3,7 @@ import { createRoute } from "@hono/zod-openapi";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
-import { mayOnCluster, type Scope } from "../rights/access-routes.ts";
+import { mayOnCluster, type Scope } from "../permissions/access-routes.ts";
 import { addLinkChanges } from "./link-changes.ts";
 import { ask, TAGS } from "./link-requests.ts";
 import {

@@ -1,5 +1,5 @@
 /**
- * Decodes the records of one read by their schemas, with the user's rights. A slow registry or decoder delays the read only briefly.
+ * Decodes the records of one read by their schemas, with the user's permissions. A slow registry or decoder delays the read only briefly.
  * Its records then have a problem instead of their JSON.
  */
 import { keepTrouble, Trouble } from "../../../base/trouble.ts";
@@ -21,7 +21,7 @@ import type { OneRecordQuery } from "./record-schemas.ts";
 export const RECORDS_AT_ONCE = 500;
 const REGISTRY_WITHIN_MS = 2000;
 const DECODED_WITHIN_MS = 5000;
-/** A stream then reads its schemas again, because rights may have changed. */
+/** A stream then reads its schemas again, because permissions may have changed. */
 const SCHEMAS_KEPT_MS = 10_000;
 /** Of one call. A few bytes can decode to megabytes. */
 const MAX_CHARACTERS = 32 * 1024 ** 2;

@@ -1,5 +1,6 @@
 /**
- * A selection of records as a file. The next page is read only when the connection has taken the last one, and each page checks rights.
+ * A selection of records as a file. The next page is read only when the connection has taken the last one, and each page checks
+ * permissions.
  *
  * A file that breaks off must not look complete, also behind a proxy that hides the break. So the last two bytes of each piece wait for
  * the next piece, and a lost broker leaves a line without its end. After any other failure, a last line names it, and the connection is reset.

@@ -1,5 +1,5 @@
 /**
- * Chooses the partitioner of a request that writes records, and finds its warnings. The topic is read with the user's own rights, so a
+ * Chooses the partitioner of a request that writes records, and finds its warnings. The topic is read with the user's own permissions, so a
  * user who may only write learns nothing of its keys or settings.
  */
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
@@ -19,7 +19,7 @@ import { listTimeWarnings, type WarningCode, type WriteWarning } from "../../../
 import { AclResource, Operation } from "../../../security/authorizer.ts";
 import type { ApiEnv } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
-import { quietRights } from "../topics/topic-list.ts";
+import { quietPermissions } from "../topics/topic-list.ts";
 import { RecordDecoding } from "./decode-records.ts";
 import { ARRAY_TYPE, LINES_TYPE } from "./parse-records.ts";
 import type { RecordLimits } from "./record-limits.ts";
@@ -78,7 +78,7 @@ export class ProduceChecks {
     chosen: { readonly partition?: number | undefined; readonly partitioner?: PartitionerName | undefined },
   ): Promise<{ readonly partitioner: PartitionerName; readonly warnings: readonly WriteWarning[] }> {
     const { name, partitions } = topic;
-    const may = (operation: Operation): boolean => quietRights(scope)(operation, AclResource.TOPIC, name);
+    const may = (operation: Operation): boolean => quietPermissions(scope)(operation, AclResource.TOPIC, name);
     const unplaced = records.flatMap(({ key, partition }) => (key && (partition ?? chosen.partition) === undefined ? [key] : []));
     const named = records.flatMap(({ key, partition }) => (key && partition !== undefined ? [{ key, partition }] : []));
     const samples = unplaced.length > 0 && chosen.partitioner === undefined && may(Operation.READ);

@@ -1,6 +1,6 @@
 /**
  * One read: it fetches in rounds, and merges the partitions by time, until the answer is full, the partitions end or a budget is spent.
- * It keeps nothing for the next read. Every read sends at least one Fetch, so the right to read is always checked.
+ * It keeps nothing for the next read. Every read sends at least one Fetch, so the permission to read is always checked.
  */
 
 import { Trouble } from "../../../base/trouble.ts";

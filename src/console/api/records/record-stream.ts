@@ -1,6 +1,6 @@
 /**
  * Records as server-sent events. An event is one page, and its id is the page's cursor. The next page is read only when the connection has
- * taken the last one. Each page is a read of its own, so rights are checked for each.
+ * taken the last one. Each page is a read of its own, so permissions are checked for each.
  */
 import type { HttpUser } from "../../users/http-user.ts";
 import { ApiProblem, toProblem } from "../problems.ts";

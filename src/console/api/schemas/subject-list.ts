@@ -6,7 +6,7 @@ import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import { findTenantOfName } from "../../../metadata/tables/tenants.ts";
 import { RegistryErrorCodes } from "../../../protocol/registry-request.ts";
 import type { SubjectQuery, SubjectRow } from "./subject-schemas.ts";
-import { askAsUser, makeRights, type Scope } from "./user-registry.ts";
+import { askAsUser, makePermissions, type Scope } from "./user-registry.ts";
 
 const ROWS_AT_ONCE = 8;
 
@@ -24,9 +24,9 @@ async function listNames(scope: Scope, { topic, deleted }: SubjectQuery): Promis
 
 /** The subjects of a tenant's topic may be in either context. They are listed under the topic's stored name, which finds both. */
 async function listOfTenantTopic(scope: Scope, query: SubjectQuery, topic: string): Promise<string[]> {
-  const rights = makeRights(scope);
+  const permissions = makePermissions(scope);
   const own = (await listNames(scope, { ...query, topic: undefined })).filter(
-    (subject) => /-(?:key|value)$/.test(subject) && rights.findTopic(subject) === topic,
+    (subject) => /-(?:key|value)$/.test(subject) && permissions.findTopic(subject) === topic,
   );
   return [...new Set(own.map((subject) => topic + subject.slice(subject.lastIndexOf("-"))))].sort();
 }
@@ -48,10 +48,10 @@ export async function listSubjects(scope: Scope, query: SubjectQuery): Promise<{
   const registry = new RegistryClient(askAsUser(scope));
   // Another registry may have stored a name that no URL can carry.
   const rows = items.filter(({ subject }) => !/^\.{0,2}$/.test(subject));
-  const rights = makeRights(scope);
+  const permissions = makePermissions(scope);
   await forEachAtOnce(rows, ROWS_AT_ONCE, async (row) => {
     // A refusal would be a line in the audit log.
-    const latest = rights.may("read", row.subject)
+    const latest = permissions.may("read", row.subject)
       ? await unlessRefused(registry.readVersion(row.subject, "latest", query.deleted === "true"), 403, 404)
       : undefined;
     if (latest !== undefined) row.latest = { version: latest.version, id: latest.id, type: latest.schemaType };

@@ -10,7 +10,7 @@ import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authoriz
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { openCodec } from "../records/encode-records.ts";
-import { quietRights } from "../topics/topic-list.ts";
+import { quietPermissions } from "../topics/topic-list.ts";
 import { listSubjects, readLevel } from "./subject-list.ts";
 import {
   DiffQuery,
@@ -26,7 +26,7 @@ import {
   SubjectQuery,
   VersionPath,
 } from "./subject-schemas.ts";
-import { askAsUser, makeRights, type Scope } from "./user-registry.ts";
+import { askAsUser, makePermissions, type Scope } from "./user-registry.ts";
 
 const MAX_REFERRERS = 50;
 const tags = ["Schemas"];
@@ -88,14 +88,14 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
   api.openapi(LIST, async (context) => {
     const page = await listSubjects(context.var, context.req.valid("query"));
     const { level, mode } = await readSettings(openRegistry(context.var), "");
-    const isOperator = quietRights(context.var)(Operation.ALTER_CONFIGS, AclResource.CLUSTER, CLUSTER_NAME);
-    const allowed = { configure: isOperator || makeRights(context.var).administersContext() };
+    const isOperator = quietPermissions(context.var)(Operation.ALTER_CONFIGS, AclResource.CLUSTER, CLUSTER_NAME);
+    const allowed = { configure: isOperator || makePermissions(context.var).administersContext() };
     return context.json({ ...page, state: getState(metadata.image), level: level.value, mode: mode.value, allowed }, 200);
   });
 
   api.openapi(DESCRIBE, async (context) => {
     const { subject } = context.req.valid("param");
-    const [registry, rights] = [openRegistry(context.var), makeRights(context.var)];
+    const [registry, permissions] = [openRegistry(context.var), makePermissions(context.var)];
     const all = await registry.listVersions(subject, true);
     const live = new Set(await unlessRefused(registry.listVersions(subject), 404));
     const detail = {
@@ -103,11 +103,11 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
       state: getState(metadata.image),
       versions: all.map((version) => ({ version, isDeleted: !live.has(version) })),
       ...(await readSettings(registry, subject)),
-      topic: rights.findTopic(subject) ?? null,
+      topic: permissions.findTopic(subject) ?? null,
       allowed: {
-        register: rights.may("register", subject),
-        delete: rights.may("delete", subject),
-        configure: rights.may("configure", subject),
+        register: permissions.may("register", subject),
+        delete: permissions.may("delete", subject),
+        configure: permissions.may("configure", subject),
       },
     };
     return context.json(detail, 200);

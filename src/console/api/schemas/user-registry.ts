@@ -1,7 +1,7 @@
 /** The schema registry as a user may see it. */
 
 import type { AskRegistry } from "../../../client/registry/registry-client.ts";
-import { type Action, RegistryRights } from "../../../registry/registry-rights.ts";
+import { type Action, RegistryPermissions } from "../../../registry/registry-permissions.ts";
 import { TenantSubjects } from "../../../registry/tenant-subjects.ts";
 import { toWho } from "../../users/http-user.ts";
 import type { ApiEnv } from "../api-router.ts";
@@ -9,12 +9,12 @@ import type { ApiEnv } from "../api-router.ts";
 export type Scope = Pick<ApiEnv["Variables"], "services" | "user">;
 
 /** For what a page offers. The registry checks each request itself. */
-export function makeRights({ services, user }: Scope) {
+export function makePermissions({ services, user }: Scope) {
   const names = new TenantSubjects(services.metadata.image, toWho(user), true);
-  const rights = new RegistryRights(services.authorizer, toWho(user), names);
+  const permissions = new RegistryPermissions(services.authorizer, toWho(user), names);
   return {
-    may: (action: Action, subject: string): boolean => rights.may(action, names.read(subject)),
-    administersContext: (): boolean => rights.administers(names.read("")),
+    may: (action: Action, subject: string): boolean => permissions.may(action, names.read(subject)),
+    administersContext: (): boolean => permissions.administers(names.read("")),
     /** Undefined: the subject has no topic that the user may know of. */
     findTopic: (subject: string): string | undefined =>
       names.isOutside(names.read(subject)) ? undefined : services.metadata.image.getTopic(names.toResourceName(names.read(subject)))?.name,

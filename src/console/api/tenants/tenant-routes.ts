@@ -8,8 +8,8 @@ import type { TenantQuestion, TenantReport, TenantSettings } from "../../../prot
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
+import { mayOnCluster, type Scope } from "../permissions/access-routes.ts";
 import { ApiProblem } from "../problems.ts";
-import { mayOnCluster, type Scope } from "../rights/access-routes.ts";
 import { readTenantStats } from "../stats/read-stats.ts";
 import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 

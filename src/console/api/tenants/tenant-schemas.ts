@@ -2,7 +2,7 @@
 import { z } from "@hono/zod-openapi";
 import { TENANT_NAME } from "../../../metadata/tables/tenants.ts";
 import { pageOf } from "../api-router.ts";
-import { Principal } from "../rights/rights-schemas.ts";
+import { Principal } from "../permissions/permission-schemas.ts";
 import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
 const count = z.number().int();

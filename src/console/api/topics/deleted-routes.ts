@@ -7,7 +7,7 @@ import type { DeletedTopic } from "../../../protocol/deleted-topics.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
-import { quietRights } from "./topic-list.ts";
+import { quietPermissions } from "./topic-list.ts";
 import { change, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
 import { CreatedTopic, DeletedTopicList, DeletedTopicPath, PurgeQuery, Undeletion } from "./topic-schemas.ts";
 
@@ -34,7 +34,7 @@ export function addDeletedRoutes(api: ApiRouter): void {
       const { topics, undeleteMs, obstacle } = await kafka.retrying(() => listDeleted(kafka));
       const isFound = matches(query.search);
       const found = topics.filter(({ name }) => isFound(name));
-      const may = quietRights(context.var);
+      const may = quietPermissions(context.var);
       const items = takePage(found, query).map(({ topicId, ...topic }) => {
         const undelete = may(Operation.READ, AclResource.TOPIC, topic.name);
         const purge = may(Operation.DELETE, AclResource.TOPIC, topic.name) || may(Operation.DELETE, AclResource.CLUSTER, CLUSTER_NAME);

@@ -14,14 +14,14 @@ import type { TopicList, TopicQuery } from "./topic-schemas.ts";
 type Scope = Pick<ApiEnv["Variables"], "services" | "user" | "kafka">;
 
 /** For what is shown. It logs no refusal. */
-export function quietRights({ services: { authorizer }, user }: Scope) {
+export function quietPermissions({ services: { authorizer }, user }: Scope) {
   const who = toWho(user);
   return (operation: Operation, type: AclResource, name: string): boolean => authorizer.isAllowed(who, operation, type, name, true);
 }
 
 export async function listTopics(scope: Scope, query: TopicQuery): Promise<TopicList> {
   const { search, sort, order, internal } = query;
-  const may = quietRights(scope);
+  const may = quietPermissions(scope);
   const isFound = matches(search);
   const found: TopicView[] = [];
   for (const topic of scope.services.metadata.image.topics()) {

@@ -17,7 +17,7 @@ import { readTopicStats } from "../stats/read-stats.ts";
 import { addDeletedRoutes } from "./deleted-routes.ts";
 import { addEmptyingRoute, addPartitionRoutes, readTopic } from "./partition-routes.ts";
 import { addSettingRoutes } from "./setting-routes.ts";
-import { listTopics, quietRights } from "./topic-list.ts";
+import { listTopics, quietPermissions } from "./topic-list.ts";
 import { change, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
 import {
   CreatedFork,
@@ -79,7 +79,7 @@ function addReads(api: ApiRouter): void {
       const { kafka } = context.var;
       const { name, topicId, isInternal, partitions } = await readTopic(kafka, context.req.valid("param").topic);
       const stats = await readTopicStats(kafka, [name]);
-      const may = quietRights(context.var);
+      const may = quietPermissions(context.var);
       const onTopic = (operation: Operation): boolean => may(operation, AclResource.TOPIC, name);
       const onCluster = (operation: Operation): boolean => may(operation, AclResource.CLUSTER, CLUSTER_NAME);
       const view = context.var.services.metadata.image.getTopic(name);

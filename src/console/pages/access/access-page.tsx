@@ -1,5 +1,5 @@
 /** The page "Access": users, roles, ACLs, quotas and tenants, and the rules that are in force. */
-import type { AccessRules } from "../../api/rights/rights-schemas.ts";
+import type { AccessRules } from "../../api/permissions/permission-schemas.ts";
 import { Await, Badge, Card, Command, Empty, getTenant, Notice, PageHeader, useApi } from "../kit/kit.ts";
 import { Acls } from "./acls.tsx";
 import { Quotas } from "./quotas.tsx";
@@ -48,7 +48,7 @@ export function AccessPage({ section = "users" }: { section?: string }) {
           return (
             <>
               {current.needsAcls && <Exceptions rules={rules} />}
-              <current.View rules={rules} onRightsChange={loaded.reload} />
+              <current.View rules={rules} onPermissionsChange={loaded.reload} />
             </>
           );
         }}

@@ -1,7 +1,7 @@
-/** Every change of ACLs goes through this dialog. It shows a dry run, and warns before users take away their own rights. */
+/** Every change of ACLs goes through this dialog. It shows a dry run, and warns before users take away their own permissions. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { AclChange, AclRow } from "../../api/rights/rights-schemas.ts";
+import type { AclChange, AclRow } from "../../api/permissions/permission-schemas.ts";
 import {
   api,
   Checkbox,
@@ -105,7 +105,10 @@ export function AclChangeDialog({ path, body, isRemoval = false, onDone, childre
           </Notice>
         ))}
         {change && change.ownLoss !== "none" && (
-          <Notice tone="warning" title={change.ownLoss === "control" ? "You will lock yourself out" : "You will lose rights of your own"}>
+          <Notice
+            tone="warning"
+            title={change.ownLoss === "control" ? "You will lock yourself out" : "You will lose permissions of your own"}
+          >
             {change.ownLoss === "control" && <p>You can no longer change ACLs then. Only another admin or a super user can undo this.</p>}
             <Checkbox label="Give up my access" value={acceptedKey === key} onChange={(isOn) => setAcceptedKey(isOn ? key : undefined)} />
           </Notice>

@@ -1,6 +1,6 @@
 /** Single ACLs. */
 import { useState } from "preact/hooks";
-import type { AclRow } from "../../api/rights/rights-schemas.ts";
+import type { AclRow } from "../../api/permissions/permission-schemas.ts";
 import {
   Badge,
   Button,
@@ -56,7 +56,7 @@ const COLUMNS: readonly Column<AclRow>[] = [
   { title: "Host", wide: true, cell: ({ host }) => showHost(host) },
 ];
 
-export function Acls({ rules, onRightsChange }: SectionProps) {
+export function Acls({ rules, onPermissionsChange }: SectionProps) {
   const [{ resource, name, permission }, change] = useQuery({ resource: "", name: "", permission: "", page: "1" });
   const rows = useRows<AclRow>("/access/acls", { resource, name, permission });
   const [task, setTask] = useState<AclRow | "add">();
@@ -64,7 +64,7 @@ export function Acls({ rules, onRightsChange }: SectionProps) {
     onClose: () => setTask(undefined),
     onDone: () => {
       rows.loaded.reload();
-      onRightsChange();
+      onPermissionsChange();
     },
   };
   const filter = (field: string) => (value: string) => change({ [field]: value, page: "1" });

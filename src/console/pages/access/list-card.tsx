@@ -1,12 +1,12 @@
 /** What the four lists of the page share: a search, a table, its pages, and a button that adds a row. */
 import type { ComponentChildren } from "preact";
-import type { AccessRules } from "../../api/rights/rights-schemas.ts";
+import type { AccessRules } from "../../api/permissions/permission-schemas.ts";
 import { Await, Button, Card, type Column, Empty, Pager, type Query, SearchField, Table, useApi, useList } from "../kit/kit.ts";
 
 export interface SectionProps {
   rules: AccessRules;
-  /** The user's own rights may have changed. */
-  onRightsChange: () => void;
+  /** The user's own permissions may have changed. */
+  onPermissionsChange: () => void;
 }
 
 export function useRows<Row>(path: string, filters: Query = {}) {

@@ -1,7 +1,7 @@
 /** Quotas of users, client ids and addresses, and their defaults. */
 import { useState } from "preact/hooks";
 import { parseAmount } from "../../../base/units.ts";
-import type { Quota, QuotaName } from "../../api/rights/rights-schemas.ts";
+import type { Quota, QuotaName } from "../../api/permissions/permission-schemas.ts";
 import {
   api,
   Button,

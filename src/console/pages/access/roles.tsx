@@ -1,6 +1,6 @@
 /** Who has which role. */
 import { useState } from "preact/hooks";
-import type { AccessRules, RoleEdit, RoleRow } from "../../api/rights/rights-schemas.ts";
+import type { AccessRules, RoleEdit, RoleRow } from "../../api/permissions/permission-schemas.ts";
 import {
   Badge,
   Button,
@@ -47,14 +47,14 @@ const COLUMNS: readonly Column<RoleRow>[] = [
   { title: "Transactional ids", wide: true, cell: ({ transactionalIds }) => <Names names={transactionalIds} /> },
 ];
 
-export function Roles({ rules, onRightsChange }: SectionProps) {
+export function Roles({ rules, onPermissionsChange }: SectionProps) {
   const rows = useRows<RoleRow>("/access/roles");
   const [task, setTask] = useState<RoleRow | "grant">();
   const ends = {
     onClose: () => setTask(undefined),
     onDone: () => {
       rows.loaded.reload();
-      onRightsChange();
+      onPermissionsChange();
     },
   };
   const revoke = (row: RoleRow) =>

@@ -138,7 +138,7 @@ function CloseDialog({ tenant: { name, isClosed }, onDone, onClose }: DialogProp
   const send = (verb: string, done: string) => api(`/tenants/${name}/${verb}`, { method: "POST" }).then(() => onDone(done));
   return isClosed ? (
     <FormDialog title={`Reopen ${name}?`} submitLabel="Reopen" onSubmit={() => send("reopen", `Reopened ${name}`)} onClose={onClose}>
-      <p>Its members can log in again, and have their earlier rights.</p>
+      <p>Its members can log in again, and have their earlier permissions.</p>
     </FormDialog>
   ) : (
     <ConfirmDialog

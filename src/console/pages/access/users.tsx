@@ -1,6 +1,6 @@
 /** Users with a password. */
 import { useState } from "preact/hooks";
-import type { UserRow } from "../../api/rights/rights-schemas.ts";
+import type { UserRow } from "../../api/permissions/permission-schemas.ts";
 import {
   api,
   Badge,
@@ -23,7 +23,7 @@ import { GrantDialog } from "./roles.tsx";
 
 type Task = { kind: "create" } | { kind: "password" | "delete" | "grant"; name: string };
 
-export function Users({ rules, onRightsChange }: SectionProps) {
+export function Users({ rules, onPermissionsChange }: SectionProps) {
   const rows = useRows<UserRow>("/access/users");
   const [task, setTask] = useState<Task>();
   const onClose = () => setTask(undefined);
@@ -35,7 +35,7 @@ export function Users({ rules, onRightsChange }: SectionProps) {
   };
   const onGranted = () => {
     rows.loaded.reload();
-    onRightsChange();
+    onPermissionsChange();
   };
   const showRoles = (user: UserRow) => (
     <span class="row">

@@ -18,7 +18,7 @@ const SECTIONS = [
   { href: "/access", label: "Access", icon: "access" },
 ] as const;
 
-/** A member has no rights on the cluster. Only an administrator has any on users and ACLs. */
+/** A member has no permissions on the cluster. Only an administrator has any on users and ACLs. */
 function isRefused(href: string, { tenant, administers }: Session): boolean {
   return tenant !== null && (href === "/brokers" || href === "/links" || (href === "/access" && administers.length === 0));
 }

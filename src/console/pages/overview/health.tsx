@@ -13,7 +13,7 @@ const LOOKS = {
 } as const;
 
 function summarize({ health, attention, missing }: ClusterOverview): string {
-  if (health.status === "unknown") return "It needs the right to describe the cluster. The stats below are those of your topics.";
+  if (health.status === "unknown") return "It needs the permission to describe the cluster. The stats below are those of your topics.";
   if (missing.length > 0) return `The stats lack ${missing.map(({ id }) => `broker ${id}`).join(", ")}.`;
   return attention.length === 0
     ? "Nothing needs your attention."

@@ -34,7 +34,7 @@ import {
 import { EventsCard } from "./events-card.tsx";
 import { Health } from "./health.tsx";
 import { HistoryCharts } from "./history-charts.tsx";
-import { NoRights } from "./no-rights.tsx";
+import { NoPermissions } from "./no-permissions.tsx";
 import { TenantFacts } from "./tenant-facts.tsx";
 import "./overview.css";
 
@@ -157,7 +157,7 @@ function Content({ cluster }: { cluster: ClusterOverview }) {
     const [administered] = session.value?.administers ?? [];
     return (
       <>
-        {administered === undefined ? <NoRights /> : <Welcome tenant={administered} />}
+        {administered === undefined ? <NoPermissions /> : <Welcome tenant={administered} />}
         {tenant !== undefined && facts}
       </>
     );

@@ -178,7 +178,7 @@ function Summary(props: { topic: TopicDetail; table: TableRow; detail: Detail | 
 
 function NoTable({ topic, obstacle, onTurnOn }: { topic: TopicDetail; obstacle: string | null; onTurnOn: () => void }) {
   const { changeSettings, read } = topic.allowed;
-  const lacking = changeSettings && read ? null : "To turn it on, you need the rights to read the topic and to change its settings.";
+  const lacking = changeSettings && read ? null : "To turn it on, you need the permissions to read the topic and to change its settings.";
   const refusal = topic.isInternal ? "An internal topic cannot have one." : (obstacle ?? lacking);
   const action = refusal === null && (
     <Button kind="primary" onClick={onTurnOn}>

@@ -111,7 +111,7 @@ export class OutsideCatalog implements Catalog {
       if (created.status !== 409 && created.status >= 300) throw this.#client.toTrouble(created, "create namespaces");
       answer = await read();
     }
-    // The right to create tables may be the only one.
+    // The permission to create tables may be the only one.
     if (answer.status !== 200 && answer.status !== 403) throw this.#client.toTrouble(answer, "read the namespace");
     return toProperties(answer.body?.properties);
   }

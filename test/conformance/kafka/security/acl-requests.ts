@@ -34,7 +34,7 @@ export type Ask = <Request, Response>(api: ApiDefinition<Request, Response>, ver
 
 type Grant = `${keyof typeof AclResource} ${keyof typeof Operation}`;
 
-/** The least rights with which Kafka serves the requests of `every-request.ts`. Those without an entry need none. */
+/** The least permissions with which Kafka serves the requests of `every-request.ts`. Those without an entry need none. */
 const GRANTS: Readonly<Record<number, readonly Grant[]>> = {
   0: ["TOPIC WRITE"],
   1: ["TOPIC READ"],
@@ -140,7 +140,7 @@ export interface Versions {
 export async function askEverything(served: readonly Versions[], ask: Ask, askAsAdmin: Ask): Promise<AclAnswers> {
   const describe = newMetadataRequest({ topics: [newMetadataRequestTopic({ name: KNOWN_TOPIC })], allowAutoTopicCreation: false });
   const topicId = (await askAsAdmin(metadataApi, 12, describe)).topics[0]?.topicId ?? "";
-  // What a coordinator answers to a client without rights depends on whether there is one.
+  // What a coordinator answers to a client without permissions depends on whether there is one.
   const find = newFindCoordinatorRequest({ key: "g" });
   while ((await askAsAdmin(findCoordinatorApi, 3, find)).errorCode !== 0) await Bun.sleep(50);
   const answers: Record<string, string[]> = {};

@@ -1,5 +1,6 @@
 /**
- * Delegation tokens from their creation to their end, asked for by users with and without rights; answers as lines that can be compared with recorded ones.
+ * Delegation tokens from their creation to their end, asked for by users with and without permissions; answers as lines that can be
+ * compared with recorded ones.
  *
  * `bun test/conformance/kafka/security/token-requests.ts PORT LOGIN_PORT` records the answers of a fresh Apache Kafka 4.4 broker in test/fixtures/token-answers.json.
  * `test/conformance/kafka/security/start-acl-peer.sh DIR PORT delegation.token.secret.key=...` starts such a broker.
@@ -30,7 +31,7 @@ export interface Token {
 }
 
 export interface TokenClients {
-  /** "nobody" has not logged in, "admin" is a super user, and others have no rights at first. */
+  /** "nobody" has not logged in, "admin" is a super user, and others have no permissions at first. */
   as(user: string): Ask;
   byToken(token: Token): Ask | Promise<Ask>;
   /** A broker of Kafka obeys a change a moment after its answer. */

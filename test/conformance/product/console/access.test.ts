@@ -1,6 +1,6 @@
 /** Users, roles, ACLs and quotas over HTTP, compared with the verbs. */
 import { afterAll, beforeAll, expect } from "bun:test";
-import type { AclChange, AclRow, Quota, RoleRow, UserRow } from "../../../../src/console/api/rights/rights-schemas.ts";
+import type { AclChange, AclRow, Quota, RoleRow, UserRow } from "../../../../src/console/api/permissions/permission-schemas.ts";
 import { basicLogin, SecuredBroker } from "../../../support/secured-broker.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
@@ -125,7 +125,7 @@ check("names with markup, commas, slashes and right-to-left text stay as they ar
   await Promise.all(ODD_NAMES.map(tryName));
 });
 
-check("a user without rights sees no list, and a viewer changes nothing", async () => {
+check("a user without permissions sees no list, and a viewer changes nothing", async () => {
   const readAll = () => Promise.all(["users", "acls?limit=1000", "quotas"].map(list));
   const before = await readAll();
   for (const path of ["users", "roles", "acls", "quotas"])

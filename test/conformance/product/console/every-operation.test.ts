@@ -128,7 +128,7 @@ check("a user without a login gets 401 everywhere", async () => {
   expect(answered).toEqual([]);
 });
 
-check("a user without rights reads no name and no total, and cannot tell what exists", async () => {
+check("a user without permissions reads no name and no total, and cannot tell what exists", async () => {
   const readAll = (known: Readonly<Record<string, string>>, login: string) =>
     Promise.all(listReads().map(async (operation) => ({ id: operation.operationId, ...(await call(operation, known, login)) })));
   // The same requests find the secrets for a user who may see them.
@@ -147,7 +147,7 @@ check("a user without rights reads no name and no total, and cannot tell what ex
   expect(refusalsOf(named).map((text) => text.replace(/secret-(topic|group)/g, "absent-$1"))).toEqual(refusalsOf(absent));
 });
 
-check("a user without rights changes nothing", async () => {
+check("a user without permissions changes nothing", async () => {
   const { topic, group } = SECRETS;
   const verbs = [`topic describe ${topic}`, `group describe ${group}`].map((verb) => `${verb} --output json`.split(" "));
   const paths = ["/access/users", "/access/acls", "/access/quotas", `/topics/${topic}/settings`];
@@ -162,7 +162,7 @@ check("a user without rights changes nothing", async () => {
   const answered = [];
   for (const operation of operations.filter(({ method, operationId }) => method !== "GET" && !OF_LOGINS.includes(operationId))) {
     const { status, text } = await call(operation, { ...SECRETS, dryRun: false, ...FIELDS[operation.operationId] }, NOBODY);
-    // Another refusal would not show that the request has reached a check of rights.
+    // Another refusal would not show that the request has reached a check of permissions.
     if (status !== 403) answered.push(`${operation.operationId}: ${status} ${text}`);
   }
   expect(answered).toEqual([]);

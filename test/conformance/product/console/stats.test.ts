@@ -34,7 +34,7 @@ async function* readEvents(answer: Response): AsyncGenerator<{ readonly name: st
   }
 }
 
-check("a user with rights on one topic sees only its stats, one without rights nothing, and neither is logged", async () => {
+check("a user with permissions on one topic sees only its stats, one without permissions nothing, and neither is logged", async () => {
   const all = await askUntil(
     () => overviewOf(ROOT),
     ({ totals }) => totals?.producedRecords === 8,

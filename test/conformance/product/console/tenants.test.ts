@@ -22,7 +22,7 @@ const RULES = {
     createGroup copyGroup deleteGroupOffsets`,
   /** Only for the tenant's administrators, and only inside. */
   administered: "listUsers createUser changePassword deleteUser listRoles grantRole revokeRole listAcls addAcl removeAcl",
-  /** It needs a right on the cluster, which no member has. */
+  /** It needs a permission on the cluster, which no member has. */
   refused: `getTopicPrice listClusterEvents listBrokers drainBroker undrainBroker forgetBroker listLinks getLink listLinkedTopics
     listLinkedGroups listLinkProblems createLink promoteLink failOverLink deleteLink listQuotas setQuota removeQuota createTenant
     changeTenant closeTenant reopenTenant listConnectors getConnector pauseConnector resumeConnector restartConnector restartConnectorTask`,
@@ -268,7 +268,7 @@ check("the session names the user's tenant and those that it administers", async
   expect(await read(ROOT)).toMatchObject({ tenant: null, administers: [] });
 });
 
-check("an administrator's dry run shows the ACL as it will be stored, and warns of no lost rights", async () => {
+check("an administrator's dry run shows the ACL as it will be stored, and warns of no lost permissions", async () => {
   const acl = { resource: "TOPIC", name: "*", principal: `User:${ADMIN}`, operation: "ALL", permission: "DENY", dryRun: true };
   expect(await broker.must("POST", "/access/acls", acl, basicLogin(ADMIN))).toMatchObject({
     acls: [{ name: "shop.", pattern: "PREFIXED" }],

@@ -258,7 +258,7 @@ check("a topic that a client deletes right after a write comes back from both ow
   await admin.disconnect();
 });
 
-check("only those who may read a deleted topic's name can see and undelete it, and a purge needs the right to delete", async () => {
+check("only those who may read a deleted topic's name can see and undelete it, and a purge needs the permission to delete", async () => {
   const listDeleted = async (user?: User) => (await must<DeletedTopicList>("GET /deleted-topics", undefined, user)).items;
   expect((await call("DELETE /topics/mistake")).headers.get("weir-undelete-ms")).toBe("86400000");
   const [secret] = await listDeleted();

@@ -101,23 +101,23 @@ describe("zone buckets", () => {
       return [BucketName];
     });
     const { Statement } = Resources.Role.Properties.Policies[0].PolicyDocument;
-    const [rights] = of(Statement.filter((statement: Manifest) => "Fn::If" in statement)) as Manifest[];
+    const [permissions] = of(Statement.filter((statement: Manifest) => "Fn::If" in statement)) as Manifest[];
     const volumes = of(Resources.LaunchTemplate.Properties.LaunchTemplateData.BlockDeviceMappings);
-    return { buckets, rights, volumes, endpoint: create("ExpressEndpoint"), userData: renderUserData(references) };
+    return { buckets, permissions, volumes, endpoint: create("ExpressEndpoint"), userData: renderUserData(references) };
   }
 
   test("a stack with only the required parameters has none, and no volume", () => {
     const { userData, ...stack } = deploy({ RouteTableIds: "" });
-    expect(stack).toMatchObject({ buckets: [], rights: undefined, endpoint: undefined, volumes: [{ DeviceName: "/dev/xvda" }] });
+    expect(stack).toMatchObject({ buckets: [], permissions: undefined, endpoint: undefined, volumes: [{ DeviceName: "/dev/xvda" }] });
     expect(userData).toContain("\nwal=s3:\ndevice=''\n");
   });
 
   test.each([3, 2])("each of %d buckets is listed under the name that its zone has in the account, and may be used", (count) => {
-    const { buckets, rights, volumes, userData } = deploy(Object.fromEntries(Object.entries(IDS).slice(0, count)));
+    const { buckets, permissions, volumes, userData } = deploy(Object.fromEntries(Object.entries(IDS).slice(0, count)));
     const listed = parseZoneBuckets(/'zone\.buckets=(.*?)'/.exec(userData)?.[1] ?? "", "user data", "s3://data/weir");
     expect(listed).toHaveLength(count);
     for (const { zone, store } of listed) expect(ZONE_NAMES[/--(.*)--x-s3\/weir\?region=us-east-1$/.exec(store)?.[1] ?? ""]).toBe(zone);
-    expect(rights).toMatchObject({ Action: expect.arrayContaining(["s3express:CreateSession"]), Resource: buckets });
+    expect(permissions).toMatchObject({ Action: expect.arrayContaining(["s3express:CreateSession"]), Resource: buckets });
     expect(userData).toContain(`\ndevice='${volumes[1].DeviceName}'\n`);
   });
 

@@ -138,7 +138,7 @@ test.skipIf(!hasAddon)(
   60_000,
 );
 
-testIf(hasWeir, weirMissing)("three brokers open the data of commit df883b9 completely, with its users and their rights", async () => {
+testIf(hasWeir, weirMissing)("three brokers open the data of commit df883b9 completely, with its users and their permissions", async () => {
   using folder = new TemporaryFolder("stored-data");
   const fixture = join(import.meta.dir, "../../../fixtures/release-df883b9");
   await mustRunTool(["tar", "-xzf", join(fixture, "cluster.tar.gz"), "-C", folder.path]);

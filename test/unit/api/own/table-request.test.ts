@@ -1,4 +1,4 @@
-/** What the calls of `weir table` show and allow, by the client's rights. */
+/** What the calls of `weir table` show and allow, by the client's permissions. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";

@@ -104,7 +104,7 @@ async function addOwner({ api, as }: Awaited<ReturnType<typeof startTenants>>, p
   }
   const password = { mechanism: 1, iterations: 4096, salt: new Uint8Array(8), saltedPassword: new Uint8Array(32) };
   await ask(alterUserScramCredentialsApi, 0, { deletions: [], upsertions: [{ name: user, ...password }] });
-  // Even an operator cannot give a member rights outside its tenant.
+  // Even an operator cannot give a member permissions outside its tenant.
   const resources = [
     [2, name],
     [2, "*"],

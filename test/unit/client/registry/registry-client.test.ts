@@ -32,7 +32,7 @@ test("a name that would vanish from a path is never sent", async () => {
   expect(requests).toEqual([]);
 });
 
-test("a request has the rights of its connection", async () => {
+test("a request has the permissions of its connection", async () => {
   const { client, harness } = new TestRegistry({ "authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:root" });
   await expect(client.register("a-value", avro("A", {}))).rejects.toMatchObject({ code: "forbidden" });
   harness.connection.principal = "User:root";

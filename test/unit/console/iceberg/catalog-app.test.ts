@@ -33,7 +33,7 @@ type HeaderValues = Record<string, string>;
 const basic = (text: string): HeaderValues => ({ authorization: `Basic ${Buffer.from(text).toBase64()}` });
 const bearer = (token: string): HeaderValues => ({ authorization: `Bearer ${token}` });
 
-/** A broker with the user vera. `rights`: all that is allowed, as "User:vera READ orders". */
+/** A broker with the user vera. `permissions`: all that is allowed, as "User:vera READ orders". */
 class Scene {
   readonly clock = new ManualClock();
   readonly metadata = new FakeMetadata();
@@ -45,17 +45,17 @@ class Scene {
   isBanned = false;
   readText = async (): Promise<string> => METADATA;
 
-  constructor(settings = "", rights?: readonly string[]) {
+  constructor(settings = "", permissions?: readonly string[]) {
     const { clock, metadata, credentials } = this;
     const overrides = settings.split(" ").filter(Boolean);
     const { config } = loadConfig({ environment: {}, overrides, inMemory: true, memoryLimitBytes: 2 ** 32, hostName: "h" });
     const isAllowed: Authorizer["isAllowed"] = ({ principal, groups = [] }, operation, _, name, isQuiet) => {
-      if (groups.some((group) => rights!.includes(`${group} ${nameOf(Operation, operation)} ${name}`))) return true;
+      if (groups.some((group) => permissions!.includes(`${group} ${nameOf(Operation, operation)} ${name}`))) return true;
       const asked = `${principal} ${nameOf(Operation, operation)} ${name}`;
-      if (!rights!.includes(asked) && !isQuiet) this.denials.push(asked);
-      return rights!.includes(asked);
+      if (!permissions!.includes(asked) && !isQuiet) this.denials.push(asked);
+      return permissions!.includes(asked);
     };
-    const authorizer = rights === undefined ? ALLOW_ALL : { ...ALLOW_ALL, isEnabled: true, isAllowed };
+    const authorizer = permissions === undefined ? ALLOW_ALL : { ...ALLOW_ALL, isEnabled: true, isAllowed };
     const random = new SeededRandom(2);
     const loadCatalog: ConsoleServices["loadCatalog"] = async () => ({
       readMetadataText: () => this.readText(),
@@ -202,8 +202,8 @@ test("the groups of an issuer's token count", async () => {
 });
 
 test("DESCRIBE on the topic shows a table, and READ loads it", async () => {
-  const rights = ["DESCRIBE open.v1", "READ open.v1", "DESCRIBE seen.v1"].map((right) => `User:vera ${right}`);
-  const scene = await new Scene(LOGIN, rights).setPassword("a:b");
+  const permissions = ["DESCRIBE open.v1", "READ open.v1", "DESCRIBE seen.v1"].map((right) => `User:vera ${right}`);
+  const scene = await new Scene(LOGIN, permissions).setPassword("a:b");
   const vera = bearer(await scene.logIn());
   const absent = (await scene.ask(`${TABLES}/hidden`, vera)).text;
   for (const name of ["open", "seen", "hidden"]) await scene.commit(name);

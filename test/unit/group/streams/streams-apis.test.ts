@@ -1,4 +1,4 @@
-/** What the handlers of streams groups add: internal topics with the caller's rights and quota, descriptions, and the switches. */
+/** What the handlers of streams groups add: internal topics with the caller's permissions and quota, descriptions, and the switches. */
 import { describe, expect, test } from "bun:test";
 import { TOPOLOGY_PLUGIN } from "../../../../src/config/checks/group-checks.ts";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
@@ -67,7 +67,7 @@ describe("way 33: internal topics", () => {
     expect(detailOf(await a.beat())).toBe(`${MISSING} counts; Creation failed: counts (The throttling quota has been exceeded.).`);
   });
 
-  test("need the caller's rights, as do the group and each topic of the topology", async () => {
+  test("need the caller's permissions, as do the group and each topic of the topology", async () => {
     const world = await StreamsWorld.start({ "authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:ANONYMOUS" });
     const { api } = world;
     const allow = async (operation: keyof typeof Operation, resourceName: string, resourceType: number = AclResource.TOPIC) => {

@@ -51,7 +51,7 @@ test("ACLs decide inside a tenant, and for ordinary users", () => {
   expect(listReadable(as("other.bob"))).toEqual(["shop.a", "bank.a", "a"]);
 });
 
-test("an administrator has all rights inside, and a member administers no other tenant", () => {
+test("an administrator has all permissions inside, and a member administers no other tenant", () => {
   const { authorizer, listReadable } = start();
   for (const user of ["shop.alice", "olga"]) expect(listReadable(as(user))).toEqual(["shop.a", "shop.b"]);
   expect(listReadable(as("carl", "Group:bankers"))).toEqual(["bank.a"]);
@@ -60,7 +60,7 @@ test("an administrator has all rights inside, and a member administers no other 
   expect(authorizer.isAllowed(as("olga"), Operation.DESCRIBE, CLUSTER, CLUSTER_NAME)).toBe(false);
 });
 
-test("closing takes all rights from members and administrators at once", () => {
+test("closing takes all permissions from members and administrators at once", () => {
   const { authorizer, put, allow, listReadable } = start();
   allow("User:shop.bob", "shop.a");
   expect(listReadable(as("shop.bob"))).toEqual(["shop.a"]);

@@ -1,4 +1,4 @@
-/** Rights and quotas of records over HTTP. */
+/** Permissions and quotas of records over HTTP. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { HttpRecords, valuesOf } from "../../../support/http-records.ts";
 import { basicLogin, ROOT, SecuredBroker } from "../../../support/secured-broker.ts";

@@ -9,7 +9,7 @@ import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata, ConfigChange } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import { LINKS, type Link } from "../../metadata/links/link-tables.ts";
-import { LINKED_RIGHTS, listLinkedRights, type Right, type RightKey } from "../../metadata/links/linked-rights.ts";
+import { LINKED_PERMISSIONS, listLinkedPermissions, type Right, type RightKey } from "../../metadata/links/linked-permissions.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import { MetadataTable, type TableLayout, TEXT } from "../../metadata/tables/metadata-table.ts";
 import { Permission } from "../../security/acl.ts";
@@ -19,9 +19,9 @@ import { QUOTAS } from "../../security/quota-entity.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
 import { describeMissingTenants, readMissingTenants, tryReadMembership } from "./missing-tenants.ts";
-import { findAclObstacle, itemsOf, readSourceAcls, readSourceQuotas, warnOfLeftRights } from "./source-rights.ts";
+import { findAclObstacle, itemsOf, readSourceAcls, readSourceQuotas, warnOfLeftPermissions } from "./source-permissions.ts";
 
-export interface RightsDutyOptions {
+export interface PermissionsDutyOptions {
   readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs"> & LinkEditor;
   readonly authorizer: Pick<Authorizer, "isEnabled">;
   readonly logger: Logger;
@@ -52,10 +52,10 @@ function isWidening({ key, value }: Edit): boolean {
   return key.type === OwnResourceType.ACL && (parseEntry(key.name).permission === Permission.ALLOW) === (value !== undefined);
 }
 
-export class RightsDuty implements KeeperDuty {
-  readonly #options: RightsDutyOptions;
+export class PermissionsDuty implements KeeperDuty {
+  readonly #options: PermissionsDutyOptions;
 
-  constructor(options: RightsDutyOptions) {
+  constructor(options: PermissionsDutyOptions) {
     this.#options = options;
   }
 
@@ -67,7 +67,7 @@ export class RightsDuty implements KeeperDuty {
     if (obstacle !== undefined) return { problems: [obstacle] };
     const missing = await readMissingTenants(source, metadata.image, itemsOf(acls));
     const problems = describeMissingTenants(missing);
-    // Later, the rights of all others must still follow.
+    // Later, the permissions of all others must still follow.
     if (problems.length > 0 && !link.hasCopiedRights) return { problems };
     const quotas = await readSourceQuotas(source);
     const wanted = [
@@ -76,7 +76,7 @@ export class RightsDuty implements KeeperDuty {
     ];
     // What cannot be listed is not known to be removed.
     const isListed = ({ type }: Right): boolean => typeof (type === OwnResourceType.ACL ? acls : quotas) !== "string";
-    const added = link.acls === "follow" ? [...listLinkedRights(metadata.image, link.name)].filter(isListed) : [];
+    const added = link.acls === "follow" ? [...listLinkedPermissions(metadata.image, link.name)].filter(isListed) : [];
     const edits = this.#planEdits(wanted, added).sort((left, right) => Number(isWidening(left)) - Number(isWidening(right)));
     for (let at = 0; at < edits.length; at += EDITS_PER_WRITE) {
       if (signal.aborted || !this.#isDue(link)) return {};
@@ -86,7 +86,7 @@ export class RightsDuty implements KeeperDuty {
       const removed = edits.filter(({ value }) => value === undefined).length;
       logger.info("link.rights-copied", "ACLs and quotas were copied", { link: link.name, set: edits.length - removed, removed });
     }
-    const warnings = warnOfLeftRights(acls, quotas);
+    const warnings = warnOfLeftPermissions(acls, quotas);
     if (link.hasCopiedRights || !this.#isDue(link)) return { warnings, ...(problems.length > 0 && { problems }) };
     const refusal = await metadata.editLinks({ op: "update", name: link.name, set: { hasCopiedRights: true } }, WRITE_WITHIN_MS);
     return { warnings, problems: refusal === undefined ? [] : [refusal] };
@@ -117,15 +117,15 @@ export class RightsDuty implements KeeperDuty {
   async #write({ name }: Link, edits: readonly Edit[]): Promise<void> {
     const { metadata } = this.#options;
     const { image } = metadata;
-    const ofRights = Map.groupBy(
+    const ofPermissions = Map.groupBy(
       edits.filter(({ isNoteOnly }) => isNoteOnly !== true),
       ({ key }) => key.type,
     );
-    const changes: ConfigChange[] = LINKED_RIGHTS.planChanges(
+    const changes: ConfigChange[] = LINKED_PERMISSIONS.planChanges(
       image,
       edits.map(({ key, value }) => [[name, key], value]),
     );
-    for (const [type, ofType] of ofRights) {
+    for (const [type, ofType] of ofPermissions) {
       const pairs = ofType.map(({ key, value }) => [key, value] as const);
       changes.push(...tableOf(type).planChanges(image, pairs));
     }

@@ -4,7 +4,7 @@ import { Card, Command, Empty, Notice, session, UserText } from "../kit/kit.ts";
 /** Others would need quotes in a shell. */
 const PLAIN_USER = /^User:(\w[\w.@-]*)$/;
 
-export function NoRights() {
+export function NoPermissions() {
   const { principal = null, tenant = null, groups = [], groupsWarning = null, by, singleSignOn } = session.value ?? {};
   const mayHaveGroups = by === "token" || (by === "cookie" && singleSignOn !== null);
   return (

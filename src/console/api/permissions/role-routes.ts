@@ -7,7 +7,7 @@ import { findForeignType, findMissingType, listRevocations, summarizeRoles } fro
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls } from "./acl-changes.ts";
-import { AclChange, RoleEdit, RoleRow, TAGS } from "./rights-schemas.ts";
+import { AclChange, RoleEdit, RoleRow, TAGS } from "./permission-schemas.ts";
 import { searchPage } from "./search-page.ts";
 
 export function addRoleRoutes(api: ApiRouter): void {

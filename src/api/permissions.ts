@@ -1,6 +1,6 @@
 /**
  * What a client must be allowed to do for each API: the one table of checks. They are those of Apache Kafka 4.4 (KafkaApis, ControllerApis);
- * `test/unit/api/rights.test.ts` compares the answers.
+ * `test/unit/api/permissions.test.ts` compares the answers.
  *
  * - `all` is asked before a request is looked at. Any one of its permissions is enough; without them the handler's `refuse` makes the answer.
  * - Handlers ask for the others with `isAllowed`, for everything that would be served: also for topics that a fetch session, an id or a pattern stands for. They ask
@@ -23,7 +23,7 @@ export interface Right {
   readonly refusal: number;
 }
 
-interface ApiRights {
+interface ApiPermissions {
   readonly upTo: number;
   readonly all?: readonly Right[];
   /** `all` is asked from this version on. */
@@ -51,14 +51,14 @@ export const CHANGE_LINKS = cluster(ALTER);
 /** For every command of `weir tenant` except the list. */
 export const CHANGE_TENANTS = cluster(ALTER);
 
-/** For the zone, the relays and the replicas of a tenant's topic, besides the right on that topic. */
+/** For the zone, the relays and the replicas of a tenant's topic, besides the permission on that topic. */
 export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);
 
 /** A table shows the topic's records. So its settings need this besides their own right, and so do its columns and errors. */
 export const READ_TABLE = topic(READ);
 
 /** By API key. */
-export const RIGHTS = {
+export const PERMISSIONS = {
   /** Produce. Internal topics hold the coordinators' state: they need ALTER on the cluster too, which Kafka does not ask for. */
   0: { upTo: 13, transaction: transaction(WRITE), topic: topic(WRITE), internalTopic: cluster(ALTER) },
   /** Fetch. Internal topics tell of all groups: they need DESCRIBE on the cluster too, which Kafka does not ask for. */
@@ -89,7 +89,10 @@ export const RIGHTS = {
   17: { upTo: 1 },
   /** ApiVersions */
   18: { upTo: 5 },
-  /** CreateTopics. One of the two CREATE. The answer shows how the topic is set up only with `configs`. `forked`: for the source of a fork or an undeletion. The latter removes the deleted topic only with the rights of DeleteTopics. */
+  /**
+   * CreateTopics. One of the two CREATE. The answer shows how the topic is set up only with `configs`. `forked`: for the source of a fork
+   * or an undeletion. The latter removes the deleted topic only with the permissions of DeleteTopics.
+   */
   19: {
     upTo: 7,
     topic: topic(CREATE),
@@ -256,31 +259,33 @@ export function isAllowedOnCluster(asked: Asked, context: Asker, right: Right, i
   return isAllowed(asked, context, right, CLUSTER_NAME, isQuiet);
 }
 
-/** For records: internal topics need a right on the cluster besides the topic's own. */
+/** For records: internal topics need a permission on the cluster besides the topic's own. */
 export function mayUseRecords(
   asked: Asked,
   context: Asker,
-  rights: { readonly topic: Right; readonly internalTopic: Right },
+  permissions: { readonly topic: Right; readonly internalTopic: Right },
   name: string,
   isInternal: boolean,
 ): boolean {
-  return isAllowed(asked, context, rights.topic, name) && (!isInternal || isAllowedOnCluster(asked, context, rights.internalTopic));
+  return (
+    isAllowed(asked, context, permissions.topic, name) && (!isInternal || isAllowedOnCluster(asked, context, permissions.internalTopic))
+  );
 }
 
-/** To adopt or release `_schemas` affects the subjects of all users, so it needs a right on the cluster besides the topic's own. */
+/** To adopt or release `_schemas` affects the subjects of all users, so it needs a permission on the cluster besides the topic's own. */
 export function mayAdoptSchemas(asked: Asked, context: Asker, topicName: string): boolean {
-  return isAllowed(asked, context, RIGHTS[33].topic, topicName) && isAllowedOnCluster(asked, context, RIGHTS[33].cluster);
+  return isAllowed(asked, context, PERMISSIONS[33].topic, topicName) && isAllowedOnCluster(asked, context, PERMISSIONS[33].cluster);
 }
 
 /** For one resource of the APIs about settings: a topic, a group, or what belongs to the cluster. */
 export function findConfigRefusal(
   asked: Asked,
   context: Asker,
-  rights: { readonly topic: Right; readonly group: Right; readonly cluster: Right },
+  permissions: { readonly topic: Right; readonly group: Right; readonly cluster: Right },
   { resourceType, resourceName }: { readonly resourceType: number; readonly resourceName: string },
 ): ApiError | undefined {
-  const ofResource = { [ConfigResourceType.TOPIC]: rights.topic, [ConfigResourceType.GROUP]: rights.group }[resourceType];
-  const right = ofResource ?? rights.cluster;
+  const ofResource = { [ConfigResourceType.TOPIC]: permissions.topic, [ConfigResourceType.GROUP]: permissions.group }[resourceType];
+  const right = ofResource ?? permissions.cluster;
   return isAllowed(asked, context, right, ofResource === undefined ? CLUSTER_NAME : resourceName) ? undefined : refusalOf(right);
 }
 
@@ -288,27 +293,35 @@ export const refusalOf = ({ refusal }: Right): ApiError => ({ code: refusal, mes
 
 /** The handlers as they are served: each asks for the permissions that its whole API needs. Without an authorizer they stay the same objects. */
 export function guardHandlers(authorizer: Authorizer, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
-  const table: Readonly<Record<number, ApiRights>> = RIGHTS;
+  const table: Readonly<Record<number, ApiPermissions>> = PERMISSIONS;
   return handlers.map((handler) => {
     const { api, maxVersion } = handler;
-    const rights = table[api.key];
-    assert(rights !== undefined && maxVersion <= rights.upTo, `${api.name} ${maxVersion} has no entry in the table of rights`);
-    return rights.all === undefined ? handler : guard(authorizer, handler, rights.all, rights);
+    const permissions = table[api.key];
+    assert(
+      permissions !== undefined && maxVersion <= permissions.upTo,
+      `${api.name} ${maxVersion} has no entry in the table of permissions`,
+    );
+    return permissions.all === undefined ? handler : guard(authorizer, handler, permissions.all, permissions);
   });
 }
 
-function guard(authorizer: Authorizer, handler: ApiHandler, rights: readonly Right[], { allFrom = 0, isForAdmins }: ApiRights): ApiHandler {
+function guard(
+  authorizer: Authorizer,
+  handler: ApiHandler,
+  permissions: readonly Right[],
+  { allFrom = 0, isForAdmins }: ApiPermissions,
+): ApiHandler {
   const { api } = handler;
   assert(handler.kind === "serial" && handler.refuse !== undefined, `${api.name} cannot be refused as a whole`);
   if (!authorizer.isEnabled) return handler;
-  const [first] = rights as readonly [Right];
+  const [first] = permissions as readonly [Right];
   return {
     ...factsOf(handler),
     handle(request, context) {
       const isRight =
         context.apiVersion < allFrom ||
         (isForAdmins === true && authorizer.listAdministered(context.connection).length > 0) ||
-        rights.some((right, index) => isAllowedOnCluster({ authorizer }, context, right, index < rights.length - 1));
+        permissions.some((right, index) => isAllowedOnCluster({ authorizer }, context, right, index < permissions.length - 1));
       return isRight ? handler.handle(request, context) : handler.refuse?.(request, refusalOf(first), context);
     },
   };

@@ -1,12 +1,12 @@
 /** The copy of ACLs and quotas, into a real metadata log. */
 import { expect, test } from "bun:test";
 import { TopicDuty } from "../../../../src/link/keeper/topic-duty.ts";
-import { planRights } from "../../../../src/link/plan/plan-rights.ts";
+import { PermissionsDuty } from "../../../../src/link/permissions/permissions-duty.ts";
+import { planPermissions } from "../../../../src/link/plan/plan-permissions.ts";
 import { planTenants } from "../../../../src/link/plan/plan-tenants.ts";
-import { RightsDuty } from "../../../../src/link/rights/rights-duty.ts";
 import type { LinkSettings } from "../../../../src/metadata/links/link-edits.ts";
 import { type AclMode, LINKS } from "../../../../src/metadata/links/link-tables.ts";
-import { listLinkedRights } from "../../../../src/metadata/links/linked-rights.ts";
+import { listLinkedPermissions } from "../../../../src/metadata/links/linked-permissions.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { describeClusterApi, newDescribeClusterResponse } from "../../../../src/protocol/messages/describe-cluster.ts";
@@ -47,7 +47,7 @@ async function setUp(acls: AclMode, isEnabled = true) {
   const metadata = await drive(clock, startBroker({ store: new MemoryStore(clock), clock }));
   const link = { ...LINK, acls, createdAtMs: 1, hasCopiedRights: false, hasSwitched: false };
   await drive(clock, metadata.editLinks({ op: "create", link, producerIdFloor: 2 ** 44 }, DEADLINE_MS));
-  const duty = new RightsDuty({ metadata, authorizer: { isEnabled }, logger: new RecordingLogger() });
+  const duty = new PermissionsDuty({ metadata, authorizer: { isEnabled }, logger: new RecordingLogger() });
   const topics = new TopicDuty({
     metadata,
     clock,
@@ -86,7 +86,7 @@ test("follow changes and removes only what the link has added", async () => {
     [undefined, 9, 5],
   ]);
   await drive(clock, metadata.editLinks({ op: "delete", name: "old" }, DEADLINE_MS));
-  expect([listUsers(), [...listLinkedRights(metadata.image, "old")]]).toEqual([["b", "own"], []]);
+  expect([listUsers(), [...listLinkedPermissions(metadata.image, "old")]]).toEqual([["b", "own"], []]);
 });
 
 test("way 16: follow ends at the first switch until it is renewed, and once copies once", async () => {
@@ -121,7 +121,7 @@ test("way 24: no topic of a protected source is linked without an authorizer, or
   expect([metadata.image.getTopic("t")?.name, listUsers()]).toEqual(["t", []]);
 });
 
-test("a source without an authorizer and without quotas has no rights to copy", async () => {
+test("a source without an authorizer and without quotas has no permissions to copy", async () => {
   const { source, poll, getLink } = await setUp("once", false);
   Object.assign(source, { aclError: ErrorCodes.SECURITY_DISABLED, quotas: undefined });
   expect([await poll(), getLink().hasCopiedRights]).toEqual([{ problems: [], warnings: [] }, true]);
@@ -141,7 +141,7 @@ test("the plan refuses to open a protected source, and warns of a lock-out and o
     const authorizerSettings =
       isAllowedWithoutAcl === undefined ? undefined : { superUsers: new Set<string>(), isAllowedWithoutAcl, isLogOnly: false };
     const options = { authorizerSettings, hasUser: (name: string) => name === "known" };
-    const { obstacles = [], warnings = [] } = await planRights(options, { ...LINK, acls }, rig.sources.open(LINK), true);
+    const { obstacles = [], warnings = [] } = await planPermissions(options, { ...LINK, acls }, rig.sources.open(LINK), true);
     expect(warnings.map(({ message }) => message).join()).not.toContain("known");
     return [obstacles, warnings].map((problems) => problems.map(({ code }) => code).join());
   };

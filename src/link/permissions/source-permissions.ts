@@ -74,7 +74,7 @@ export function findAclObstacle(acls: Listing<Acl>, hasAuthorizer: boolean): Lin
   };
 }
 
-export function warnOfLeftRights(acls: Listing<Acl>, quotas: Listing<Quota>): LinkProblem[] {
+export function warnOfLeftPermissions(acls: Listing<Acl>, quotas: Listing<Quota>): LinkProblem[] {
   const unusable = [acls, quotas].flatMap((listing) => (typeof listing === "string" ? [] : listing.unusable));
   const remedy = "allow the link DESCRIBE_CONFIGS on the source's cluster, or set them with weir quota";
   return [

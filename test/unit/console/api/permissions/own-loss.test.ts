@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { findOwnLoss } from "../../../../../src/console/api/rights/own-loss.ts";
+import { findOwnLoss } from "../../../../../src/console/api/permissions/own-loss.ts";
 import { type Acl, PatternType, Permission } from "../../../../../src/security/acl.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../../../src/security/authorizer.ts";
 

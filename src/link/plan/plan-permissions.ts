@@ -5,34 +5,41 @@ import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { type Acl, EVERY_USER, Permission } from "../../security/acl.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
 import type { PlannedLink } from "../link-services.ts";
-import { findAclObstacle, itemsOf, listSome, readSourceAcls, readSourceQuotas, warnOfLeftRights } from "../rights/source-rights.ts";
+import {
+  findAclObstacle,
+  itemsOf,
+  listSome,
+  readSourceAcls,
+  readSourceQuotas,
+  warnOfLeftPermissions,
+} from "../permissions/source-permissions.ts";
 import type { Findings } from "./findings.ts";
 
-export interface RightsPlanOptions {
+export interface PermissionsPlanOptions {
   /** Undefined: this cluster has no authorizer. */
   readonly authorizerSettings: AuthorizerSettings | undefined;
   hasUser(name: string): boolean;
 }
 
-export interface RightsPlan extends Findings {
+export interface PermissionsPlan extends Findings {
   readonly acls: readonly Acl[];
   readonly aclCount: number;
   readonly quotaCount: number;
 }
 
 /** Rejects with a Trouble. */
-export async function planRights(
-  options: RightsPlanOptions,
+export async function planPermissions(
+  options: PermissionsPlanOptions,
   link: PlannedLink,
   source: KafkaClient,
   isDryRun: boolean,
-): Promise<RightsPlan> {
+): Promise<PermissionsPlan> {
   const { authorizerSettings: settings } = options;
   const listing = link.acls === "none" ? "absent" : await readSourceAcls(source);
   const quotas = await readSourceQuotas(source);
   const acls = itemsOf(listing);
   const obstacle = findAclObstacle(listing, settings !== undefined);
-  const warnings = warnOfLeftRights(listing, quotas);
+  const warnings = warnOfLeftPermissions(listing, quotas);
   if (settings !== undefined) warnings.push(...warnOfLockOut(acls, settings));
   if (acls.length > 0 && link.topics.length + link.excludes.length > 0) {
     const message = "all ACLs of the source are copied, also those of topics that the link does not choose";
@@ -60,7 +67,7 @@ function warnOfLockOut(acls: readonly Acl[], { superUsers, isAllowedWithoutAcl }
   ];
 }
 
-function warnOfMissingUsers(acls: readonly Acl[], { hasUser }: RightsPlanOptions): LinkProblem[] {
+function warnOfMissingUsers(acls: readonly Acl[], { hasUser }: PermissionsPlanOptions): LinkProblem[] {
   const principals = new Set(acls.filter(({ permission }) => permission === Permission.ALLOW).map(({ principal }) => principal));
   const isUser = (principal: string): boolean => principal.startsWith("User:") && ![EVERY_USER, "User:ANONYMOUS"].includes(principal);
   const missing = [...principals].filter((principal) => isUser(principal) && !hasUser(principal.slice("User:".length))).sort();

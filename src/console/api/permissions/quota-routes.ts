@@ -10,7 +10,7 @@ import { describeClientQuotasApi, newDescribeClientQuotasRequest } from "../../.
 import { QuotaKey } from "../../../security/quota-entity.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
-import { NewQuota, Quota, QuotaRemoval, TAGS } from "./rights-schemas.ts";
+import { NewQuota, Quota, QuotaRemoval, TAGS } from "./permission-schemas.ts";
 import { searchPage } from "./search-page.ts";
 
 /** The API's names, and Kafka's. */

@@ -11,7 +11,7 @@ import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
 import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
 import type { Acl } from "../../security/acl.ts";
-import { listSome } from "./source-rights.ts";
+import { listSome } from "./source-permissions.ts";
 
 /** The tenant whose member the ACL's principal would be. */
 export const tryReadMembership = ({ principal }: Acl): string | undefined => tryReadTenantName(tryReadUserName(principal) ?? "");

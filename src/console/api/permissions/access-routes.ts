@@ -5,7 +5,7 @@ import { AclResource, CLUSTER_NAME, nameOf, Operation, type Who } from "../../..
 import { ROLE_NAMES, ROLES } from "../../../security/roles.ts";
 import { toWho } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
-import { AccessRules, type AclRow, TAGS } from "./rights-schemas.ts";
+import { AccessRules, type AclRow, TAGS } from "./permission-schemas.ts";
 
 export type Scope = Pick<ApiEnv["Variables"], "kafka" | "services" | "user">;
 
@@ -45,7 +45,7 @@ export function addAccessRoutes(api: ApiRouter): void {
         roles: roles.map((name) => ({
           name,
           summary: ROLES[name].summary,
-          takes: SCOPES.filter((type) => name !== "admin" && ROLES[name].rights.has(type)).map(toWord),
+          takes: SCOPES.filter((type) => name !== "admin" && ROLES[name].permissions.has(type)).map(toWord),
           needs: ROLES[name].needs.map(toWord),
         })),
       };

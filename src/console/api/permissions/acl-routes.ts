@@ -7,7 +7,7 @@ import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authoriz
 import { type ApiRouter, answers, body, PROBLEMS, pageOf } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls, toRow } from "./acl-changes.ts";
-import { AclChange, AclEdit, AclQuery, AclRow, TAGS } from "./rights-schemas.ts";
+import { AclChange, AclEdit, AclQuery, AclRow, TAGS } from "./permission-schemas.ts";
 import { searchPage } from "./search-page.ts";
 
 export function addAclRoutes(api: ApiRouter): void {

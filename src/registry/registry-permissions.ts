@@ -23,7 +23,7 @@ const OPERATIONS = {
 } as const;
 export type Action = keyof typeof OPERATIONS;
 
-/** What the right to imports allows, and the operations whose DENY takes it away. */
+/** What the permission to imports allows, and the operations whose DENY takes it away. */
 const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
   list: [Operation.READ, Operation.DESCRIBE],
   read: [Operation.READ],
@@ -33,7 +33,7 @@ const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
 /** In the audit log. */
 const API_NAME = "SchemaRegistry";
 
-export class RegistryRights {
+export class RegistryPermissions {
   readonly #authorizer: Authorizer;
   readonly #caller: Caller;
   readonly #names: TenantSubjects;

@@ -14,7 +14,7 @@ export interface Right extends RightKey {
 }
 
 /** The value is the one that the link has written. */
-export const LINKED_RIGHTS = new MetadataTable<readonly [link: string, right: RightKey], string>({
+export const LINKED_PERMISSIONS = new MetadataTable<readonly [link: string, right: RightKey], string>({
   type: OwnResourceType.LINKED_RIGHT,
   resource: ([link, { type, resource }]) => JSON.stringify([link, type, resource]),
   name: ([, { name }]) => name,
@@ -25,9 +25,9 @@ export function isResourceOfLink(stored: string, link: string): boolean {
   return stored.startsWith(`[${JSON.stringify(link)},`);
 }
 
-export function* listLinkedRights(source: ResourceSource, link: string): Generator<Right> {
-  for (const stored of LINKED_RIGHTS.resources(source).filter((each) => isResourceOfLink(each, link))) {
+export function* listLinkedPermissions(source: ResourceSource, link: string): Generator<Right> {
+  for (const stored of LINKED_PERMISSIONS.resources(source).filter((each) => isResourceOfLink(each, link))) {
     const [, type, resource] = JSON.parse(stored) as [string, number, string];
-    for (const [name, value] of LINKED_RIGHTS.getTexts(source, stored)) yield { type, resource, name, value };
+    for (const [name, value] of LINKED_PERMISSIONS.getTexts(source, stored)) yield { type, resource, name, value };
   }
 }

@@ -1,7 +1,7 @@
-/** What a client without rights is told, for every API and version, beside the recorded answers of Apache Kafka 4.4. */
+/** What a client without permissions is told, for every API and version, beside the recorded answers of Apache Kafka 4.4. */
 import { describe, expect, test } from "bun:test";
 import type { ApiHandler } from "../../../src/api/handler.ts";
-import { guardHandlers } from "../../../src/api/rights.ts";
+import { guardHandlers } from "../../../src/api/permissions.ts";
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
@@ -127,11 +127,11 @@ async function listTelling(api: ApiHarness, ask: Ask, topicId: string): Promise<
   return [...telling];
 }
 
-for (const rights of ["no rights", "all rights on other topics, and on the group and the transactional id that use it"]) {
-  test(`no API or version names a topic to a client with ${rights}`, async () => {
+for (const permissions of ["no permissions", "all permissions on other topics, and on the group and the transactional id that use it"]) {
+  test(`no API or version names a topic to a client with ${permissions}`, async () => {
     const { api, ask, asAdmin, allow, topics } = await start();
-    const hasRights = rights !== "no rights";
-    if (hasRights) {
+    const hasPermissions = permissions !== "no permissions";
+    if (hasPermissions) {
       await allow("open", "ALL");
       for (const name of ["g", "c"]) await allow(name, "ALL", AclResource.GROUP);
       await allow("x", "ALL", AclResource.TRANSACTIONAL_ID);
@@ -152,7 +152,7 @@ for (const rights of ["no rights", "all rights on other topics, and on the group
     expect(added.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode).toBe(0);
 
     expect(await listTelling(api, ask, topics.secret.topicId)).toEqual([]);
-    if (!hasRights) expect(await listTelling(api, asAdmin, topics.secret.topicId)).toEqual(NAMING_TOPICS);
+    if (!hasPermissions) expect(await listTelling(api, asAdmin, topics.secret.topicId)).toEqual(NAMING_TOPICS);
   });
 }
 
@@ -211,7 +211,7 @@ describe("a fetch", () => {
     expect((await waiting).responses[0]?.partitions[0]?.errorCode).toBe(29);
   });
 
-  test("or a produce of an internal topic needs a right on the cluster too", async () => {
+  test("or a produce of an internal topic needs a permission on the cluster too", async () => {
     const { ask, api, allow } = await start();
     const { topicId } = api.metadata.addTopic("__consumer_offsets");
     await allow("*", "ALL");
@@ -235,8 +235,8 @@ test("a handler without an entry in the table, or of a newer version than its en
   const [handler] = handlers.values();
   const newer = { ...handler, api: handler!.api, maxVersion: 99 } as ApiHandler;
   const unknown = { ...newer, api: { ...newer.api, key: 999, name: "New" }, maxVersion: 0 } as ApiHandler;
-  expect(() => guardHandlers(ALLOW_ALL, [newer])).toThrow("has no entry in the table of rights");
-  expect(() => guardHandlers(ALLOW_ALL, [unknown])).toThrow("New 0 has no entry in the table of rights");
+  expect(() => guardHandlers(ALLOW_ALL, [newer])).toThrow("has no entry in the table of permissions");
+  expect(() => guardHandlers(ALLOW_ALL, [unknown])).toThrow("New 0 has no entry in the table of permissions");
 });
 
 test("a pattern stands for the topics that its member may describe, also beside a member that may describe more", async () => {

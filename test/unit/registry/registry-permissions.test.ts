@@ -159,7 +159,7 @@ test("a reader may read exactly the versions that its schemas refer to, and nobo
   expect(await status("WRITE", "POST /subjects/orders-key/versions", refer("Key", "Leaf", 2))).toBe(403);
 });
 
-test("an alias gives no right to its target, and other subjects follow the resource subject:NAME", async () => {
+test("an alias gives no permission to its target, and other subjects follow the resource subject:NAME", async () => {
   const { api, status } = await start();
   await api.register("shop.Salary", ORDER);
   expect(await status("ALTER_CONFIGS", "PUT /config/orders-key", { alias: "shop.Salary" })).toBe(200);
@@ -217,7 +217,7 @@ test("a producer registers and reads Protobuf imports, unless an ACL denies it, 
   expect(await status("shop", `POST ${money}/versions`, PROTO)).toBe(403);
 });
 
-test("neither allow.everyone.if.no.acl.found nor a prefix stands for the right to imports", async () => {
+test("neither allow.everyone.if.no.acl.found nor a prefix stands for the permission to imports", async () => {
   const { api, status } = await start({ "allow.everyone.if.no.acl.found": "true" });
   await api.addAcls(topicAcl("owner", ALL, "subject:closed.proto"));
   const register = (user: string, subject: string) => status(user, `POST /subjects/${subject}/versions`, PROTO);

@@ -11,7 +11,7 @@ import { narrowToTenant, tryReadAclTenant, tryReadPrincipalTenant } from "../../
 import { ApiProblem } from "../problems.ts";
 import { mayOnCluster, type Scope, whoIs } from "./access-routes.ts";
 import { findOwnLoss } from "./own-loss.ts";
-import type { AclChange, AclRow } from "./rights-schemas.ts";
+import type { AclChange, AclRow } from "./permission-schemas.ts";
 
 /** Stored ACLs have only known numbers. */
 export const toRow = (acl: Acl): AclRow => rowOf(acl) as AclRow;

@@ -1,4 +1,4 @@
-/** The task "grant a new user its rights". */
+/** The task "grant a new user its permissions". */
 import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -3,7 +3,7 @@ import type { AuthorizerSettings } from "../../../config/security/authorizer-set
 import { type Acl, type AclPattern, PatternType, WILDCARD } from "../../../security/acl.ts";
 import { AclIndex } from "../../../security/acl-index.ts";
 import { AclResource, CLUSTER_NAME, Operation, type Who } from "../../../security/authorizer.ts";
-import type { AclChange } from "./rights-schemas.ts";
+import type { AclChange } from "./permission-schemas.ts";
 
 const OPERATIONS = Object.values(Operation).filter((operation) => operation !== Operation.ANY && operation !== Operation.ALL);
 

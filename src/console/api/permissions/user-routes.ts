@@ -11,7 +11,7 @@ import { MIN_ITERATIONS } from "../../../security/scram.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnCluster, type Scope } from "./access-routes.ts";
-import { NewPassword, NewUser, TAGS, User, UserRemoval, UserRow } from "./rights-schemas.ts";
+import { NewPassword, NewUser, TAGS, User, UserRemoval, UserRow } from "./permission-schemas.ts";
 import { searchPage } from "./search-page.ts";
 
 export function addUserRoutes(api: ApiRouter): void {
@@ -29,7 +29,7 @@ export function addUserRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const { items, total } = searchPage(await readUsers(context.var.kafka, null), context.req.valid("query"), ({ name }) => [name]);
-      return context.json({ items: await addRights(context.var, items), total }, 200);
+      return context.json({ items: await addPermissions(context.var, items), total }, 200);
     },
   );
 
@@ -96,7 +96,7 @@ async function readUser(kafka: KafkaClient, name: string): Promise<User> {
   return user;
 }
 
-async function addRights(scope: Scope, users: readonly User[]): Promise<UserRow[]> {
+async function addPermissions(scope: Scope, users: readonly User[]): Promise<UserRow[]> {
   const settings = readAuthorizerSettings(scope.services.config);
   const acls = settings === undefined ? [] : await findAcls(scope.kafka, [everythingOf(null)]);
   const held = Map.groupBy(acls, ({ principal }) => principal);

@@ -1,4 +1,4 @@
-/** The rights to subjects on the executable, as the command line and the HTTP API grant them. */
+/** The permissions to subjects on the executable, as the command line and the HTTP API grant them. */
 import { expect } from "bun:test";
 import { basicLogin, SecuredBroker } from "../../../support/secured-broker.ts";
 import { testIf } from "../../../support/tools.ts";
