@@ -98,7 +98,7 @@ ${CLUSTER_FAILURES.map(renderFailure).join("\n")}
 
 ## How brokers on many machines could fail
 
-Tests call these ways by their numbers. A is the owner of a WAL, H the holder of its copy, and C a custodian.
+Tests call these ways by their numbers. A is the owner of a WAL, H the holder of its copy, and C a recovering broker.
 [Decision 0017](../../docs/decisions/0017-sides-and-takeovers-between-machines.md) has the rules R1 to R7.
 
 | Way | What could happen | What prevents it | Planted bug and what notices it | Test |

@@ -11,7 +11,7 @@
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { isProbeKey } from "../metadata/log/keys.ts";
-import { isInUse } from "../metadata/takeovers/custody.ts";
+import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { getDeadSideLimit } from "../metadata/takeovers/sweep-notes.ts";
 import { listWholeFolder, type ObjectInfo, type ObjectStore } from "../objectstore/object-store.ts";
 import { withFolder } from "../objectstore/scoped-store.ts";
@@ -46,7 +46,7 @@ export async function auditWals(options: WalAuditOptions): Promise<WalSummary | 
   const { cluster, openSideStore } = options;
   const summary: WalSummary = { inUse: { objects: 0, bytes: 0 }, awaitingSweep: { objects: 0, bytes: 0 }, fences: 0, unlisted: [] };
   await auditPlace(CLUSTER_STORE, cluster.store, summary, options);
-  for (const place of new Set([...cluster.log.image.custodies()].flatMap(({ stores }) => stores))) {
+  for (const place of new Set([...cluster.log.image.remoteWals()].flatMap(({ stores }) => stores))) {
     try {
       await withFolder(await openSideStore(place), cluster.clusterId, (store) => auditPlace(place, store, summary, options));
     } catch (error) {
@@ -65,9 +65,9 @@ export async function auditWals(options: WalAuditOptions): Promise<WalSummary | 
 export function describeWalUse(object: Pick<ObjectInfo, "key" | "sizeBytes">, image: ClusterImage): WalObjectUse {
   if (isFence(object)) return "fence";
   const key = parseSideKey(object.key);
-  const custody = key && image.getCustody(key.walId);
-  if (key === undefined || custody === undefined) return "orphaned";
-  return key.sideNumber < getDeadSideLimit(custody) ? "awaiting the sweep" : "in use";
+  const remoteWal = key && image.getRemoteWal(key.walId);
+  if (key === undefined || remoteWal === undefined) return "orphaned";
+  return key.sideNumber < getDeadSideLimit(remoteWal) ? "awaiting the sweep" : "in use";
 }
 
 async function auditPlace(place: string, store: ObjectStore, summary: WalSummary, { cluster: { log }, report }: WalAuditOptions) {
@@ -101,7 +101,7 @@ async function auditPlace(place: string, store: ObjectStore, summary: WalSummary
 
 /** A header is durable before the log sees its WAL opened, or lists its side after that. */
 function listHeaderKeys(image: ClusterImage, place: string): Set<string> {
-  const needed = [...image.custodies()].filter((custody) => isInUse(custody) && image.getWal(custody.walId)?.walEpoch !== 0);
+  const needed = [...image.remoteWals()].filter((remoteWal) => isInUse(remoteWal) && image.getWal(remoteWal.walId)?.walEpoch !== 0);
   const here = needed.filter(({ side }) => side.place.kind === "bucket" && side.place.store === place);
   return new Set(here.map(({ walId, side }) => sideHeaderKey(walId, side.number)));
 }

@@ -5,14 +5,14 @@ import { tryWalKindAt } from "../config/wal-kinds.ts";
 import { statusOf } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { isInUse } from "../metadata/takeovers/custody.ts";
+import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import type { Vendor } from "../objectstore/kinds/vendors.ts";
 import type { SideReport, Survival, TakeoverReport, WaitingWal, WalReport } from "../protocol/broker-report.ts";
 import { CLUSTER_STORE, type SideListing } from "../storage/wal/sides/wal-side.ts";
 import type { BrokerReport } from "./cluster-admin.ts";
 
-export type ReportedImage = Pick<ClusterImage, "getBroker" | "getMember" | "getCustody" | "getSuspicion" | "topics">;
+export type ReportedImage = Pick<ClusterImage, "getBroker" | "getMember" | "getRemoteWal" | "getSuspicion" | "topics">;
 
 interface Evidence {
   readonly image: ReportedImage;
@@ -43,7 +43,7 @@ export function reportWals(
 /** As in the setting `wal`, without options. A broker with `wal=bucket:` registers no device, and its records are in a bucket. */
 export function nameWal(image: ReportedImage, { nodeId, walId }: BrokerState, { walName }: Vendor, isExpress = false): string {
   const registered = image.getMember(nodeId)?.walPlace ?? "";
-  const place = image.getCustody(walId)?.side.place;
+  const place = image.getRemoteWal(walId)?.side.place;
   if (place?.kind !== "bucket" || tryWalKindAt(registered)?.path !== undefined) return registered;
   if (isExpress) return "express:";
   return place.store === CLUSTER_STORE ? walName : parseObjectStore(place.store, "wal").name;
@@ -51,16 +51,16 @@ export function nameWal(image: ReportedImage, { nodeId, walId }: BrokerState, { 
 
 function reportWal(evidence: Evidence, report: BrokerReport): Omit<WalReport, "waiting"> {
   const { image } = evidence;
-  const custody = image.getCustody(report.walId);
+  const remoteWal = image.getRemoteWal(report.walId);
   const takeover = findTakeover(image, report);
-  if (report.condition === "left" || custody?.retiredSlot !== undefined) return { sides: [], ...NO_RECORDS, takeover };
+  if (report.condition === "left" || remoteWal?.retiredSlot !== undefined) return { sides: [], ...NO_RECORDS, takeover };
   const hasNoDevice = report.walPlace !== "" && tryWalKindAt(report.walPlace)?.path === undefined;
   const device: readonly SideReport[] = hasNoDevice ? [] : [{ kind: "device", place: report.walPlace }];
-  if (custody === undefined) {
+  if (remoteWal === undefined) {
     const caveat = tryWalKindAt(report.walPlace)?.canMove ? MOVABLE_DISK : null;
     return { sides: device, survives: hasNoDevice ? "nothing" : "process", caveat, degraded: null, takeover };
   }
-  const { side } = custody;
+  const { side } = remoteWal;
   const protection =
     side.place.kind === "peer"
       ? judgeCopy(evidence, report, side.place.nodeId)
@@ -112,9 +112,9 @@ function describeFallback(configured: WalRemoteConfig | undefined, store: string
 }
 
 function findTakeover(image: ReportedImage, { nodeId, walId }: BrokerReport): TakeoverReport | null {
-  const custody = image.getCustody(walId);
-  if (isInUse(custody) && custody.attempt !== undefined) {
-    return { phase: "evacuating", by: custody.attempt.custodian?.nodeId ?? null, attempt: custody.attempt.count };
+  const remoteWal = image.getRemoteWal(walId);
+  if (isInUse(remoteWal) && remoteWal.attempt !== undefined) {
+    return { phase: "evacuating", by: remoteWal.attempt.recoveringBroker?.nodeId ?? null, attempt: remoteWal.attempt.count };
   }
   const suspicion = image.getSuspicion(nodeId);
   if (suspicion === undefined) return null;

@@ -33,7 +33,7 @@ import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record
 import { type RecordBodies, UnknownRecord } from "../metadata/records.ts";
 import type { EndedEpoch } from "../metadata/tables/ended-epochs.ts";
 import type { SweepNote } from "../metadata/takeovers/sweep-notes.ts";
-import type { Accusation, Custodian } from "../metadata/takeovers/takeover-state.ts";
+import type { Accusation, RecoveringBroker } from "../metadata/takeovers/takeover-state.ts";
 import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
@@ -77,7 +77,7 @@ export interface TakeoverClaim {
   readonly source: TakeoverSource;
   /** Undefined: the broker is known to have ended. */
   readonly suspicionSlot: number | undefined;
-  readonly custodian: Custodian | undefined;
+  readonly recoveringBroker: RecoveringBroker | undefined;
 }
 
 /** A partition whose owner gives it away. */

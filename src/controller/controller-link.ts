@@ -4,7 +4,7 @@
  * If that PUT is overdue and another broker writes the slot, the request goes to that broker.
  *
  * A broker writes its own registration, because others do not know its certificate before. An evacuator has no connections, so its
- * custodian relays its requests. It would otherwise compete with the controller for every slot.
+ * recovering broker relays its requests. It would otherwise compete with the controller for every slot.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
@@ -33,7 +33,7 @@ export const CONTROLLER = peerCall<Request, CopiedAnswer>("controller");
 /** Forwards a request of the sender's evacuator. */
 export const RELAY = peerCall<Request, CopiedAnswer>("relay");
 
-/** Resolves with undefined if the custodian has failed. */
+/** Resolves with undefined if the recovering broker has failed. */
 export type Relay = (request: Request) => Promise<CopiedAnswer | undefined>;
 
 export interface ControllerLinks {
@@ -57,7 +57,7 @@ export function linkToController({ log, controller, peers, nodeId, clock }: Cont
     return { ...answer, copy: log.newestSlot };
   };
   peers.handle(CONTROLLER, (from, request) => serve(from, request, request.kind === "changes" && request.nodeId === from));
-  peers.handle(RELAY, (from, request) => serve(from, request, isOfCustodian(request, from, log.image)));
+  peers.handle(RELAY, (from, request) => serve(from, request, isOfRecoveringBroker(request, from, log.image)));
 
   /** A lost machine sends no reset, so the request is given up as soon as the controller's pings show its silence. */
   const ask = (controllerNodeId: number, call: typeof CONTROLLER, request: Request): Promise<CopiedAnswer> => {
@@ -116,7 +116,7 @@ export function linkToController({ log, controller, peers, nodeId, clock }: Cont
 }
 
 /** The evacuator's end of the relay. Without an answer it writes the slot itself. */
-export function linkThroughCustodian(relay: Relay, log: MetadataLog, own: ControllerLink): ControllerLink {
+export function linkThroughRecoveringBroker(relay: Relay, log: MetadataLog, own: ControllerLink): ControllerLink {
   return async (request) => {
     const relayed = await relay(request);
     if (relayed === undefined) return own(request);
@@ -127,10 +127,10 @@ export function linkThroughCustodian(relay: Relay, log: MetadataLog, own: Contro
   };
 }
 
-/** Whether the request begins or continues a takeover of which `from` is the custodian. */
-function isOfCustodian(request: Request, from: number, image: ClusterImage): boolean {
+/** Whether the request begins or continues a takeover of which `from` is the recovering broker. */
+function isOfRecoveringBroker(request: Request, from: number, image: ClusterImage): boolean {
   if (request.kind === "suspect" || request.kind === "repair-pages") return false;
-  if (request.kind === "register") return request.registration.takeover?.custodian?.nodeId === from;
+  if (request.kind === "register") return request.registration.takeover?.recoveringBroker?.nodeId === from;
   const walId = image.getBroker(request.nodeId)?.walId;
-  return walId !== undefined && image.getCustody(walId)?.attempt?.custodian?.nodeId === from;
+  return walId !== undefined && image.getRemoteWal(walId)?.attempt?.recoveringBroker?.nodeId === from;
 }

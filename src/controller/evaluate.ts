@@ -287,7 +287,7 @@ export class Evaluation implements DraftEditor {
     if (used !== undefined) return used;
     const position = this.draft.getWal(walId)!.committed;
     // The next attempt of a takeover may read another side, which ends earlier.
-    const walCommitted = this.draft.takeovers.custodies.get(walId)?.attempt === undefined ? change.walCommitted : position;
+    const walCommitted = this.draft.takeovers.remoteWals.get(walId)?.attempt === undefined ? change.walCommitted : position;
     if (walCommitted.lsn < position.lsn)
       return refused("commit-below-wal", `LSN ${walCommitted.lsn} of WAL ${walId} after ${position.lsn}`);
     const accepted: boolean[] = [];

@@ -15,7 +15,7 @@ import { withDeadline } from "../base/waits/deadline.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import { allows } from "../metadata/cluster-format.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
-import { isInUse } from "../metadata/takeovers/custody.ts";
+import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { fencedTrouble, takenOverTrouble } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
@@ -70,7 +70,7 @@ export class LogKeeper {
 
   constructor(dependencies: LogKeeperDependencies) {
     this.#deps = dependencies;
-    this.#hasRemoteSide = dependencies.log.image.getCustody(dependencies.walId) !== undefined;
+    this.#hasRemoteSide = dependencies.log.image.getRemoteWal(dependencies.walId) !== undefined;
     dependencies.log.onImage(() => this.#onImage());
     this.#isShared = this.#hasOthers();
     this.#schedule();
@@ -144,7 +144,7 @@ export class LogKeeper {
     if (!allows(log.image, "members")) return false;
     return log.image
       .brokers()
-      .some((broker) => broker.nodeId !== nodeId && (isRunning(broker) || isInUse(log.image.getCustody(broker.walId))));
+      .some((broker) => broker.nodeId !== nodeId && (isRunning(broker) || isInUse(log.image.getRemoteWal(broker.walId))));
   }
 
   async #poll(): Promise<void> {

@@ -33,7 +33,7 @@ import { BrokerMetadata, type UndeleteOptions } from "./broker-metadata.ts";
 import { catchUp } from "./catch-up.ts";
 import type { Answer, BrokerRegistration, PageRepair, Request } from "./changes.ts";
 import { Controller } from "./controller.ts";
-import { linkThroughCustodian, linkToController, type Relay } from "./controller-link.ts";
+import { linkThroughRecoveringBroker, linkToController, type Relay } from "./controller-link.ts";
 import { GarbageCollector } from "./gc/garbage-collector.ts";
 import { DEFAULT_SWEEP_INTERVAL_MS, standsInForController } from "./gc/sweep-times.ts";
 import { KeyLedger } from "./key-ledger.ts";
@@ -97,7 +97,7 @@ export interface RegisterOptions {
   readonly side?: BrokerRegistration["side"];
   readonly takeover?: BrokerRegistration["takeover"];
   readonly witness?: BrokerRegistration["witness"];
-  /** Of an evacuator: its custodian passes its requests to the controller. */
+  /** Of an evacuator: its recovering broker passes its requests to the controller. */
   readonly relay?: Relay | undefined;
   /** Ends the registration, and later all changes, with its reason. What was sent may still be written. */
   readonly signal?: AbortSignal;
@@ -233,7 +233,11 @@ export class OpenedCluster {
     const registration = { nodeId, isNodeIdChosen, expectedEpoch, incarnation, walId, rack, listeners, member, side, takeover, witness };
     const reach = (slot: number, signal: AbortSignal): Promise<void> => catchUp({ log, clock, logger }, signal, slot);
     const links = linkToController({ log, controller, peers, nodeId, clock });
-    const channel = new BrokerChannel(relay === undefined ? links.own : linkThroughCustodian(relay, log, links.own), registration, reach);
+    const channel = new BrokerChannel(
+      relay === undefined ? links.own : linkThroughRecoveringBroker(relay, log, links.own),
+      registration,
+      reach,
+    );
     signal?.throwIfAborted();
     signal?.addEventListener("abort", () => {
       channel.fail(signal.reason);

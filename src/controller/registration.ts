@@ -16,7 +16,7 @@ import { endedEpochNote } from "../metadata/tables/ended-epochs.ts";
 import { listRebootNotes } from "../metadata/tables/reboots.ts";
 import { settledCountRecord } from "../metadata/tables/settled-counts.ts";
 import { FORMER_WAL_PLACES } from "../metadata/tables/wal-places.ts";
-import { isInUse } from "../metadata/takeovers/custody.ts";
+import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import type { BrokerRegistration, LeaveReason, Request, Verdict } from "./changes.ts";
 import { wasNodeIdUsed } from "./node-id.ts";
 import { forgetBroker, forgetWal, type RecordEditor } from "./removal-rules.ts";
@@ -41,8 +41,8 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   }
   const isTaken = current === undefined ? wasNodeIdUsed(draft, draft.takeovers.removedNodeId, nodeId) : current.walId !== walId;
   if (registration.isNodeIdChosen === true && isTaken) return { kind: "taken" };
-  const custodyVerdict = judgeCustody(draft, registration);
-  if (custodyVerdict !== undefined) return custodyVerdict;
+  const remoteWalVerdict = judgeRemoteWal(draft, registration);
+  if (remoteWalVerdict !== undefined) return remoteWalVerdict;
   if (draft.formatLevel === FIRST_FORMAT) {
     const others = [...draft.brokers()].filter((broker) => broker.nodeId !== nodeId);
     const old = findOldRelease(draft, others);
@@ -65,7 +65,7 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   evaluation.add({ type: "broker-registered", ...registered });
   if (allows(draft, "pages")) evaluation.add(settledCountRecord(draft, { brokerEpoch, walId }, 0));
   if (side !== undefined) evaluation.add({ type: "side-listed", walId, side });
-  if (takeover !== undefined) evaluation.add({ type: "takeover-begun", walId, custodian: takeover.custodian });
+  if (takeover !== undefined) evaluation.add({ type: "takeover-begun", walId, recoveringBroker: takeover.recoveringBroker });
   EMPTY_WAL_NOTES.remove(evaluation, nodeId);
   for (const record of markRemovals(draft, nodeId)) evaluation.add(record);
   if (readQuarantine(draft, registration) !== undefined) evaluation.add(markNote({ nodeId, brokerEpoch }, "unwritable", undefined));
@@ -84,18 +84,18 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
  * A WAL with a remote side has one writer. Only a takeover registers with it again, and its node id gets another WAL only after it is
  * retired. The exception is a command that gives the WAL up, which names the epoch that it has checked.
  */
-function judgeCustody(draft: ImageDraft, { nodeId, walId, expectedEpoch, side, takeover }: BrokerRegistration): Verdict | undefined {
+function judgeRemoteWal(draft: ImageDraft, { nodeId, walId, expectedEpoch, side, takeover }: BrokerRegistration): Verdict | undefined {
   const current = draft.getBroker(nodeId);
   if (takeover !== undefined) {
     assert(expectedEpoch !== undefined, `the takeover of broker ${nodeId} names no epoch`);
     return current?.walId === walId && isClaimCurrent(draft, current, takeover) ? undefined : { kind: "changed" };
   }
-  const { custodies } = draft.takeovers;
-  if (custodies.has(walId) || (side !== undefined && draft.getWal(walId) !== undefined)) return { kind: "changed" };
+  const { remoteWals } = draft.takeovers;
+  if (remoteWals.has(walId) || (side !== undefined && draft.getWal(walId) !== undefined)) return { kind: "changed" };
   if (side !== undefined && !allows(draft, "sides")) return { kind: "fenced", message: describeFormatNeed("sides", "a remote side") };
   if (side?.place.kind === "bucket" && !allowsBucket(draft, side.place.store))
     return { kind: "fenced", message: describeFormatNeed("clouds", "the bucket of this WAL") };
-  return current !== undefined && isInUse(custodies.get(current.walId)) && expectedEpoch === undefined ? { kind: "unretired" } : undefined;
+  return current !== undefined && isInUse(remoteWals.get(current.walId)) && expectedEpoch === undefined ? { kind: "unretired" } : undefined;
 }
 
 /**
@@ -103,7 +103,7 @@ function judgeCustody(draft: ImageDraft, { nodeId, walId, expectedEpoch, side, t
  * refuses a written WAL that the log does not know, and the broker may return to that device.
  */
 function isFormattedOver(draft: ImageDraft, { nodeId, walId }: BrokerState, place: string): boolean {
-  return !draft.takeovers.custodies.has(walId) && draft.getMember(nodeId)?.member.walPlace === place;
+  return !draft.takeovers.remoteWals.has(walId) && draft.getMember(nodeId)?.member.walPlace === place;
 }
 
 /** The next registration replaces the only record of where this WAL is. */

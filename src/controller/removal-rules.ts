@@ -10,9 +10,9 @@ import type { ImageDraft } from "../metadata/image-draft.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import { EMPTY_WAL_NOTES, MEMBER_NOTES } from "../metadata/tables/broker-notes.ts";
 import { FORMER_WAL_PLACES } from "../metadata/tables/wal-places.ts";
-import { listHeldBy } from "../metadata/takeovers/custody.ts";
+import { listHeldBy } from "../metadata/takeovers/remote-wals.ts";
 import { ALL_SIDES, getDeadSideLimit, readSweepNote, SWEEP_NOTES, type SweepNote } from "../metadata/takeovers/sweep-notes.ts";
-import type { WalCustody } from "../metadata/takeovers/takeover-state.ts";
+import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
 import { type ChangeOutcome, type LeaveReason, refused } from "./changes.ts";
 
 export interface RecordEditor {
@@ -25,8 +25,8 @@ type Dependents = Pick<ClusterImage, "getWal" | "getBroker" | "hasPartitionsOf" 
 
 /** A report that is behind the log changes nothing. Two brokers may have made the same sweep. */
 export function noteSweep(editor: RecordEditor, walId: string, note: SweepNote): ChangeOutcome {
-  const custody = editor.draft.takeovers.custodies.get(walId);
-  if (custody === undefined || note.belowSide > getDeadSideLimit(custody)) return { kind: "done" };
+  const remoteWal = editor.draft.takeovers.remoteWals.get(walId);
+  if (remoteWal === undefined || note.belowSide > getDeadSideLimit(remoteWal)) return { kind: "done" };
   const before = readSweepNote(editor.draft, walId);
   const isSecond = note.belowSide === before.belowSide && before.firstAtMs !== undefined;
   if (note.firstAtMs === undefined ? isSecond : note.belowSide > before.belowSide) editor.add(SWEEP_NOTES.record(walId, note));
@@ -39,19 +39,19 @@ export function isSweptTwice({ belowSide, firstAtMs }: SweepNote): boolean {
 }
 
 /** Whether something depends on the retired WAL, or on the registration that would leave the image with it. */
-export function isStillNeeded(image: Dependents, custodies: Iterable<WalCustody>, walId: string): boolean {
+export function isStillNeeded(image: Dependents, remoteWals: Iterable<RemoteWal>, walId: string): boolean {
   if (image.hasPartitionsOf(walId)) return true;
   const broker = findRegistration(image, walId);
   if (broker === undefined) return false;
   const { nodeId } = broker;
   const hasPartitions = [...image.wals()].some((wal) => wal.nodeId === nodeId && image.hasPartitionsOf(wal.walId));
-  return isRunning(broker) || hasPartitions || listHeldBy(custodies, nodeId).length > 0;
+  return isRunning(broker) || hasPartitions || listHeldBy(remoteWals, nodeId).length > 0;
 }
 
 export function removeWal(editor: RecordEditor, walId: string): ChangeOutcome {
   const { draft } = editor;
   if (!isSweptTwice(readSweepNote(draft, walId))) return refused("wal-not-swept", `WAL ${walId} has not been swept twice`);
-  if (isStillNeeded(draft, draft.takeovers.custodies.values(), walId))
+  if (isStillNeeded(draft, draft.takeovers.remoteWals.values(), walId))
     return refused("wal-still-needed", `partitions or copies depend on WAL ${walId} or its broker`);
   const broker = findRegistration(draft, walId);
   if (broker !== undefined) {

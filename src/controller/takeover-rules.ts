@@ -8,7 +8,7 @@ import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
-import { isInUse, listHeldBy } from "../metadata/takeovers/custody.ts";
+import { isInUse, listHeldBy } from "../metadata/takeovers/remote-wals.ts";
 import type { Accusation } from "../metadata/takeovers/takeover-state.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 import { type ChangeOutcome, type Request, refused, refusedByFormat, type TakeoverClaim } from "./changes.ts";
@@ -35,9 +35,10 @@ export function closeSuspicion(editor: Editor, { nodeId }: BrokerState): ChangeO
 
 export function setSide(editor: Editor, side: SideListing, { nodeId, walId }: BrokerState): ChangeOutcome {
   const { draft } = editor;
-  const custody = draft.takeovers.custodies.get(walId);
-  if (!isInUse(custody) || custody.attempt !== undefined) return refused("wal-without-side", `WAL ${walId} cannot change sides`);
-  if (side.number <= custody.side.number) return refused("side-stale", `side ${side.number} of WAL ${walId} after ${custody.side.number}`);
+  const remoteWal = draft.takeovers.remoteWals.get(walId);
+  if (!isInUse(remoteWal) || remoteWal.attempt !== undefined) return refused("wal-without-side", `WAL ${walId} cannot change sides`);
+  if (side.number <= remoteWal.side.number)
+    return refused("side-stale", `side ${side.number} of WAL ${walId} after ${remoteWal.side.number}`);
   if (side.place.kind === "peer") {
     const holder = draft.getBroker(side.place.nodeId);
     if (holder === undefined || holder.nodeId === nodeId || !isRunning(holder))
@@ -49,27 +50,27 @@ export function setSide(editor: Editor, side: SideListing, { nodeId, walId }: Br
 
 /** Whether what the evacuator has reached, and its reason, are still those of the log. `current`: the registration that it would end. */
 export function isClaimCurrent(draft: ImageDraft, { nodeId, walId }: BrokerState, { source, suspicionSlot }: TakeoverClaim): boolean {
-  const custody = draft.takeovers.custodies.get(walId);
-  if (!isInUse(custody)) return false;
+  const remoteWal = draft.takeovers.remoteWals.get(walId);
+  if (!isInUse(remoteWal)) return false;
   if (suspicionSlot !== undefined && draft.takeovers.suspicions.get(nodeId)?.slot !== suspicionSlot) return false;
   if (source.kind === "none") return draft.getWal(walId)?.walEpoch === 0 || !draft.hasPartitionsOf(walId);
-  return source.kind === "device" || source.number === custody.side.number;
+  return source.kind === "device" || source.number === remoteWal.side.number;
 }
 
 /** The request with which a parent gives up the attempt of its evacuator, which has ended. Undefined: that attempt is not open. */
 export function findSignOff(image: ClusterImage, nodeId: number, attemptEpoch: number | undefined): Request | undefined {
   const broker = image.getBroker(nodeId);
-  if (broker === undefined || broker.brokerEpoch !== attemptEpoch || !isInUse(image.getCustody(broker.walId))) return undefined;
+  if (broker === undefined || broker.brokerEpoch !== attemptEpoch || !isInUse(image.getRemoteWal(broker.walId))) return undefined;
   return { kind: "sign-off", nodeId, brokerEpoch: attemptEpoch, isWalEmpty: false };
 }
 
 /** Called when nothing of a WAL's partitions lies in that WAL alone. A device-only WAL is not retired, because its broker continues it. */
 export function retireWal(editor: Editor, walId: string): void {
-  if (isInUse(editor.draft.takeovers.custodies.get(walId))) editor.add({ type: "wal-retired", walId });
+  if (isInUse(editor.draft.takeovers.remoteWals.get(walId))) editor.add({ type: "wal-retired", walId });
 }
 
 /** A holder that left would leave its owners without a remote side. */
 export function findHeldCopy(draft: ImageDraft, nodeId: number): ChangeOutcome | undefined {
-  const [held] = listHeldBy(draft.takeovers.custodies.values(), nodeId);
+  const [held] = listHeldBy(draft.takeovers.remoteWals.values(), nodeId);
   return held && refused("broker-holds-copies", `broker ${nodeId} holds the copy of WAL ${held.walId}`);
 }

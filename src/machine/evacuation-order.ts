@@ -1,10 +1,10 @@
 /** What an evacuator is asked to do. A broker sends it to its child process as JSON, and `weir wal evacuate` builds it from its flags. */
-import type { Custodian } from "../metadata/takeovers/takeover-state.ts";
+import type { RecoveringBroker } from "../metadata/takeovers/takeover-state.ts";
 
 export interface EvacuationOrder {
   readonly nodeId: number;
   /** Absent: the evacuator must find out for itself that the broker has failed, by a lock or by a suspicion of its own. */
-  readonly verdict?: CustodianVerdict;
+  readonly verdict?: RecoveringBrokerVerdict;
   /** `block:PATH` or `file:PATH`: the broker's device is here, wherever its registration says that it was. */
   readonly devicePlace?: string;
   /** That device may be a snapshot of a volume that is still in use, so its free lock proves nothing. */
@@ -16,15 +16,15 @@ export interface EvacuationOrder {
 }
 
 /** A running broker has decided that a WAL with a remote side is taken over. */
-export interface CustodianVerdict {
-  readonly custodian: Custodian;
+export interface RecoveringBrokerVerdict {
+  readonly recoveringBroker: RecoveringBroker;
   /** The registration that is ended. Nothing happens if the broker has another one by then. */
   readonly brokerEpoch: number;
   /** Nothing happens if this suspicion has been closed. Absent: the broker is known to have ended. */
   readonly suspicionSlot?: number;
-  /** The custodian only guesses that the broker has ended. Nothing happens unless the lock of its device is free. */
+  /** The recovering broker only guesses that the broker has ended. Nothing happens unless the lock of its device is free. */
   readonly needsFreeLock?: boolean;
-  /** The custodian holds the listed side, and has sealed it. */
+  /** The recovering broker holds the listed side, and has sealed it. */
   readonly copy?: SealedCopy;
   /** For how long that holder has waited for the broker already. */
   readonly waitedMs?: number;

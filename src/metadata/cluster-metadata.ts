@@ -89,8 +89,8 @@ export interface BrokerView {
   readonly lastSequence: number;
 }
 
-/** The part of `WalCustody` that says whether a WAL was taken over. */
-export interface CustodyView {
+/** The part of `RemoteWal` that says whether a WAL was taken over. */
+export interface RemoteWalView {
   readonly walId: string;
   readonly attempt: object | undefined;
   readonly retiredSlot: number | undefined;
@@ -124,7 +124,7 @@ export interface ImageView {
   /** The highest node id whose registration was removed. */
   readonly removedNodeId: number;
   /** Of the WALs with a remote side. A retired one stays until it has been swept. */
-  custodies(): Iterable<CustodyView>;
+  remoteWals(): Iterable<RemoteWalView>;
   /** The broker has left and its WAL is retired. Its registration only waits for the sweeps, so clients are not shown it. */
   isGone(nodeId: number): boolean;
   /** Kafka's, by name; a feature that is not named is at level 0, and one may be named with 0. */

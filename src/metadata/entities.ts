@@ -14,7 +14,7 @@ import { BYTES, FLAG, I64, type Layout, list, optional, readList, STRING, struct
 import { PAGE_NOTE } from "./pages/page-members.ts";
 import { type RangeEntry, RangeRun, type SegmentObject } from "./range-run.ts";
 import { CONFIGS, HIDDEN, LISTENER, MEMBER, RETENTION, WAL_POSITION } from "./record-parts.ts";
-import { CUSTODY, SUSPICION } from "./takeovers/takeover-state.ts";
+import { REMOTE_WAL, SUSPICION } from "./takeovers/takeover-state.ts";
 
 /** `nodeId` is -1 before the first election, and there is no entity until then. */
 export type ControllerState = ValueOf<typeof ENTITY.controller>;
@@ -188,7 +188,7 @@ export const ENTITY = {
   /** `PartitionState.forkLimitOffset` */
   forkLimit: ofPartition(15, VARINT.write),
   uncleaned: ofPartition(16, writeUncleanedStep),
-  custody: entity(17, CUSTODY),
+  remoteWal: entity(17, REMOTE_WAL),
   suspicion: entity(18, SUSPICION),
   removedNodeId: entity(19, VARINT),
   /** `SegmentObject.page` */

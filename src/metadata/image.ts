@@ -23,7 +23,7 @@ import {
 } from "./entities.ts";
 import type { MemberInfo } from "./record-parts.ts";
 import type { ResourceConfigs } from "./resource-configs.ts";
-import { NO_TAKEOVERS, type Suspicion, type TakeoverState, type WalCustody } from "./takeovers/takeover-state.ts";
+import { NO_TAKEOVERS, type RemoteWal, type Suspicion, type TakeoverState } from "./takeovers/takeover-state.ts";
 import { findPurgedEnd } from "./uncleaned.ts";
 
 export interface ImageParts {
@@ -218,7 +218,7 @@ export class ClusterImage implements ImageView {
 
   isGone(nodeId: number): boolean {
     const broker = this.getBroker(nodeId);
-    return broker?.isFenced === true && this.getCustody(broker.walId)?.retiredSlot !== undefined;
+    return broker?.isFenced === true && this.getRemoteWal(broker.walId)?.retiredSlot !== undefined;
   }
 
   /** Whether a partition depends on the WAL. */
@@ -246,12 +246,12 @@ export class ClusterImage implements ImageView {
   }
 
   /** Undefined: the WAL has no remote side, or is unknown. */
-  getCustody(walId: string): WalCustody | undefined {
-    return this.parts.takeovers.custodies.get(walId);
+  getRemoteWal(walId: string): RemoteWal | undefined {
+    return this.parts.takeovers.remoteWals.get(walId);
   }
 
-  custodies(): Iterable<WalCustody> {
-    return this.parts.takeovers.custodies.values();
+  remoteWals(): Iterable<RemoteWal> {
+    return this.parts.takeovers.remoteWals.values();
   }
 
   /** The open suspicion against the broker's present registration. */

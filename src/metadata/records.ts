@@ -26,7 +26,7 @@ import {
 } from "./layout.ts";
 import { PAGE_LIST, PAGE_NOTE } from "./pages/page-members.ts";
 import { COMMITTED_RANGE, CONFIGS, HIDDEN, LISTENER, MEMBER, PLACEMENT, REPLACEMENT, RETENTION, WAL_POSITION } from "./record-parts.ts";
-import { ACCUSATION, CUSTODIAN, SIDE } from "./takeovers/takeover-state.ts";
+import { ACCUSATION, RECOVERING_BROKER, SIDE } from "./takeovers/takeover-state.ts";
 
 /** Of every type so far. Its readers stay for ever. */
 const VERSION = 1;
@@ -45,7 +45,7 @@ const TAKEOVER_RECORDS = {
   "broker-suspected": record(30, ACCUSATION),
   "suspicion-closed": record(31, { nodeId: VARINT }),
   /** Follows the registration of the evacuator. */
-  "takeover-begun": record(32, { walId: STRING, custodian: optional(CUSTODIAN) }),
+  "takeover-begun": record(32, { walId: STRING, recoveringBroker: optional(RECOVERING_BROKER) }),
   "wal-retired": record(33, { walId: STRING }),
   /** No partition and no registration refers to the WAL. The image forgets it. */
   "wal-removed": record(34, { walId: STRING }),

@@ -65,7 +65,7 @@ export class Arrivals {
 
   #noteTakeovers(): void {
     const { metadata, clock } = this.#options;
-    const attempted = [...metadata.image.custodies()].filter(({ attempt }) => attempt !== undefined);
+    const attempted = [...metadata.image.remoteWals()].filter(({ attempt }) => attempt !== undefined);
     if (attempted.some(({ walId }) => !this.#takenOver.has(walId))) this.#takeoverGuardEndMs = clock.monotonicMs() + AFTER_TAKEOVER_MS;
     this.#takenOver = new Set(attempted.filter(({ retiredSlot }) => retiredSlot !== undefined).map(({ walId }) => walId));
   }

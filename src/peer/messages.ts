@@ -22,7 +22,10 @@ export type PeerMessage =
 
 /** In the requests of these calls, some fields have another name on the wire than in the code. No key there is chosen by a user. */
 const RENAMED_CALLS: ReadonlySet<string> = new Set(["controller", "relay", "give", "share-state"]);
-const TO_WIRE = new Map([["leaderEpoch", "term"]]);
+const TO_WIRE = new Map([
+  ["leaderEpoch", "term"],
+  ["recoveringBroker", "custodian"],
+]);
 const FROM_WIRE = new Map(Array.from(TO_WIRE, ([name, onWire]) => [onWire, name]));
 
 function renameBody(message: PeerMessage, names: ReadonlyMap<string, string>): PeerMessage {

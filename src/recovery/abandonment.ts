@@ -24,7 +24,7 @@ import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
 import { findWalPlace } from "../metadata/tables/wal-places.ts";
-import { isInUse } from "../metadata/takeovers/custody.ts";
+import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { patchOffsetAndEpoch } from "../partition/batch/batch-layout.ts";
 import { makeMarker } from "../partition/batch/control-batch.ts";
 import { MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../partition/batch/empty-batch.ts";
@@ -86,7 +86,7 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
     const partitions = walIds.flatMap((id) => listPartitions(image, id));
     const transactions = await listOpenTransactions({ config, world, cluster, walIds });
     // A WAL with a remote side keeps its node id from starting again until it is retired, also without partitions.
-    const isNeeded = partitions.length > 0 || awaitsHandOver(image, nodeId) || isInUse(image.getCustody(walId));
+    const isNeeded = partitions.length > 0 || awaitsHandOver(image, nodeId) || isInUse(image.getRemoteWal(walId));
     if (!accept({ nodeId, partitions, transactions }) || !isNeeded) return;
     await liveness.refuseWriting();
     const expectedEpoch = broker?.brokerEpoch;
@@ -107,7 +107,7 @@ function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] 
 }
 
 function isInMemory(image: ClusterImage, walId: string): boolean {
-  return image.getCustody(walId) === undefined && tryWalKindAt(findWalPlace(image, walId)) === MEMORY_WAL;
+  return image.getRemoteWal(walId) === undefined && tryWalKindAt(findWalPlace(image, walId)) === MEMORY_WAL;
 }
 
 /** An earlier attempt has made the gaps, and has reached no broker that takes the partitions. */
@@ -189,7 +189,7 @@ async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKe
 
 /** A side of a mirror may return after all, and then rescues its records. */
 async function noteAssumedEnd(walId: string, image: ClusterImage, { world, cluster }: ContinueStep): Promise<void> {
-  if (!isInUse(image.getCustody(walId))) return;
+  if (!isInUse(image.getRemoteWal(walId))) return;
   const end = { position: toWalPosition(findWal(image, walId).committed), isKnown: false };
   await getStartRetry(world).run("noting the end of the WAL", () => noteWalEnd(cluster.clusterStore, walId, end));
 }

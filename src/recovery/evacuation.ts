@@ -28,7 +28,7 @@ import type { EvacuationNews } from "../machine/evacuator-process.ts";
 import { hasLeft } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { isInUse } from "../metadata/takeovers/custody.ts";
+import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import type { StreamId, WalPosition } from "../storage/types.ts";
 import { readHeader } from "../storage/wal/header-store.ts";
 import { noteWalEnd } from "../storage/wal/sides/wal-ends.ts";
@@ -54,7 +54,7 @@ export interface EvacuationOptions {
   readonly onSlot?: (news: EvacuationNews) => void;
   /** Has read most of the log already. It is closed here. */
   readonly standby?: Standby;
-  /** To the custodian. It is used only with a verdict, which needs a cluster format in which every controller accepts it. */
+  /** To the recovering broker. It is used only with a verdict, which needs a cluster format in which every controller accepts it. */
   readonly relay?: Relay;
 }
 
@@ -84,7 +84,7 @@ export async function evacuate(
       return await attempt({ config, world, order, attempts, onSlot, relay, standby: reader });
     } catch (error) {
       if (!(error instanceof Trouble) || !REPEATED_CODES.includes(error.code)) throw error;
-      // The custodian judges again.
+      // The recovering broker judges again.
       if (error.code === REGISTRATION_CHANGED && order.verdict !== undefined) throw overtaken(nodeId);
       const message = `the WAL of broker ${nodeId} is released, and its takeover begins again: ${error.message}`;
       world.logger.warn("takeover.interrupted", message, { peer: nodeId, code: error.code });
@@ -112,7 +112,7 @@ async function attempt(step: AttemptStep): Promise<EvacuationResult> {
     const cluster = await standby.openAs(nodeId);
     const { image, previous: broker } = cluster;
     if (broker === undefined) throw mistake("broker-unknown", `node.id=${nodeId} is not registered in cluster ${image.clusterId}`);
-    const isDeviceOnly = image.getWal(broker.walId) !== undefined && image.getCustody(broker.walId) === undefined;
+    const isDeviceOnly = image.getWal(broker.walId) !== undefined && image.getRemoteWal(broker.walId) === undefined;
     if (order.doubtsDevice === true && !isDeviceOnly) await saveRemains(order.devicePlace ?? "", cluster, world);
     if (isDone(image, broker)) return { movedCount: 0, tookMs: 0, steps: steps.fields };
     // The proof holds for this registration only. The broker may have been started again with another WAL.
@@ -198,7 +198,7 @@ export async function saveRemains(devicePlace: string, { image, clusterStore }: 
     const { header } = read;
     const tools = { ...world, store: clusterStore };
     const hadCopies = await saveCopies(device, header, image, tools);
-    const hasEnded = hasRemoteSide(header) && !isInUse(image.getCustody(header.walId));
+    const hasEnded = hasRemoteSide(header) && !isInUse(image.getRemoteWal(header.walId));
     return (hasEnded && (await new Rescue(tools).run({ device, header }, image))) || hadCopies;
   } finally {
     await device.close();
@@ -206,11 +206,11 @@ export async function saveRemains(devicePlace: string, { image, clusterStore }: 
 }
 
 function isCareful(image: ClusterImage, walId: string): boolean {
-  return (image.getCustody(walId)?.attempt?.count ?? 0) >= CAREFUL_FROM_ATTEMPT;
+  return (image.getRemoteWal(walId)?.attempt?.count ?? 0) >= CAREFUL_FROM_ATTEMPT;
 }
 
 function isDone(image: ClusterImage, broker: BrokerState): boolean {
-  return hasLeft(broker) || image.getCustody(broker.walId)?.retiredSlot !== undefined;
+  return hasLeft(broker) || image.getRemoteWal(broker.walId)?.retiredSlot !== undefined;
 }
 
 /** Answers how many partitions have moved. */

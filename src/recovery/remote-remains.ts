@@ -10,7 +10,7 @@ import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { isRunning } from "../metadata/broker-status.ts";
-import { isInUse } from "../metadata/takeovers/custody.ts";
+import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { listUploadedCopies } from "../storage/wal/sides/uploaded-copy.ts";
 import { describeSide } from "../storage/wal/sides/wal-side.ts";
 import { checkFromOutside } from "./outside-presence.ts";
@@ -35,11 +35,11 @@ export interface RemainsStep {
 export async function findRecoverable(step: RemainsStep, walId: string): Promise<RecoverableWal | undefined> {
   const { config, world, cluster, isForced } = step;
   const { image } = cluster;
-  const custody = image.getCustody(walId);
+  const remoteWal = image.getRemoteWal(walId);
   const broker = image.brokers().find((each) => each.walId === walId);
-  if (!isInUse(custody) || broker === undefined || (isForced && custody.attempt !== undefined)) return undefined;
-  const { number, place } = custody.side;
-  const found = { walId, nodeId: broker.nodeId, side: describeSide(custody.side) };
+  if (!isInUse(remoteWal) || broker === undefined || (isForced && remoteWal.attempt !== undefined)) return undefined;
+  const { number, place } = remoteWal.side;
+  const found = { walId, nodeId: broker.nodeId, side: describeSide(remoteWal.side) };
   if (image.getWal(walId)?.walEpoch === 0) return found;
   if (place.kind === "peer") {
     if ((await listUploadedCopies(cluster.clusterStore, walId, number)).length > 0) return { ...found, side: "its uploaded copy" };

@@ -1,8 +1,10 @@
-/** The listed side of a WAL, in each place where an evacuation may find it: its bucket, the custodian's region, and uploaded copies. */
+/**
+ * The listed side of a WAL, in each place where an evacuation may find it: its bucket, the recovering broker's region, and uploaded copies.
+ */
 import { Trouble } from "../base/trouble.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import type { EvacuationOrder } from "../machine/evacuation-order.ts";
-import type { WalCustody } from "../metadata/takeovers/takeover-state.ts";
+import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
 import { listUploadedCopies } from "../storage/wal/sides/uploaded-copy.ts";
 import { describeSide } from "../storage/wal/sides/wal-side.ts";
 import { isSideGone, reachBucket, reachCopy, reachUploadedCopy, type SourceStep, type WalSource } from "./wal-sources.ts";
@@ -16,23 +18,23 @@ export class RemoteSources {
   /** Why a place could not be reached. */
   trouble: Trouble | undefined;
   readonly #step: RemoteStep;
-  readonly #custody: WalCustody;
+  readonly #remoteWal: RemoteWal;
   readonly #reached = new Set<string>();
 
-  constructor(step: RemoteStep, custody: WalCustody) {
+  constructor(step: RemoteStep, remoteWal: RemoteWal) {
     this.#step = step;
-    this.#custody = custody;
+    this.#remoteWal = remoteWal;
   }
 
   /** Its bucket has answered that the side is not there. */
   get isGone(): boolean {
-    return this.#custody.side.place.kind === "bucket" && this.trouble !== undefined && isSideGone(this.trouble);
+    return this.#remoteWal.side.place.kind === "bucket" && this.trouble !== undefined && isSideGone(this.trouble);
   }
 
   /** Answers the sources that have not been reached before. */
   async reachMore(): Promise<readonly WalSource[]> {
     const step = this.#step;
-    const { walId, side, attempt } = this.#custody;
+    const { walId, side, attempt } = this.#remoteWal;
     const { place, number } = side;
     if (place.kind === "bucket") return this.#once("bucket", () => reachBucket(step, number, place.store));
     const copy = step.order.verdict?.copy;
@@ -57,7 +59,7 @@ export class RemoteSources {
       return await call();
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      const message = `${describeSide(this.#custody.side)} cannot be read: ${error.message}`;
+      const message = `${describeSide(this.#remoteWal.side)} cannot be read: ${error.message}`;
       if (this.trouble === undefined) this.#step.world.logger.warn("takeover.side-unreachable", message, { code: error.code });
       this.trouble = error;
       return undefined;

@@ -11,7 +11,7 @@ import { isRunning } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
-import { isInUse } from "../metadata/takeovers/custody.ts";
+import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { continueWithout, type LostPartition, listPartitions } from "./abandonment.ts";
 import { evacuate } from "./evacuation.ts";
 import { findCluster } from "./existing-cluster.ts";
@@ -109,7 +109,7 @@ async function findLostWals(step: RemainsStep, liveness: Liveness): Promise<Pick
 /** Those with records that may be in no other place, and that of a broker that has not signed off. */
 function listUnreleased(image: ClusterImage, broker: BrokerState): readonly string[] {
   const isNeeded = (walId: string): boolean => {
-    if (isInUse(image.getCustody(walId))) return true;
+    if (isInUse(image.getRemoteWal(walId))) return true;
     if (walId !== broker.walId) return image.hasPartitionsOf(walId);
     return !isEmptyWalNoted(image, broker) && (isRunning(broker) || image.hasPartitionsOf(walId));
   };

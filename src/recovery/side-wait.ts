@@ -12,7 +12,7 @@
  * What a side has more when it returns later is rescued (`controller/gc/rescue.ts`).
  */
 import { isRunning } from "../metadata/broker-status.ts";
-import type { WalCustody } from "../metadata/takeovers/takeover-state.ts";
+import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
 import { toWalPosition, type WalPosition } from "../storage/types.ts";
 import { listWalEnds } from "../storage/wal/sides/wal-ends.ts";
 import { describeSide } from "../storage/wal/sides/wal-side.ts";
@@ -21,7 +21,7 @@ import { isEndKnown, type SourceSurvey, surveySources } from "./side-reading.ts"
 import type { WalSource } from "./wal-sources.ts";
 
 export interface SideWaitStep extends RemoteStep {
-  readonly custody: WalCustody;
+  readonly remoteWal: RemoteWal;
   /** `takeover.side.wait.ms` */
   readonly mostMs: number;
   /** Answers the sources that have not been reached before. */
@@ -36,17 +36,17 @@ const POLL_MS = 500;
 /** Answers the sources that can be read, at least one. Rejects with the Trouble of a source if there is none. */
 export async function awaitOtherSide(reached: readonly WalSource[], step: SideWaitStep): Promise<readonly WalSource[]> {
   if (reached.some(({ notesEnd }) => notesEnd)) return reached;
-  const { world, custody, mostMs } = step;
+  const { world, remoteWal, mostMs } = step;
   const startedMs = world.clock.monotonicMs() - (step.order.verdict?.waitedMs ?? 0);
   const first = await surveySources(reached, getCommitted(step), world);
   const read = [...first.read];
   const listSources = (): readonly WalSource[] => read.map(({ source }) => source);
   const hasDevice = reached.some(({ claim }) => claim.kind === "device");
-  const otherSide = hasDevice ? describeSide(custody.side) : "its broker's device";
+  const otherSide = hasDevice ? describeSide(remoteWal.side) : "its broker's device";
   if (isEndKnown(listSources()) || (await wasAssumed(read, step))) return listSources();
   const isBroken = read.some(({ scan }) => scan.remainsEndLsn > scan.end.lsn);
   const found = isBroken ? "ends with a commit that is torn or damaged" : "may not have the newest records";
-  const message = `the side of WAL ${custody.walId} that is here ${found}; the takeover waits for ${otherSide}`;
+  const message = `the side of WAL ${remoteWal.walId} that is here ${found}; the takeover waits for ${otherSide}`;
   const getWaitMs = (): number => (!isBroken && isOtherSideGivenUp(step, hasDevice) ? Math.min(mostMs, GIVEN_UP_WAIT_MS) : mostMs);
   world.logger.info("takeover.awaits-side", message, { peer: step.broker.nodeId, waitMs: getWaitMs() });
   while (world.clock.monotonicMs() - startedMs < getWaitMs()) {
@@ -58,28 +58,28 @@ export async function awaitOtherSide(reached: readonly WalSource[], step: SideWa
   }
   if (read.length === 0) throw first.failed[0]!.trouble;
   const risk = isBroken ? "its last commit is torn or damaged, and was perhaps acknowledged" : "an old snapshot would lack records";
-  const warning = `WAL ${custody.walId} is recovered without ${otherSide}, and ${risk}; if that side returns with more records, they are rescued`;
-  world.logger.warn("takeover.end-assumed", warning, { peer: step.broker.nodeId, walId: custody.walId });
+  const warning = `WAL ${remoteWal.walId} is recovered without ${otherSide}, and ${risk}; if that side returns with more records, they are rescued`;
+  world.logger.warn("takeover.end-assumed", warning, { peer: step.broker.nodeId, walId: remoteWal.walId });
   return listSources();
 }
 
-function getCommitted({ cluster, custody }: SideWaitStep): WalPosition {
-  return toWalPosition(cluster.image.getWal(custody.walId)!.committed);
+function getCommitted({ cluster, remoteWal }: SideWaitStep): WalPosition {
+  return toWalPosition(cluster.image.getWal(remoteWal.walId)!.committed);
 }
 
-async function wasAssumed(read: readonly SourceSurvey[], { cluster, custody }: SideWaitStep): Promise<boolean> {
-  if (custody.attempt === undefined || read.length === 0) return false;
+async function wasAssumed(read: readonly SourceSurvey[], { cluster, remoteWal }: SideWaitStep): Promise<boolean> {
+  if (remoteWal.attempt === undefined || read.length === 0) return false;
   const endLsn = Math.max(...read.map(({ scan }) => scan.end.lsn));
-  return (await listWalEnds(cluster.clusterStore, custody.walId)).some(({ position }) => position.lsn === endLsn);
+  return (await listWalEnds(cluster.clusterStore, remoteWal.walId)).some(({ position }) => position.lsn === endLsn);
 }
 
 /**
- * A holder that has started again since has uploaded its copy before its registration, or has none. Without the device, only a custodian
- * expects it. Anybody else is the broker itself on another volume, or an operator's command.
+ * A holder that has started again since has uploaded its copy before its registration, or has none. Without the device, only a recovering
+ * broker expects it. Anybody else is the broker itself on another volume, or an operator's command.
  */
-function isOtherSideGivenUp({ cluster: { image }, custody, order }: SideWaitStep, hasDevice: boolean): boolean {
+function isOtherSideGivenUp({ cluster: { image }, remoteWal, order }: SideWaitStep, hasDevice: boolean): boolean {
   if (!hasDevice) return order.verdict === undefined;
-  const { place } = custody.side;
+  const { place } = remoteWal.side;
   const holder = place.kind === "peer" ? image.getBroker(place.nodeId) : undefined;
-  return holder !== undefined && isRunning(holder) && holder.brokerEpoch > custody.listedSlot;
+  return holder !== undefined && isRunning(holder) && holder.brokerEpoch > remoteWal.listedSlot;
 }

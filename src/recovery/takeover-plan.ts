@@ -4,7 +4,7 @@
  * | WAL                | Read from                      | The broker may be fenced because                            |
  * |--------------------|--------------------------------|-------------------------------------------------------------|
  * | device only        | the device                     | the device's lock is free                                   |
- * | with a remote side | every side that can be reached | of a custodian's verdict, a free lock, or an open suspicion |
+ * | with a remote side | every side that can be reached | of a recovering broker's verdict, a free lock, or an open suspicion |
  */
 import { mistake, Trouble } from "../base/trouble.ts";
 import { askListeners } from "../broker/start/peer-check.ts";
@@ -13,8 +13,8 @@ import type { TakeoverClaim } from "../controller/changes.ts";
 import { changedTrouble } from "../controller/registration.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import { allows } from "../metadata/cluster-format.ts";
-import { getPatienceMs, isGivenUp } from "../metadata/takeovers/custody.ts";
-import type { WalCustody } from "../metadata/takeovers/takeover-state.ts";
+import { getPatienceMs, isGivenUp } from "../metadata/takeovers/remote-wals.ts";
+import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
 import { describeSide } from "../storage/wal/sides/wal-side.ts";
 import { RemoteSources, type RemoteStep } from "./remote-sources.ts";
 import { awaitOtherSide } from "./side-wait.ts";
@@ -33,7 +33,7 @@ export interface PlanStep extends RemoteStep {
   readonly ownEpoch: number | undefined;
   /** `takeover.side.wait.ms` */
   readonly sideWaitMs: number;
-  /** Called during a wait for a side, so that a custodian does not take this process for stalled. */
+  /** Called during a wait for a side, so that a recovering broker does not take this process for stalled. */
   readonly onWaiting: () => void;
 }
 
@@ -50,9 +50,9 @@ const POLL_MS = 100;
 /** Rejects with a Trouble: BROKER_LIVES, REGISTRATION_CHANGED when the plan must be made again, or why the WAL cannot be reached. */
 export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const { image, broker, order } = step;
-  const custody = image.getCustody(broker.walId);
+  const remoteWal = image.getRemoteWal(broker.walId);
   const devicePlace = findDevicePlace(step);
-  if (custody === undefined) {
+  if (remoteWal === undefined) {
     if (devicePlace === undefined) throw unreachable(step, image.getMember(broker.nodeId)?.walPlace ?? "place unknown");
     // Before the lock, which would hold up a broker that is just starting.
     if (order.doubtsDevice === true && mayRun(step)) await refuseLiving(step);
@@ -61,21 +61,21 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const device = devicePlace === undefined ? undefined : await tryReachDevice(step, devicePlace);
   if (device === undefined && order.verdict?.needsFreeLock === true)
     throw mistake(BROKER_LIVES, `broker ${broker.nodeId} may be alive: its device cannot be locked here; nothing was changed`);
-  const remote = new RemoteSources(step, custody);
-  const isEmpty = image.getWal(custody.walId)?.walEpoch === 0 || !image.hasPartitionsOf(custody.walId);
+  const remote = new RemoteSources(step, remoteWal);
+  const isEmpty = image.getWal(remoteWal.walId)?.walEpoch === 0 || !image.hasPartitionsOf(remoteWal.walId);
   const reached = isEmpty ? [await reachNothing(step)] : [...(device === undefined ? [] : [device]), ...(await remote.reachMore())];
-  if (reached.length === 0) throw remote.trouble ?? unreachable(step, describeSide(custody.side));
+  if (reached.length === 0) throw remote.trouble ?? unreachable(step, describeSide(remoteWal.side));
   const isRepeat = broker.brokerEpoch === step.ownEpoch;
   let suspicionSlot = isRepeat ? undefined : order.verdict?.suspicionSlot;
   if (order.verdict === undefined && !isRepeat) {
-    await yieldToAttempt(step, custody, device !== undefined);
+    await yieldToAttempt(step, remoteWal, device !== undefined);
     if ((device === undefined || order.doubtsDevice === true) && mayRun(step)) suspicionSlot = await suspectAndWait(step);
   }
   const pause = (forMs: number): Promise<void> => watchLog(step, () => forMs).then(step.onWaiting);
   const mostMs = remote.isGone && device !== undefined ? 0 : step.sideWaitMs;
-  const sources = await awaitOtherSide(reached, { ...step, custody, mostMs, reachMore: () => remote.reachMore(), pause });
+  const sources = await awaitOtherSide(reached, { ...step, remoteWal, mostMs, reachMore: () => remote.reachMore(), pause });
   // The controller refuses the claim of a side if the log lists another one by then.
-  return { sources, claim: { source: sources.at(-1)!.claim, suspicionSlot, custodian: order.verdict?.custodian } };
+  return { sources, claim: { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker } };
 }
 
 function findDevicePlace({ image, broker, order, machineId }: PlanStep): string | undefined {
@@ -83,7 +83,7 @@ function findDevicePlace({ image, broker, order, machineId }: PlanStep): string 
   return order.devicePlace ?? (member !== undefined && isWalReachable(member, machineId) ? member.walPlace : undefined);
 }
 
-/** A custodian may take over a process that holds its lock, such as a stopped one. */
+/** A recovering broker may take over a process that holds its lock, such as a stopped one. */
 async function tryReachDevice(step: PlanStep, place: string): Promise<WalSource | undefined> {
   try {
     return await reachDevice(step, place);
@@ -99,9 +99,9 @@ function mayRun({ world, image, broker }: PlanStep): boolean {
 }
 
 /** An attempt that is under way comes first. */
-async function yieldToAttempt(step: PlanStep, { attempt }: WalCustody, hasDevice: boolean): Promise<void> {
-  // An attempt without a custodian was that of an earlier start on this device, and would still have its lock.
-  if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.custodian === undefined)) return;
+async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice: boolean): Promise<void> {
+  // An attempt without a recovering broker was that of an earlier start on this device, and would still have its lock.
+  if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.recoveringBroker === undefined)) return;
   const mostMs = hasDevice ? DEVICE_PATIENCE_MS : Number.POSITIVE_INFINITY;
   const getBroker = (nodeId: number) => step.cluster.image.getBroker(nodeId);
   await watchLog(step, () => Math.min(mostMs, getPatienceMs(attempt, getBroker)));

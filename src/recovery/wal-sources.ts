@@ -1,6 +1,6 @@
 /**
- * The places from which an evacuation can read a WAL: its device, its side in a bucket, the copy that the custodian holds, or a copy
- * that a holder has uploaded. A source is reached before anybody is fenced, and sealed after the fence is in the log.
+ * The places from which an evacuation can read a WAL: its device, its side in a bucket, the copy that the recovering broker holds, or a
+ * copy that a holder has uploaded. A source is reached before anybody is fenced, and sealed after the fence is in the log.
  * Every kind then looks like a device.
  *
  * A place without the WAL's header is unreachable, never empty. A WAL needs no place only if the log never saw it

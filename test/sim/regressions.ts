@@ -220,7 +220,7 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
   {
     seed: 4_000,
     scenario: "machines-aimed-mirror-second",
-    bug: "A custodian kept failing on a damaged side. The restarted broker had the intact device, and waited for its turn for ever",
+    bug: "A recovering broker kept failing on a damaged side. The restarted broker had the intact device, and waited for its turn for ever",
     fix: "The process that has the device waits at most 10 s for another attempt (`src/recovery/takeover-plan.ts`)",
   },
 ];

@@ -14,7 +14,7 @@ import { ImageDraft } from "../../metadata/image-draft.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import { isRegistryTopic, REGISTRY_NOTES } from "../../metadata/registry-notes.ts";
 import { EMPTY_WAL_NOTES } from "../../metadata/tables/broker-notes.ts";
-import { isInUse } from "../../metadata/takeovers/custody.ts";
+import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 
 export interface NewCluster {
   readonly clusterId: string;
@@ -108,7 +108,7 @@ function replaceBrokers(editor: RecordEditor, nodeId: number, clusterId: string)
   }
   if (!allows(draft, "sides")) return;
   for (const wal of formerWals) {
-    if (isInUse(draft.takeovers.custodies.get(wal.walId))) editor.add({ type: "wal-retired", walId: wal.walId });
+    if (isInUse(draft.takeovers.remoteWals.get(wal.walId))) editor.add({ type: "wal-retired", walId: wal.walId });
     forgetWal(editor, wal.walId);
   }
 }

@@ -43,7 +43,7 @@ export class RebootedWals {
     const { image } = this.#metadata;
     const [broker, own] = [image.getBroker(nodeId), image.getMember(this.#config.nodeId)];
     if (broker === undefined || own === undefined || !isRebootOf(image, member.machineId, own.machineId)) return;
-    if (image.getCustody(broker.walId) !== undefined || isEmptyWalNoted(image, broker)) return;
+    if (image.getRemoteWal(broker.walId) !== undefined || isEmptyWalNoted(image, broker)) return;
     const search = this.#searches.get(member) ?? { nextMs: 0, place: undefined };
     if (clock.monotonicMs() < search.nextMs) return;
     this.#searches.set(member, search);

@@ -19,7 +19,7 @@ import { isRunning } from "../../metadata/broker-status.ts";
 import { allows, FORMAT_LEVELS, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { isEmptyWalNoted } from "../../metadata/tables/broker-notes.ts";
-import { isInUse, listHeldBy } from "../../metadata/takeovers/custody.ts";
+import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { formatWal } from "../../storage/wal/open-wal.ts";
 import { eraseCopies, listRegions, readCopyHeader } from "../../storage/wal/regions/regions.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
@@ -99,7 +99,7 @@ export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock
 function mustEvacuateFirst({ config, world, cluster, header }: RenewalStep): boolean {
   const { image, previous } = cluster;
   if (previous === undefined || !holdsRecords(image, previous.walId)) return false;
-  if (image.getCustody(previous.walId) !== undefined) return true;
+  if (image.getRemoteWal(previous.walId) !== undefined) return true;
   if (config.walRemote === undefined) return false;
   const member = image.getMember(previous.nodeId);
   return previous.walId === header.walId || (member !== undefined && isWalReachable(member, world.describeProcess(config).machineId));
@@ -131,7 +131,7 @@ async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<
     if (exitCode === 0 || previous === undefined) continue;
     if (exitCode === WAL_IN_USE_EXIT_CODE && !isOnDevice && isRunning(previous)) throw alive(nodeId);
     // The partitions of a device-only WAL elsewhere wait for it, as after any change of the device.
-    if (!isOnDevice && image.getCustody(previous.walId) === undefined) break;
+    if (!isOnDevice && image.getRemoteWal(previous.walId) === undefined) break;
     await world.clock.sleep(longestPauseMs(BACKOFF, failures));
   }
   return cluster;
@@ -158,12 +158,12 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
 }
 
 export function isDeviceNeeded(image: ClusterImage, { walId, claimedBy }: WalHeader): boolean {
-  return claimedBy !== undefined && (holdsRecords(image, walId) || listHeldBy(image.custodies(), claimedBy.nodeId).length > 0);
+  return claimedBy !== undefined && (holdsRecords(image, walId) || listHeldBy(image.remoteWals(), claimedBy.nodeId).length > 0);
 }
 
 function holdsRecords(image: ClusterImage, walId: string): boolean {
-  const custody = image.getCustody(walId);
-  if (custody !== undefined) return isInUse(custody);
+  const remoteWal = image.getRemoteWal(walId);
+  if (remoteWal !== undefined) return isInUse(remoteWal);
   const broker = image.brokers().find((each) => each.walId === walId);
   return image.hasPartitionsOf(walId) && (broker === undefined || !isEmptyWalNoted(image, broker));
 }

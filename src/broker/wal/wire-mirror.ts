@@ -8,7 +8,7 @@ import { SideKeeper } from "../../cluster/sides/side-keeper.ts";
 import type { SidePreference } from "../../cluster/sides/side-preference.ts";
 import { changesSides, isMirror } from "../../config/wal-kinds.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
-import { isInUse } from "../../metadata/takeovers/custody.ts";
+import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import { declareExpressMetrics } from "../../storage/wal/sides/side-metrics.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { RegisteredParts } from "../parts.ts";
@@ -42,7 +42,7 @@ export function wireMirror(inputs: MirrorInputs): Service | undefined {
     makeSide: (listing) => (listing.place.kind === "peer" ? peerSides.open(listing) : buckets.makeSide(listing)),
     setSide: (listing) => metadata.setSide(listing),
     isYielding: inputs.isYielding,
-    isRetired: () => !isInUse(metadata.image.getCustody(walId)),
+    isRetired: () => !isInUse(metadata.image.getRemoteWal(walId)),
   });
   return {
     getWarnings: () => (keeper.warning === undefined ? [] : [keeper.warning]),

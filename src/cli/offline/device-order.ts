@@ -9,7 +9,7 @@ import type { Config } from "../../config/config.ts";
 import { parseWal } from "../../config/places.ts";
 import { isWalReachable } from "../../config/wal-kinds.ts";
 import type { EvacuationOrder } from "../../machine/evacuation-order.ts";
-import { listHeldBy } from "../../metadata/takeovers/custody.ts";
+import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { saveRemains } from "../../recovery/evacuation.ts";
 import { findCluster } from "../../recovery/existing-cluster.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
@@ -47,7 +47,7 @@ export async function readDeviceOrder(text: string, world: World): Promise<Evacu
       throw mistake("wal-foreign", `${path} belongs to cluster ${claimedBy.clusterId}, not to ${image.clusterId}`, "check object.store");
     if (previous?.walId === walId) return { nodeId: claimedBy.nodeId, devicePlace, doubtsDevice: true, mayLeaveUnassigned: true };
     const message = `${path} holds the WAL ${walId}, which broker ${claimedBy.nodeId} does not use any more`;
-    const isNeeded = image.hasPartitionsOf(walId) || listHeldBy(image.custodies(), claimedBy.nodeId).length > 0;
+    const isNeeded = image.hasPartitionsOf(walId) || listHeldBy(image.remoteWals(), claimedBy.nodeId).length > 0;
     if (isNeeded) throw mistake("wal-replaced", message, "start that broker with this volume");
     // An operator deletes the volume after this answer.
     const isRescued = hasRemoteSide(read.header) && (await saveRemains(devicePlace, cluster, world));

@@ -3,7 +3,7 @@ import { isRunning } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { CopyHeader } from "../../storage/wal/regions/regions.ts";
 
-export type CopyImage = Pick<ClusterImage, "clusterId" | "getCustody" | "getBroker" | "custodies">;
+export type CopyImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "getBroker" | "remoteWals">;
 
 export type CopyStanding =
   /** `isOwnerFenced`: the owner's epoch has ended, and the copy waits for its evacuation. */
@@ -18,14 +18,14 @@ export type CopyStanding =
  * the copy is of another cluster.
  */
 export function judgeCopy(image: CopyImage, { walId, claimedBy, side }: CopyHeader): CopyStanding {
-  const custody = claimedBy?.clusterId === image.clusterId ? image.getCustody(walId) : undefined;
-  if (claimedBy === undefined || custody === undefined) return obsolete("the metadata log does not have its WAL", true);
-  if (custody.retiredSlot !== undefined) return obsolete("its WAL is retired", true);
-  if (custody.side.number > side.number) return obsolete(`the metadata log lists side ${custody.side.number}`);
+  const remoteWal = claimedBy?.clusterId === image.clusterId ? image.getRemoteWal(walId) : undefined;
+  if (claimedBy === undefined || remoteWal === undefined) return obsolete("the metadata log does not have its WAL", true);
+  if (remoteWal.retiredSlot !== undefined) return obsolete("its WAL is retired", true);
+  if (remoteWal.side.number > side.number) return obsolete(`the metadata log lists side ${remoteWal.side.number}`);
   // Only one registration with listeners ever names a WAL with a remote side.
   const owner = image.getBroker(claimedBy.nodeId);
   const isOwnerFenced = owner?.walId !== walId || !isRunning(owner);
-  if (custody.side.number === side.number) return { kind: "listed", isOwnerFenced };
+  if (remoteWal.side.number === side.number) return { kind: "listed", isOwnerFenced };
   return isOwnerFenced ? obsolete("its owner's epoch has ended before it was listed") : { kind: "unlisted" };
 }
 

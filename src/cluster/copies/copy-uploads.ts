@@ -4,7 +4,7 @@
  * changes sides or this broker takes it over within the delay.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
-import { isGivenUp } from "../../metadata/takeovers/custody.ts";
+import { isGivenUp } from "../../metadata/takeovers/remote-wals.ts";
 import { EndlessRetry } from "../../objectstore/endless-retry.ts";
 import { readCopyHeader } from "../../storage/wal/regions/regions.ts";
 import type { UploadTools } from "../../storage/wal/sides/uploaded-copy.ts";
@@ -74,9 +74,9 @@ export class CopyUploads {
   /** Only a first attempt is trusted to end soon. */
   #isTakenOverHere({ header }: HeldCopy): boolean {
     const { metadata, nodeId } = this.#options;
-    const attempt = metadata.image.getCustody(header.walId)?.attempt;
+    const attempt = metadata.image.getRemoteWal(header.walId)?.attempt;
     const owner = metadata.image.getBroker(header.claimedBy?.nodeId ?? -1);
-    return attempt?.count === 1 && attempt.custodian?.nodeId === nodeId && !isGivenUp(attempt, owner);
+    return attempt?.count === 1 && attempt.recoveringBroker?.nodeId === nodeId && !isGivenUp(attempt, owner);
   }
 
   #upload(copy: HeldCopy): Promise<void> {

@@ -12,7 +12,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { SealedCopy } from "../../machine/evacuation-order.ts";
-import { listHeldBy } from "../../metadata/takeovers/custody.ts";
+import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { COPY_MEMORY_BYTES } from "../../storage/wal/regions/copy-writer.ts";
 import { type CopyHeader, getCopyBytes, isCopyHeader, type Region, readCopyHeader } from "../../storage/wal/regions/regions.ts";
 import { SIDE_SEALED } from "../../storage/wal/sides/wal-side.ts";
@@ -91,7 +91,7 @@ export class RegionHolder implements CopyHolder {
       if (judgeCopy(metadata.image, header).kind === "obsolete") continue;
       logger.info("wal.copy-found", "the device has a copy of another broker's WAL, which takes no more writes", place.copy.logFields);
     }
-    for (const { walId, side } of listHeldBy(metadata.image.custodies(), nodeId)) {
+    for (const { walId, side } of listHeldBy(metadata.image.remoteWals(), nodeId)) {
       if (this.#findPlace(walId, side.number) !== undefined) continue;
       const message = "the metadata log lists a copy on this broker, and the device does not have it; that WAL is only on its own device";
       logger.error("wal.copy-missing", message, { walId, side: side.number });
@@ -112,7 +112,7 @@ export class RegionHolder implements CopyHolder {
 
   async sealCopy(walId: string): Promise<SealedCopy | undefined> {
     const { metadata, devicePlace } = this.#options;
-    const sideNumber = metadata.image.getCustody(walId)?.side.number ?? 0;
+    const sideNumber = metadata.image.getRemoteWal(walId)?.side.number ?? 0;
     const place = this.#findPlace(walId, sideNumber);
     const copy = place?.copy;
     await copy?.close(COPY_FAILURES.closed, "the holder has sealed it for a takeover");
@@ -239,7 +239,7 @@ export class RegionHolder implements CopyHolder {
   #wakeIfReleased(): void {
     const { metadata, nodeId } = this.#options;
     if (this.#releaseWaiters.size === 0) return;
-    if (this.#inRescue.size > 0 || this.copies.some(({ isOpen }) => isOpen) || listHeldBy(metadata.image.custodies(), nodeId).length > 0)
+    if (this.#inRescue.size > 0 || this.copies.some(({ isOpen }) => isOpen) || listHeldBy(metadata.image.remoteWals(), nodeId).length > 0)
       return;
     for (const done of [...this.#releaseWaiters]) done();
   }

@@ -8,7 +8,7 @@ import { StreamSide, type StreamSideOptions } from "./stream-side.ts";
 
 export interface StreamSidesOptions extends Pick<StreamSideOptions, "peers" | "bandwidth" | "clock" | "crc32c" | "logger"> {
   readonly walId: string;
-  readonly metadata: { readonly image: Pick<ClusterImage, "getCustody"> };
+  readonly metadata: { readonly image: Pick<ClusterImage, "getRemoteWal"> };
 }
 
 /** For how long the stream that brings a discard stays open. Closing it at once could lose the frame. */
@@ -42,7 +42,7 @@ export class StreamSides implements PeerSides {
 
   #getListedNumber(): number {
     const { metadata, walId } = this.#options;
-    return metadata.image.getCustody(walId)?.side.number ?? 0;
+    return metadata.image.getRemoteWal(walId)?.side.number ?? 0;
   }
 
   /** A holder frees a side by itself when the log lists a higher one. */

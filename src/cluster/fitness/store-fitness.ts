@@ -17,7 +17,7 @@ import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { changeQuarantine, type Quarantine, readQuarantine } from "../../metadata/balance/quarantines.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
-import { isInUse } from "../../metadata/takeovers/custody.ts";
+import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
@@ -61,7 +61,7 @@ export class StoreFitness {
   /** When the WAL last stopped being full. That also happens when the clients that wait give up. */
   #fullMs = Number.NEGATIVE_INFINITY;
   #wasYielding = false;
-  #wasCustodian = false;
+  #wasRecoveringBroker = false;
 
   constructor(options: StoreFitnessOptions) {
     const { stalls, probe, wal, clock } = options;
@@ -107,7 +107,7 @@ export class StoreFitness {
     return ableId !== undefined && isMarked && this.#shouldYield && (side?.kind !== "peer" || side.nodeId === ableId);
   }
 
-  /** Its evacuator would only fence a broker, and keep better custodians waiting. */
+  /** Its evacuator would only fence a broker, and keep better recovering brokers waiting. */
   get cannotEvacuate(): boolean {
     return this.#writes.isMarked && this.#cannotStoreRecords;
   }
@@ -157,7 +157,7 @@ export class StoreFitness {
 
   get #side(): SidePlace | undefined {
     const { metadata, wal } = this.#options;
-    return metadata.image.getCustody(wal.walId)?.side.place;
+    return metadata.image.getRemoteWal(wal.walId)?.side.place;
   }
 
   get #quarantine(): Quarantine | undefined {
@@ -201,10 +201,12 @@ export class StoreFitness {
 
   async #stepWrites(): Promise<void> {
     const { metadata, logger, nodeId } = this.#options;
-    const isCustodian = [...metadata.image.custodies()].some((each) => isInUse(each) && each.attempt?.custodian?.nodeId === nodeId);
+    const isRecoveringBroker = [...metadata.image.remoteWals()].some(
+      (each) => isInUse(each) && each.attempt?.recoveringBroker?.nodeId === nodeId,
+    );
     // Its evacuator is slow, and has the same access to the bucket.
-    if (isCustodian && this.#wasCustodian) this.#writes.probeSoon();
-    this.#wasCustodian = isCustodian;
+    if (isRecoveringBroker && this.#wasRecoveringBroker) this.#writes.probeSoon();
+    this.#wasRecoveringBroker = isRecoveringBroker;
     await this.#writes.step();
     if (this.isYielding && !this.#wasYielding)
       logger.warn("broker.yields", "this broker lets itself be taken over by one that can write; no acknowledged record is lost");

@@ -7,7 +7,7 @@ import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isLeaving } from "../../metadata/balance/marks.ts";
-import { listHeldBy } from "../../metadata/takeovers/custody.ts";
+import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { BATCH_PARTITIONS, type HandOver } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
@@ -127,5 +127,5 @@ export async function releaseCopies({ metadata, holder, nodeId, clock }: Release
   const timeout = new CallTimeout(clock, withinMs, undefined);
   await holder.releaseHolder(timeout.signal);
   timeout.dispose();
-  return listHeldBy(metadata.image.custodies(), nodeId).length === 0;
+  return listHeldBy(metadata.image.remoteWals(), nodeId).length === 0;
 }

@@ -9,7 +9,7 @@ import { hasMark } from "../../metadata/balance/marks.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { isInUse, listHeldBy } from "../../metadata/takeovers/custody.ts";
+import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { isAnswering, type PeerNetwork, SILENCE_MS } from "../../peer/peer-network.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 import { REGION_COUNT } from "../../storage/wal/wal-format.ts";
@@ -56,7 +56,7 @@ export class PeerPreference implements SidePreference {
     if (elsewhere.length === 0) return "no broker serves on another machine and with another broker.rack";
     const ranked = elsewhere
       .filter((broker) => this.#isAvailable(broker))
-      .map((broker) => ({ broker, copyCount: listHeldBy(image.custodies(), broker.nodeId).length }))
+      .map((broker) => ({ broker, copyCount: listHeldBy(image.remoteWals(), broker.nodeId).length }))
       .filter(({ copyCount }) => copyCount < REGION_COUNT - 1)
       .sort(
         (left, right) =>
@@ -97,7 +97,7 @@ export class PeerPreference implements SidePreference {
   /** Only a sender notices a full network. So a holder whose network is full of copies does not say so, but their owners do. */
   #mayBeCongested(holderId: number): boolean {
     const { metadata, peers } = this.#options;
-    const held = new Set(listHeldBy(metadata.image.custodies(), holderId).map(({ walId }) => walId));
+    const held = new Set(listHeldBy(metadata.image.remoteWals(), holderId).map(({ walId }) => walId));
     const senders = metadata.image.brokers().filter(({ nodeId, walId }) => nodeId === holderId || held.has(walId));
     return peers.isNetworkBusy() || senders.some(({ nodeId }) => peers.getState(nodeId)?.isBusy === true);
   }
@@ -107,7 +107,7 @@ export class PeerPreference implements SidePreference {
     const avoidance = this.#avoided.get(nodeId);
     if (avoidance?.brokerEpoch === brokerEpoch && clock.monotonicMs() < avoidance.untilMs) return false;
     // A device-only WAL has no regions.
-    if (!isInUse(metadata.image.getCustody(walId)) || metadata.image.getSuspicion(nodeId) !== undefined) return false;
+    if (!isInUse(metadata.image.getRemoteWal(walId)) || metadata.image.getSuspicion(nodeId) !== undefined) return false;
     if (hasMark(metadata.image, { nodeId, brokerEpoch }, "unwritable")) return false;
     const state = peers.getState(nodeId);
     return state?.isConnected === true && state.isDraining !== true && state.silentMs < CANDIDATE_SILENCE_MS;

@@ -10,15 +10,15 @@
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import type { CustodianVerdict } from "../../machine/evacuation-order.ts";
+import type { RecoveringBrokerVerdict } from "../../machine/evacuation-order.ts";
 import type { Fencer } from "../../machine/fencer.ts";
 import { isRunning, isServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { MemberInfo } from "../../metadata/record-parts.ts";
 import { isEmptyWalNoted } from "../../metadata/tables/broker-notes.ts";
-import { getPatienceMs, isGivenUp, isInUse } from "../../metadata/takeovers/custody.ts";
-import type { TakeoverAttempt, WalCustody } from "../../metadata/takeovers/takeover-state.ts";
+import { getPatienceMs, isGivenUp, isInUse } from "../../metadata/takeovers/remote-wals.ts";
+import type { RemoteWal, TakeoverAttempt } from "../../metadata/takeovers/takeover-state.ts";
 import { countReached, isHeard, isMajority, type PeerReport } from "./failure-detector.ts";
 import { LONG_WAIT_MS, type Suspicions } from "./suspicions.ts";
 import type { UploadWatch } from "./upload-watch.ts";
@@ -39,14 +39,14 @@ export type SideReason = "suspicion" | "signed-off" | "process-gone" | "lock" | 
 /** `waitMs` counts from the first check that finds the duty. */
 export type Duty =
   | { readonly kind: "device"; readonly waitMs: number; readonly member: MemberInfo }
-  | { readonly kind: "side"; readonly waitMs: number; readonly reason: SideReason; readonly verdict: CustodianVerdict }
+  | { readonly kind: "side"; readonly waitMs: number; readonly reason: SideReason; readonly verdict: RecoveringBrokerVerdict }
   | { readonly kind: "adopt"; readonly waitMs: number };
 
 export const FAILURE_PAUSE = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
 
 const DEVICE_RANK_MS = 1_000;
 const SIDE_RANK_MS = 500;
-/** The custodian whose attempt has failed lets two others come first. */
+/** The recovering broker whose attempt has failed lets two others come first. */
 const FAILED_RANK = 2;
 /** Others leave an uploaded copy to its holder for 10 s, if that answers. */
 const BEHIND_HOLDER_RANK = 20;
@@ -82,18 +82,18 @@ export class Duties {
   }
 
   find(report: PeerReport): Duty | undefined {
-    const custody = this.#options.metadata.image.getCustody(report.broker.walId);
-    if (isInUse(custody)) return this.#findSideDuty(report, custody);
-    if (custody !== undefined) return this.#findAdoption(report.broker, 0);
+    const remoteWal = this.#options.metadata.image.getRemoteWal(report.broker.walId);
+    if (isInUse(remoteWal)) return this.#findSideDuty(report, remoteWal);
+    if (remoteWal !== undefined) return this.#findAdoption(report.broker, 0);
     return this.#findDeviceDuty(report);
   }
 
-  /** Whether this broker is the first custodian of a suspect whose time is nearly up. */
+  /** Whether this broker is the first recovering broker of a suspect whose time is nearly up. */
   isImminent(report: PeerReport): boolean {
     const { metadata, suspicions } = this.#options;
-    const custody = metadata.image.getCustody(report.broker.walId);
+    const remoteWal = metadata.image.getRemoteWal(report.broker.walId);
     const open = suspicions.findOpen(report);
-    return open !== undefined && open.leftMs <= PREPARE_MS && isInUse(custody) && this.#findSideRank(report.broker, custody) === 0;
+    return open !== undefined && open.leftMs <= PREPARE_MS && isInUse(remoteWal) && this.#findSideRank(report.broker, remoteWal) === 0;
   }
 
   #findDeviceDuty(report: PeerReport): Duty | undefined {
@@ -132,21 +132,21 @@ export class Duties {
     return { kind: "adopt", waitMs: graceMs + turnMs };
   }
 
-  #findSideDuty(report: PeerReport, custody: WalCustody): Duty | undefined {
+  #findSideDuty(report: PeerReport, remoteWal: RemoteWal): Duty | undefined {
     const { metadata, witness, nodeId } = this.#options;
-    // A custodian that is suspected may be the one that is cut off.
+    // A recovering broker that is suspected may be the one that is cut off.
     if (!witness.isOnTime || metadata.image.getSuspicion(nodeId) !== undefined) return undefined;
-    const cause = this.#findCause(report, custody);
-    const rank = cause && this.#findSideRank(report.broker, custody);
+    const cause = this.#findCause(report, remoteWal);
+    const rank = cause && this.#findSideRank(report.broker, remoteWal);
     if (cause === undefined || rank === undefined) return undefined;
     const { reason, ...proof } = cause;
-    const verdict = { custodian: { nodeId, brokerEpoch: metadata.brokerEpoch }, brokerEpoch: report.broker.brokerEpoch, ...proof };
+    const verdict = { recoveringBroker: { nodeId, brokerEpoch: metadata.brokerEpoch }, brokerEpoch: report.broker.brokerEpoch, ...proof };
     // Only the brokers of its machine know these reasons, so they do not wait for the others.
     const turn = reason === "process-gone" || reason === "lock" ? Math.min(rank, this.#getHashRank(report.broker, true)) : rank;
     return { kind: "side", reason, verdict, waitMs: turn * SIDE_RANK_MS };
   }
 
-  #findCause(report: PeerReport, { attempt }: WalCustody) {
+  #findCause(report: PeerReport, { attempt }: RemoteWal) {
     const { metadata, fencer, suspicions } = this.#options;
     const { broker, contact } = report;
     if (attempt !== undefined) return this.#hasStalled(broker, attempt) ? ({ reason: "stalled-attempt" } as const) : undefined;
@@ -165,23 +165,23 @@ export class Duties {
     const { metadata, witness } = this.#options;
     const patienceMs = getPatienceMs(attempt, (id) => metadata.image.getBroker(id));
     // A starting broker pauses by itself between its attempts, and must not keep the turn.
-    const pauseMs = attempt.custodian === undefined ? 0 : Math.min(patienceMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
+    const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(patienceMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
     const hasFailed = this.#isOwn(attempt) || isGivenUp(attempt, broker);
     return witness.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? witness.nowMs) >= (hasFailed ? pauseMs : patienceMs);
   }
 
-  #isOwn({ custodian }: TakeoverAttempt): boolean {
-    return custodian?.brokerEpoch === this.#options.metadata.brokerEpoch && custodian.nodeId === this.#options.nodeId;
+  #isOwn({ recoveringBroker }: TakeoverAttempt): boolean {
+    return recoveringBroker?.brokerEpoch === this.#options.metadata.brokerEpoch && recoveringBroker.nodeId === this.#options.nodeId;
   }
 
   /** Undefined: this broker cannot read the WAL, or its holder can. */
-  #findSideRank(broker: BrokerState, custody: WalCustody): number | undefined {
+  #findSideRank(broker: BrokerState, remoteWal: RemoteWal): number | undefined {
     const { metadata, fencer, uploads, nodeId } = this.#options;
-    const { side, attempt } = custody;
+    const { side, attempt } = remoteWal;
     const { place } = side;
     const hasFailed = attempt !== undefined && isGivenUp(attempt, broker);
     const isHolder = place.kind === "peer" && place.nodeId === nodeId;
-    const isInBucket = (): boolean => place.kind === "bucket" || uploads.isUploaded(custody);
+    const isInBucket = (): boolean => place.kind === "bucket" || uploads.isUploaded(remoteWal);
     if (hasFailed && isInBucket()) return this.#getNextRank(broker, attempt);
     if (place.kind === "bucket") return this.#getHashRank(broker);
     if (isHolder) return 0;
@@ -193,9 +193,9 @@ export class Duties {
     return member !== undefined && fencer.canReach(member) ? this.#getHashRank(broker, true) : undefined;
   }
 
-  /** After a failed attempt, whose cause may lie in its custodian. The order differs from attempt to attempt. */
+  /** After a failed attempt, whose cause may lie in its recovering broker. The order differs from attempt to attempt. */
   #getNextRank({ nodeId: failedId }: BrokerState, attempt: TakeoverAttempt): number {
-    const others = this.#listCandidates(failedId).filter((id) => id !== attempt.custodian?.nodeId);
+    const others = this.#listCandidates(failedId).filter((id) => id !== attempt.recoveringBroker?.nodeId);
     if (this.#isOwn(attempt)) return Math.min(FAILED_RANK, others.length);
     const seed = failedId + attempt.count;
     return others.filter((id) => hashPair(seed, id) < hashPair(seed, this.#options.nodeId)).length;

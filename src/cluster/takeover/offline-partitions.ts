@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState, WalState } from "../../metadata/entities.ts";
-import { isInUse } from "../../metadata/takeovers/custody.ts";
+import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import { describeSide } from "../../storage/wal/sides/wal-side.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { isHeard, type PeerReport } from "./failure-detector.ts";
@@ -86,26 +86,26 @@ export class OfflinePartitions {
   #explain(broker: BrokerState): { readonly reason: string; readonly remedy: string } {
     const { image } = this.#options.metadata;
     const { nodeId, walId } = broker;
-    const custody = image.getCustody(walId);
+    const remoteWal = image.getRemoteWal(walId);
     const state = isRunning(broker) ? "it does not answer" : "it has stopped";
     const byDevice = "attach its volume to another machine and run `weir wal evacuate --device PATH` there";
     const abandon = `\`weir wal abandon ${walId}\` gives up the records that were not uploaded`;
-    if (custody === undefined) {
+    if (remoteWal === undefined) {
       const place = image.getMember(nodeId)?.walPlace || "place unknown";
       return {
         reason: `${state}, and only its device (${place}) has their newest records`,
         remedy: `start that broker again, or ${byDevice}; if the volume is lost, ${abandon}`,
       };
     }
-    const holder = custody.side.place.kind === "peer" ? image.getBroker(custody.side.place.nodeId) : undefined;
-    if (isInUse(custody) && custody.side.place.kind === "peer" && (holder === undefined || !this.#isUp(holder))) {
+    const holder = remoteWal.side.place.kind === "peer" ? image.getBroker(remoteWal.side.place.nodeId) : undefined;
+    if (isInUse(remoteWal) && remoteWal.side.place.kind === "peer" && (holder === undefined || !this.#isUp(holder))) {
       return {
-        reason: `${state}, and broker ${custody.side.place.nodeId}, which holds the copy of its WAL, is down too`,
+        reason: `${state}, and broker ${remoteWal.side.place.nodeId}, which holds the copy of its WAL, is down too`,
         remedy: `start either broker again with its volume, or ${byDevice}; if both volumes are lost, ${abandon}`,
       };
     }
     return {
-      reason: `${state}, and its takeover from ${describeSide(custody.side)} has not ended after ${custody.attempt?.count ?? 0} attempts`,
+      reason: `${state}, and its takeover from ${describeSide(remoteWal.side)} has not ended after ${remoteWal.attempt?.count ?? 0} attempts`,
       remedy: "look for takeover.failed in the logs of all brokers; the takeover is repeated until it succeeds",
     };
   }

@@ -165,7 +165,7 @@ export class Suspicions {
     const { nodeId, brokerEpoch, senderNodeId } = suspicion;
     this.#watched.delete(nodeId);
     const heardSlot = this.#reports.find(({ broker }) => broker.nodeId === nodeId)?.heardSlot;
-    if (metadata.image.getCustody(walId)?.attempt !== undefined && heardSlot !== undefined) this.#cascade.noteTakeover(zone, heardSlot);
+    if (metadata.image.getRemoteWal(walId)?.attempt !== undefined && heardSlot !== undefined) this.#cascade.noteTakeover(zone, heardSlot);
     const broker = metadata.image.getBroker(nodeId);
     if (nodeId === ownId || broker?.brokerEpoch !== brokerEpoch || broker.isFenced) return;
     this.#noteSpoken(nodeId);
@@ -178,7 +178,7 @@ export class Suspicions {
     const watched = this.#watched.get(own.nodeId);
     if (watched === undefined || this.#sending.has(own.nodeId)) return;
     // Nobody on another machine can take over a device-only WAL, so its broker always answers.
-    const hasRemoteSide = metadata.image.getCustody(own.walId) !== undefined;
+    const hasRemoteSide = metadata.image.getRemoteWal(own.walId) !== undefined;
     // The controller would write the answer of a broker that cannot reach the bucket itself.
     if (hasRemoteSide && witness.isCutOff) return;
     if (this.#options.isYielding()) return;
@@ -207,7 +207,7 @@ export class Suspicions {
   #findGraceMs({ broker, contact }: PeerReport): number | undefined {
     const { metadata, fencer, witness } = this.#options;
     if (contact === "answering" || contact === "none") return undefined;
-    const hasRemoteSide = metadata.image.getCustody(broker.walId) !== undefined;
+    const hasRemoteSide = metadata.image.getRemoteWal(broker.walId) !== undefined;
     // Without a remote side it serves on until its WAL is full.
     if (contact === "cut-off") return hasRemoteSide && witness.sinceOutageMs >= AFTER_OUTAGE_MS ? 0 : undefined;
     const member = metadata.image.getMember(broker.nodeId);

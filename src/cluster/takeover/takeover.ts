@@ -19,7 +19,7 @@ import { type EvacuationNews, type Evacuators, WAL_IN_USE_EXIT_CODE } from "../.
 import type { Fencer } from "../../machine/fencer.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { MemberInfo } from "../../metadata/record-parts.ts";
-import { getFullPatienceMs } from "../../metadata/takeovers/custody.ts";
+import { getFullPatienceMs } from "../../metadata/takeovers/remote-wals.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
@@ -170,7 +170,7 @@ export class Takeover {
     for (const report of reports) {
       const { nodeId, walId } = report.broker;
       const isLate = report.contact === "none" ? image.hasPartitionsOf(walId) : report.silentMs >= LATE_MS;
-      if (isLate && image.getCustody(walId) !== undefined) this.#isAlert = true;
+      if (isLate && image.getRemoteWal(walId) !== undefined) this.#isAlert = true;
       // From the first late answer on, so that the fencer's wait is not added to that of the duty.
       fencer.watch(nodeId, isLate ? image.getMember(nodeId) : undefined);
       this.#pursue(report);
@@ -259,12 +259,12 @@ export class Takeover {
     const { nodeId, walId } = open.broker;
     if (reason === "lock") open.hasTriedLock = true;
     else this.#logStart(open, REASONS[reason]);
-    const custody = metadata.image.getCustody(walId);
-    const place = custody?.side.place;
+    const remoteWal = metadata.image.getRemoteWal(walId);
+    const place = remoteWal?.side.place;
     const copy = place?.kind === "peer" && place.nodeId === ownId ? await sealCopy(walId) : undefined;
     if (this.#tasks.isClosed) return;
     // An owner that had run since this broker's start would have left the copy. That start may have waited for it already.
-    const sinceMs = (custody?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
+    const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };
     const outcome = await this.#evacuate(open, { nodeId, verdict: { ...verdict, ...held } });
     if (outcome !== "alive" || reason === "lock") return;
@@ -297,14 +297,14 @@ export class Takeover {
   /** An evacuator that has crashed could not sign off. */
   async #giveUpAttempt({ nodeId, walId }: BrokerState): Promise<void> {
     const { metadata, nodeId: ownId } = this.#options;
-    const attempt = metadata.image.getCustody(walId)?.attempt;
-    const signOff = attempt?.custodian?.nodeId === ownId ? findSignOff(metadata.image, nodeId, attempt.brokerEpoch) : undefined;
+    const attempt = metadata.image.getRemoteWal(walId)?.attempt;
+    const signOff = attempt?.recoveringBroker?.nodeId === ownId ? findSignOff(metadata.image, nodeId, attempt.brokerEpoch) : undefined;
     if (signOff !== undefined) await metadata.relay(signOff);
   }
 
-  /** This broker may be the only custodian, so it has no more patience with its evacuator than another one would have. */
+  /** This broker may be the only recovering broker, so it has no more patience with its evacuator than another one would have. */
   #setWatchdog(open: Case): () => void {
-    const attemptCount = this.#options.metadata.image.getCustody(open.broker.walId)?.attempt?.count ?? 0;
+    const attemptCount = this.#options.metadata.image.getRemoteWal(open.broker.walId)?.attempt?.count ?? 0;
     const patienceMs = getFullPatienceMs(attemptCount + open.failureCount + 1);
     const watchdog = { dueMs: this.#witness.nowMs + patienceMs, abort: new AbortController() };
     open.watchdog = watchdog;

@@ -2,7 +2,7 @@
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
-import type { WalCustody } from "../../metadata/takeovers/takeover-state.ts";
+import type { RemoteWal } from "../../metadata/takeovers/takeover-state.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { listUploadedCopies } from "../../storage/wal/sides/uploaded-copy.ts";
 
@@ -25,14 +25,14 @@ const PAUSE = { firstPauseMs: 2_000, maxPauseMs: 10_000 };
 export class UploadWatch {
   readonly #options: UploadWatchOptions;
   /** The image keeps one such object for as long as it lists that side. */
-  readonly #searches = new WeakMap<WalCustody["side"], Search>();
+  readonly #searches = new WeakMap<RemoteWal["side"], Search>();
 
   constructor(options: UploadWatchOptions) {
     this.#options = options;
   }
 
   /** Answers what the last look has found, and begins the next one when it is due. */
-  isUploaded({ walId, side }: WalCustody): boolean {
+  isUploaded({ walId, side }: RemoteWal): boolean {
     const { clock, onBug } = this.#options;
     const search = this.#searches.get(side) ?? { isFound: false, count: 0, nextMs: clock.monotonicMs() + PAUSE.firstPauseMs };
     this.#searches.set(side, search);

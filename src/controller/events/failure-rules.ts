@@ -29,7 +29,7 @@ export function noteStart(writer: EventWriter, { nodeId, rack }: BrokerRegistrat
 /** A process has registered in the name of a broker that does not run. */
 export function noteTakeoverBegun(writer: EventWriter, { nodeId, rack, witness, takeover }: BrokerRegistration, before: Before): void {
   const { broker, partitions, isWalEmpty } = before;
-  const by = witness?.nodeId ?? takeover?.custodian?.nodeId;
+  const by = witness?.nodeId ?? takeover?.recoveringBroker?.nodeId;
   const open = findOpenFailure(writer, nodeId, broker);
   if (open !== undefined) {
     const isEnded = open.takeover?.tookMs !== undefined;

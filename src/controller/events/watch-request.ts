@@ -153,7 +153,7 @@ function watchSuspicion(writer: EventWriter, nodeId: number): Check {
 function watchSide(writer: EventWriter, { nodeId, walId }: BrokerState): Check {
   const { draft } = writer.editor;
   const isInClusterBucket = (): boolean => {
-    const place = draft.takeovers.custodies.get(walId)?.side.place;
+    const place = draft.takeovers.remoteWals.get(walId)?.side.place;
     return place?.kind === "bucket" && place.store === CLUSTER_STORE;
   };
   return whenChanged(isInClusterBucket, (hasFallen) => {

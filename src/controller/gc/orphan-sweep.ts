@@ -97,7 +97,7 @@ export class OrphanSweep {
   }
 
   get #hasRemoteSides(): boolean {
-    return this.#deps.log.image.parts.takeovers.custodies.size > 0;
+    return this.#deps.log.image.parts.takeovers.remoteWals.size > 0;
   }
 
   #getFirstPauseMs(): number {

@@ -21,7 +21,7 @@ import type { RecoveredEntry } from "../../storage/wal/wal.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 
-export type RescueImage = Pick<ClusterImage, "clusterId" | "getCustody" | "getBroker" | "getTopicOrHidden">;
+export type RescueImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "getBroker" | "getTopicOrHidden">;
 
 export interface RescueOptions extends SurveyTools {
   readonly metrics: Metrics;
@@ -139,8 +139,8 @@ export class Rescue {
 /** False for a WAL that its owner has ended, after it uploaded everything. */
 export function mayHaveMore({ walId, walEpoch, claimedBy }: WalHeader, image: RescueImage): boolean {
   if (walEpoch === 0 || claimedBy?.clusterId !== image.clusterId) return false;
-  const custody = image.getCustody(walId);
-  return custody === undefined || custody.attempt !== undefined || image.getBroker(claimedBy.nodeId)?.walId !== walId;
+  const remoteWal = image.getRemoteWal(walId);
+  return remoteWal === undefined || remoteWal.attempt !== undefined || image.getBroker(claimedBy.nodeId)?.walId !== walId;
 }
 
 function cutFiles(batches: readonly RecoveredEntry[]): readonly (readonly RecoveredEntry[])[] {

@@ -8,7 +8,7 @@
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { ALL_SIDES, getDeadSideLimit, readSweepNote } from "../../metadata/takeovers/sweep-notes.ts";
-import type { WalCustody } from "../../metadata/takeovers/takeover-state.ts";
+import type { RemoteWal } from "../../metadata/takeovers/takeover-state.ts";
 import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
 import { listLeftProbes } from "../../objectstore/probe-store.ts";
 import { withFolder } from "../../objectstore/scoped-store.ts";
@@ -33,7 +33,7 @@ export interface WalSweepDependencies extends OtherBuckets, RescueOptions {
 
 /** What comes next for one WAL. */
 interface Chore extends BucketChore {
-  readonly custody: WalCustody;
+  readonly remoteWal: RemoteWal;
   readonly step: "first" | "second" | "remove";
   readonly belowSide: number;
   dueMs: number;
@@ -63,27 +63,27 @@ export class WalSweep {
 
   #plan(): void {
     const chores = new Map<string, Chore>();
-    for (const custody of this.#deps.log.image.custodies()) {
-      const chore = this.#findChore(custody);
+    for (const remoteWal of this.#deps.log.image.remoteWals()) {
+      const chore = this.#findChore(remoteWal);
       if (chore === undefined) continue;
-      const before = this.#chores.get(custody.walId);
-      chores.set(custody.walId, before?.step === chore.step && before.belowSide === chore.belowSide ? before : chore);
+      const before = this.#chores.get(remoteWal.walId);
+      chores.set(remoteWal.walId, before?.step === chore.step && before.belowSide === chore.belowSide ? before : chore);
     }
     this.#chores = chores;
     this.#passes.reschedule();
   }
 
-  #findChore(custody: WalCustody): Chore | undefined {
+  #findChore(remoteWal: RemoteWal): Chore | undefined {
     const { log, clock, sweepIntervalMs } = this.#deps;
-    const note = readSweepNote(log.image, custody.walId);
-    const belowSide = getDeadSideLimit(custody);
+    const note = readSweepNote(log.image, remoteWal.walId);
+    const belowSide = getDeadSideLimit(remoteWal);
     const after = (step: Chore["step"], pauseMs: number): Chore => {
       const firstAtMs = step === "second" ? note.firstAtMs : undefined;
-      return { custody, step, belowSide, folder: walPrefix(custody.walId), firstAtMs, dueMs: clock.monotonicMs() + pauseMs };
+      return { remoteWal, step, belowSide, folder: walPrefix(remoteWal.walId), firstAtMs, dueMs: clock.monotonicMs() + pauseMs };
     };
     if (note.belowSide < belowSide) return after("first", getFirstSweepPauseMs(sweepIntervalMs));
     if (note.firstAtMs !== undefined) return after("second", getSecondSweepPauseMs(note.firstAtMs, sweepIntervalMs, clock));
-    return isSweptTwice(note) && !isStillNeeded(log.image, log.image.custodies(), custody.walId) ? after("remove", 0) : undefined;
+    return isSweptTwice(note) && !isStillNeeded(log.image, log.image.remoteWals(), remoteWal.walId) ? after("remove", 0) : undefined;
   }
 
   /** A pass that has begun is finished also if another broker becomes the controller, because that may happen every second. */
@@ -92,7 +92,7 @@ export class WalSweep {
     const due = [...this.#chores.values()].filter(({ dueMs }) => dueMs <= clock.monotonicMs());
     const sweeps = due.filter(({ step }) => step !== "remove");
     const failed = new Set<Chore>();
-    const listPlaces = ({ custody }: Chore): readonly string[] => [CLUSTER_STORE, ...custody.stores, ...(this.#deps.sideStores ?? [])];
+    const listPlaces = ({ remoteWal }: Chore): readonly string[] => [CLUSTER_STORE, ...remoteWal.stores, ...(this.#deps.sideStores ?? [])];
     for (const place of new Set(sweeps.flatMap(listPlaces))) {
       const chores = sweeps.filter((chore) => listPlaces(chore).includes(place));
       const done = (await tryPassOver(place, chores, this.#deps)) ?? ((await this.#sweepPlace(place, chores)) ? chores : []);
@@ -101,7 +101,7 @@ export class WalSweep {
     await this.#submit(due.filter((chore) => !failed.has(chore)).flatMap((chore) => this.#report(chore)));
     // A chore that is done has been replaced by the next one.
     for (const chore of due) chore.dueMs = clock.monotonicMs() + Math.min(graceMs, sweepIntervalMs);
-    const removed = due.filter(({ custody }) => log.image.getWal(custody.walId) === undefined);
+    const removed = due.filter(({ remoteWal }) => log.image.getWal(remoteWal.walId) === undefined);
     if (removed.length > 0) await this.#finishRemoval(removed.length);
   }
 
@@ -110,7 +110,7 @@ export class WalSweep {
     const { log, logger, openSideStore } = this.#deps;
     const sweep = async (store: ObjectStore): Promise<DeletionResult> => {
       const retired = chores.filter(({ belowSide }) => belowSide === ALL_SIDES);
-      for (const { custody } of retired) await new Rescue(this.#deps).runInBucket(store, custody.walId, log.image);
+      for (const { remoteWal } of retired) await new Rescue(this.#deps).runInBucket(store, remoteWal.walId, log.image);
       return this.#delete(store, listDeadKeys(store, chores, this.#deps));
     };
     let result: DeletionResult;
@@ -134,7 +134,7 @@ export class WalSweep {
     return result.trouble === undefined;
   }
 
-  #report({ custody: { walId }, step, belowSide }: Chore): readonly Change[] {
+  #report({ remoteWal: { walId }, step, belowSide }: Chore): readonly Change[] {
     const removal: Change = { kind: "remove-wal", walId };
     if (step === "remove") return [removal];
     const firstAtMs = step === "first" ? Math.round(this.#deps.clock.latestWallMs()) : undefined;

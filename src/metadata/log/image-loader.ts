@@ -30,7 +30,7 @@ import {
 import { ClusterImage, emptyParts } from "../image.ts";
 import type { RangeRun, SegmentObject } from "../range-run.ts";
 import { UnknownRecord } from "../records.ts";
-import type { Suspicion, WalCustody } from "../takeovers/takeover-state.ts";
+import type { RemoteWal, Suspicion } from "../takeovers/takeover-state.ts";
 
 interface LoadedTopic {
   readonly view: TopicView;
@@ -62,7 +62,7 @@ export class ImageLoader {
   readonly #features = new Map<string, number>();
   readonly #brokers = new Map<number, BrokerState>();
   readonly #members = new Map<number, MemberState>();
-  readonly #custodies = new Map<string, WalCustody>();
+  readonly #remoteWals = new Map<string, RemoteWal>();
   readonly #suspicions = new Map<number, Suspicion>();
   #removedNodeId = 0;
   readonly #wals = new Map<string, WalState>();
@@ -116,9 +116,9 @@ export class ImageLoader {
         this.#wals.set(wal.walId, wal);
         return;
       }
-      case ENTITY.custody.kind: {
-        const custody = ENTITY.custody.read(reader);
-        this.#custodies.set(custody.walId, custody);
+      case ENTITY.remoteWal.kind: {
+        const remoteWal = ENTITY.remoteWal.read(reader);
+        this.#remoteWals.set(remoteWal.walId, remoteWal);
         return;
       }
       case ENTITY.suspicion.kind: {
@@ -220,7 +220,7 @@ export class ImageLoader {
       features: this.#features,
       brokersById: this.#brokers,
       members: this.#members,
-      takeovers: { custodies: this.#custodies, suspicions: this.#suspicions, removedNodeId: this.#removedNodeId },
+      takeovers: { remoteWals: this.#remoteWals, suspicions: this.#suspicions, removedNodeId: this.#removedNodeId },
       wals: this.#wals,
       configs: this.#configs,
       dotted: indexDottedNames(topicsById.values()),

@@ -116,8 +116,8 @@ function encodeCluster({ parts }: ClusterImage): ByteWriter {
   for (const [, broker] of sortedEntries(parts.brokersById)) writeEntity(writer, ENTITY.broker, broker);
   for (const [, member] of sortedEntries(parts.members)) writeEntity(writer, ENTITY.member, member);
   for (const [, wal] of sortedEntries(parts.wals)) writeEntity(writer, ENTITY.wal, wal);
-  const { custodies, suspicions, removedNodeId } = parts.takeovers;
-  for (const [, custody] of sortedEntries(custodies)) writeEntity(writer, ENTITY.custody, custody);
+  const { remoteWals, suspicions, removedNodeId } = parts.takeovers;
+  for (const [, remoteWal] of sortedEntries(remoteWals)) writeEntity(writer, ENTITY.remoteWal, remoteWal);
   // These node ids are sorted as texts.
   for (const nodeId of [...suspicions.keys()].sort()) writeEntity(writer, ENTITY.suspicion, suspicions.get(nodeId)!);
   if (removedNodeId > 0) writeEntity(writer, ENTITY.removedNodeId, removedNodeId);

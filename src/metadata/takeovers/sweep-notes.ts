@@ -7,7 +7,7 @@
 
 import { OwnResourceType } from "../own-resources.ts";
 import { type ConfigSource, MetadataTable } from "../tables/metadata-table.ts";
-import type { WalCustody } from "./takeover-state.ts";
+import type { RemoteWal } from "./takeover-state.ts";
 
 export interface SweepNote {
   /** The sides with a lower number were swept. */
@@ -22,7 +22,7 @@ export const ALL_SIDES = Number.MAX_SAFE_INTEGER;
 const NOTHING_TO_SWEEP: SweepNote = { belowSide: 1, firstAtMs: undefined };
 
 /** The sides with a lower number are never needed again. A higher number than the listed one may be a side that the owner is filling. */
-export function getDeadSideLimit({ side, retiredSlot }: WalCustody): number {
+export function getDeadSideLimit({ side, retiredSlot }: RemoteWal): number {
   return retiredSlot === undefined ? side.number : ALL_SIDES;
 }
 

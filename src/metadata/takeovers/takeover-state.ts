@@ -32,8 +32,8 @@ const SLOT_OR_NONE: Layout<number | undefined> = {
   read: (r) => r.varint() || undefined,
 };
 
-export const CUSTODIAN = struct({ nodeId: VARINT, brokerEpoch: VARINT });
-export type Custodian = ValueOf<typeof CUSTODIAN>;
+export const RECOVERING_BROKER = struct({ nodeId: VARINT, brokerEpoch: VARINT });
+export type RecoveringBroker = ValueOf<typeof RECOVERING_BROKER>;
 
 const ATTEMPT = struct({
   /** 1 for the first. */
@@ -41,12 +41,12 @@ const ATTEMPT = struct({
   /** The evacuator has registered under it, in the name of the WAL's broker. */
   brokerEpoch: VARINT,
   /** Undefined: a starting broker or a command. */
-  custodian: optional(CUSTODIAN),
+  recoveringBroker: optional(RECOVERING_BROKER),
 });
 export type TakeoverAttempt = ValueOf<typeof ATTEMPT>;
 
 /** Of a WAL that has a remote side. A device-only WAL has none. */
-export const CUSTODY = struct({
+export const REMOTE_WAL = struct({
   walId: STRING,
   /** It has every released commit above the WAL's committed position. */
   side: SIDE,
@@ -58,7 +58,7 @@ export const CUSTODY = struct({
   /** From this slot on all its records are in segment objects, and nobody reads or writes the WAL. */
   retiredSlot: SLOT_OR_NONE,
 });
-export type WalCustody = ValueOf<typeof CUSTODY>;
+export type RemoteWal = ValueOf<typeof REMOTE_WAL>;
 
 export const ACCUSATION = {
   /** The suspect. */
@@ -77,11 +77,11 @@ export type Accusation = Omit<Suspicion, "slot">;
 
 export interface TakeoverState {
   /** By WAL id. */
-  readonly custodies: ReadonlyMap<string, WalCustody>;
+  readonly remoteWals: ReadonlyMap<string, RemoteWal>;
   /** By the suspect's node id. */
   readonly suspicions: ReadonlyMap<number, Suspicion>;
   /** The highest node id whose registration was removed, or 0. */
   readonly removedNodeId: number;
 }
 
-export const NO_TAKEOVERS: TakeoverState = { custodies: new Map(), suspicions: new Map(), removedNodeId: 0 };
+export const NO_TAKEOVERS: TakeoverState = { remoteWals: new Map(), suspicions: new Map(), removedNodeId: 0 };

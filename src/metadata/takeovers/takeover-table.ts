@@ -7,7 +7,7 @@ import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 import { ENTITY } from "../entities.ts";
 import type { ImageHash } from "../image-hash.ts";
 import type { RecordBodies, TakeoverRecord } from "../records.ts";
-import type { Suspicion, TakeoverState, WalCustody } from "./takeover-state.ts";
+import type { RemoteWal, Suspicion, TakeoverState } from "./takeover-state.ts";
 
 export class TakeoverTable {
   /** Replaced with each change. Most slots make none, and share it with the image before. */
@@ -36,18 +36,18 @@ export class TakeoverTable {
         this.closeSuspicion(record.nodeId);
         return;
       case "takeover-begun": {
-        const custody = this.#requireInUse(record.walId);
-        const attempt = { count: (custody.attempt?.count ?? 0) + 1, brokerEpoch: this.#slot, custodian: record.custodian };
-        this.#setCustody(record.walId, { ...custody, attempt });
+        const remoteWal = this.#requireInUse(record.walId);
+        const attempt = { count: (remoteWal.attempt?.count ?? 0) + 1, brokerEpoch: this.#slot, recoveringBroker: record.recoveringBroker };
+        this.#setRemoteWal(record.walId, { ...remoteWal, attempt });
         return;
       }
       case "wal-retired":
-        this.#setCustody(record.walId, { ...this.#requireInUse(record.walId), retiredSlot: this.#slot });
+        this.#setRemoteWal(record.walId, { ...this.#requireInUse(record.walId), retiredSlot: this.#slot });
         return;
       case "wal-removed": {
-        const custody = this.state.custodies.get(record.walId);
-        assert(custody === undefined || custody.retiredSlot !== undefined, `WAL ${record.walId} is removed before it is retired`);
-        this.#setCustody(record.walId, undefined);
+        const remoteWal = this.state.remoteWals.get(record.walId);
+        assert(remoteWal === undefined || remoteWal.retiredSlot !== undefined, `WAL ${record.walId} is removed before it is retired`);
+        this.#setRemoteWal(record.walId, undefined);
         return;
       }
     }
@@ -66,23 +66,23 @@ export class TakeoverTable {
   }
 
   #listSide({ walId, side }: RecordBodies["side-listed"]): void {
-    const before = this.state.custodies.has(walId) ? this.#requireInUse(walId) : undefined;
+    const before = this.state.remoteWals.has(walId) ? this.#requireInUse(walId) : undefined;
     assert(side.number > (before?.side.number ?? 0), `side ${side.number} of WAL ${walId} after ${before?.side.number}`);
     assert(before?.attempt === undefined, `WAL ${walId} changes sides during its takeover`);
     const stores = new Set(before?.stores);
     if (side.place.kind === "bucket" && side.place.store !== CLUSTER_STORE) stores.add(side.place.store);
-    this.#setCustody(walId, { walId, side, listedSlot: this.#slot, stores: [...stores], attempt: undefined, retiredSlot: undefined });
+    this.#setRemoteWal(walId, { walId, side, listedSlot: this.#slot, stores: [...stores], attempt: undefined, retiredSlot: undefined });
   }
 
-  #requireInUse(walId: string): WalCustody {
-    const custody = this.state.custodies.get(walId);
-    assert(custody !== undefined && custody.retiredSlot === undefined, `WAL ${walId} is retired, or has no remote side`);
-    return custody;
+  #requireInUse(walId: string): RemoteWal {
+    const remoteWal = this.state.remoteWals.get(walId);
+    assert(remoteWal !== undefined && remoteWal.retiredSlot === undefined, `WAL ${walId} is retired, or has no remote side`);
+    return remoteWal;
   }
 
-  #setCustody(walId: string, custody: WalCustody | undefined): void {
-    this.#hash.replace(ENTITY.custody, this.state.custodies.get(walId), custody);
-    this.state = { ...this.state, custodies: withEntry(this.state.custodies, walId, custody) };
+  #setRemoteWal(walId: string, remoteWal: RemoteWal | undefined): void {
+    this.#hash.replace(ENTITY.remoteWal, this.state.remoteWals.get(walId), remoteWal);
+    this.state = { ...this.state, remoteWals: withEntry(this.state.remoteWals, walId, remoteWal) };
   }
 
   #setSuspicion(nodeId: number, suspicion: Suspicion | undefined): void {

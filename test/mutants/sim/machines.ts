@@ -32,8 +32,8 @@ const DEVICE_ALONE = {
 
 const FORMER_WAL_FORMATTED = {
   file: RENEWAL,
-  find: "  if (custody !== undefined) return isInUse(custody);\n",
-  replace: "  if (custody !== undefined) return false;\n",
+  find: "  if (remoteWal !== undefined) return isInUse(remoteWal);\n",
+  replace: "  if (remoteWal !== undefined) return false;\n",
 } satisfies Edit;
 
 export const MACHINE_MUTANTS: readonly Mutant[] = [
@@ -118,7 +118,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     scenario: "machines-peer-fence-after-change",
     harm: "a takeover is accepted from a copy that its owner has left",
     file: "src/controller/takeover-rules.ts",
-    find: 'source.kind === "device" || source.number === custody.side.number;',
+    find: 'source.kind === "device" || source.number === remoteWal.side.number;',
     replace: "true;",
   },
   {
@@ -208,7 +208,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     name: "restart-skips-evacuation",
     scenario: "machines-peer-holder-restarts",
     harm: "a restart formats its device without evacuating the WAL on it",
-    hiddenBy: "the controller refuses the registration until a custodian has read the remote side: restart-continues-partitions",
+    hiddenBy: "the controller refuses the registration until a recovering broker has read the remote side: restart-continues-partitions",
   },
   {
     ...FORMER_WAL_FORMATTED,
@@ -218,15 +218,15 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: "src/controller/registration.ts",
-        find: "  const custodyVerdict = judgeCustody(draft, registration);\n  if (custodyVerdict !== undefined) return custodyVerdict;\n",
-        replace: `  const custodyVerdict = judgeCustody(draft, registration);
-  if (custodyVerdict !== undefined && custodyVerdict.kind !== "unretired") return custodyVerdict;\n`,
+        find: "  const remoteWalVerdict = judgeRemoteWal(draft, registration);\n  if (remoteWalVerdict !== undefined) return remoteWalVerdict;\n",
+        replace: `  const remoteWalVerdict = judgeRemoteWal(draft, registration);
+  if (remoteWalVerdict !== undefined && remoteWalVerdict.kind !== "unretired") return remoteWalVerdict;\n`,
       },
       {
         file: "src/controller/registration.ts",
         find: "  if (isReplaceable) evaluation.moveToWal(current.walId, nodeId, walId);\n",
-        replace: `  if (isReplaceable || custodyVerdict !== undefined) evaluation.moveToWal(current.walId, nodeId, walId);
-  if (custodyVerdict !== undefined) retireWal(evaluation, current.walId);\n`,
+        replace: `  if (isReplaceable || remoteWalVerdict !== undefined) evaluation.moveToWal(current.walId, nodeId, walId);
+  if (remoteWalVerdict !== undefined) retireWal(evaluation, current.walId);\n`,
       },
     ],
   },

@@ -51,8 +51,8 @@ export const COPY_RULES: readonly Mutant[] = [
     name: "copy-unlisted-is-freed",
     harm: "the log lists a copy that its holder has erased",
     file: "src/cluster/copies/copy-standing.ts",
-    find: "custody.side.number > side.number",
-    replace: "custody.side.number !== side.number",
+    find: "remoteWal.side.number > side.number",
+    replace: "remoteWal.side.number !== side.number",
     tests: HOLDER_TESTS,
   },
   {

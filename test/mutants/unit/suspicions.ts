@@ -1,9 +1,9 @@
-/** The rules by which brokers suspect each other, and choose a custodian. */
+/** The rules by which brokers suspect each other, and choose a recovering broker. */
 import type { Mutant } from "../mutant.ts";
 
 const SUSPICIONS = "src/cluster/takeover/suspicions.ts";
 const SUSPICION_TESTS = ["test/sim/machines/suspicions.test.ts"];
-const CUSTODIAN_TESTS = ["test/sim/machines/custodians.test.ts"];
+const RECOVERING_BROKER_TESTS = ["test/sim/machines/recovering-brokers.test.ts"];
 
 export const SUSPICION_RULES: readonly Mutant[] = [
   {
@@ -32,7 +32,7 @@ export const SUSPICION_RULES: readonly Mutant[] = [
   },
   {
     name: "blind-time-counts",
-    harm: "a custodian that cannot read the log counts that time against the suspect",
+    harm: "a recovering broker that cannot read the log counts that time against the suspect",
     file: "src/cluster/takeover/witness-clock.ts",
     find: "if (this.#isOnTime) this.#nowMs += stepMs;",
     replace: "this.#nowMs += stepMs;",
@@ -48,18 +48,18 @@ export const SUSPICION_RULES: readonly Mutant[] = [
   },
   {
     name: "patience-stays-short",
-    harm: "custodians replace each other for ever during a long scan",
-    file: "src/metadata/takeovers/custody.ts",
+    harm: "recovering brokers replace each other for ever during a long scan",
+    file: "src/metadata/takeovers/remote-wals.ts",
     find: "FIRST_PATIENCE_MS * 2 ** (count - 1)",
     replace: "FIRST_PATIENCE_MS",
-    tests: CUSTODIAN_TESTS,
+    tests: RECOVERING_BROKER_TESTS,
   },
   {
     name: "retired-wal-not-adopted",
     harm: "partitions that an evacuation could give to nobody wait for a later registration",
     file: "src/cluster/takeover/duties.ts",
-    find: "if (custody !== undefined) return this.#findAdoption(report.broker, 0);",
-    replace: "if (custody !== undefined) return undefined;",
-    tests: CUSTODIAN_TESTS,
+    find: "if (remoteWal !== undefined) return this.#findAdoption(report.broker, 0);",
+    replace: "if (remoteWal !== undefined) return undefined;",
+    tests: RECOVERING_BROKER_TESTS,
   },
 ];

@@ -5,7 +5,7 @@
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { isProbeKey, parseParcelKey } from "../../../src/metadata/log/keys.ts";
 import { hasEnded } from "../../../src/metadata/tables/ended-epochs.ts";
-import { isInUse } from "../../../src/metadata/takeovers/custody.ts";
+import { isInUse } from "../../../src/metadata/takeovers/remote-wals.ts";
 import type { ObjectInfo } from "../../../src/objectstore/object-store.ts";
 import { listWholeFolder } from "../../../src/objectstore/object-store.ts";
 import { isFence, parseSideKey } from "../../../src/storage/wal/sides/bucket-keys.ts";
@@ -31,8 +31,8 @@ function mayStay(object: ObjectInfo, { store }: FastBucket, image: ClusterImage,
   const parcel = parseParcelKey(object.key);
   if (parcel !== undefined) return !hasEnded(parcel.brokerEpoch, image);
   const { walId = "", sideNumber } = parseSideKey(object.key) ?? {};
-  const custody = image.getCustody(walId);
-  if (!isInUse(custody)) return false;
-  const { number, place } = custody.side;
+  const remoteWal = image.getRemoteWal(walId);
+  if (!isInUse(remoteWal)) return false;
+  const { number, place } = remoteWal.side;
   return number === sideNumber && place.kind === "bucket" && place.store === store;
 }

@@ -9,7 +9,7 @@
 import { isOrphan } from "../../../src/controller/gc/orphan-sweep.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { isProbeKey } from "../../../src/metadata/log/keys.ts";
-import { isInUse } from "../../../src/metadata/takeovers/custody.ts";
+import { isInUse } from "../../../src/metadata/takeovers/remote-wals.ts";
 import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { listWholeFolder } from "../../../src/objectstore/object-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
@@ -24,8 +24,8 @@ type Find = (anomaly: string, detail: string) => void;
 export function isBornDead(key: string, image: ClusterImage): boolean {
   const parsed = parseSideKey(key);
   if (parsed === undefined) return isOrphan(key, image);
-  const custody = image.getCustody(parsed.walId);
-  return !isInUse(custody) || parsed.sideNumber < custody.side.number;
+  const remoteWal = image.getRemoteWal(parsed.walId);
+  return !isInUse(remoteWal) || parsed.sideNumber < remoteWal.side.number;
 }
 
 export class SideAudit {
@@ -50,17 +50,17 @@ export class SideAudit {
         if (isProbeKey(object.key)) continue;
         keys.add(object.key);
         const parsed = parseSideKey(object.key);
-        const custody = image.getCustody(parsed?.walId ?? "");
+        const remoteWal = image.getRemoteWal(parsed?.walId ?? "");
         if (parsed === undefined) this.#find("stray-object", `${object.key} belongs to no side`);
         else if (isFence(object)) this.#fences.add(object.key);
-        else if (custody !== undefined && (!isInUse(custody) || parsed.sideNumber < custody.side.number)) unswept.push(object.key);
+        else if (remoteWal !== undefined && (!isInUse(remoteWal) || parsed.sideNumber < remoteWal.side.number)) unswept.push(object.key);
       }
     }
     for (const fence of this.#fences) if (!keys.has(fence)) this.#find("fence-deleted", `${fence} is gone`);
-    for (const custody of image.custodies()) {
-      const { walId, side } = custody;
+    for (const remoteWal of image.remoteWals()) {
+      const { walId, side } = remoteWal;
       const isHere = side.place.kind === "bucket" && this.#isHere(side.place.store);
-      const isNeeded = isHere && isInUse(custody) && image.getWal(walId)?.walEpoch !== 0 && !damagedWals.has(walId);
+      const isNeeded = isHere && isInUse(remoteWal) && image.getWal(walId)?.walEpoch !== 0 && !damagedWals.has(walId);
       if (isNeeded && !keys.has(sideHeaderKey(walId, side.number)))
         this.#find("missing-object", `side ${side.number} of ${walId} has no header`);
     }

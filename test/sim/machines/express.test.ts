@@ -1,7 +1,7 @@
 // Slow: `npm test` leaves this file to CI.
 /** Whole brokers with `express:`: the choice of the fast bucket, its pace, and the loss of buckets and zones. */
 import { describe, expect, test } from "bun:test";
-import { isInUse } from "../../../src/metadata/takeovers/custody.ts";
+import { isInUse } from "../../../src/metadata/takeovers/remote-wals.ts";
 import { listWholeFolder } from "../../../src/objectstore/object-store.ts";
 import { sidePrefix } from "../../../src/storage/wal/sides/bucket-keys.ts";
 import { NEVER_MS } from "../scripted-world.ts";
@@ -104,12 +104,12 @@ describe.each([...KINDS])("%s", (kind) => {
 
   test("the partitions of a broker that dies while its bucket is down wait for that bucket", () => {
     const cluster = start(kind);
-    const { walId } = cluster.getCustody(cluster.hosts[1]!);
+    const { walId } = cluster.getRemoteWal(cluster.hosts[1]!);
     const endOutage = cluster.failFastBucket("c");
     cluster.brokers.lose(cluster.hosts[1]!);
     cluster.run(90_000);
     expect(cluster.listOwners("orders")).toContain(2);
-    expect(isInUse(cluster.image.getCustody(walId))).toBe(true);
+    expect(isInUse(cluster.image.getRemoteWal(walId))).toBe(true);
     endOutage();
     runUntilTakenOver(cluster, 2, 45_000);
     cluster.run(500);
@@ -190,7 +190,7 @@ test("a mirror whose bucket is down returns with its device, and serves its reco
 test.each(["is lost", "still writes"])("a tail of 2,000 objects is taken over within 5 s if its owner %s", async (fate) => {
   const cluster = start("express", ROOMY);
   const owner = cluster.hosts[1]!;
-  const { walId, side } = cluster.getCustody(owner);
+  const { walId, side } = cluster.getRemoteWal(owner);
   const bucket = cluster.brokers.tryFindFastBucket(owner)!;
   const [producer, puts] = [new BusyProducer(cluster, "orders", owner), countPuts(cluster, owner)];
   cluster.runUntil("the tail is long", () => puts.count >= 2_200);

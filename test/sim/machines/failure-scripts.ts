@@ -1,4 +1,4 @@
-/** What the tests of suspicions and custodians share. */
+/** What the tests of suspicions and recovering brokers share. */
 import { expect } from "bun:test";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../src/protocol/messages/find-coordinator.ts";
 import { metadataApi, newMetadataRequest } from "../../../src/protocol/messages/metadata.ts";

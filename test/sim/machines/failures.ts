@@ -1,6 +1,6 @@
 /**
  * The ways in which brokers on many machines could fail. Tests and planted bugs call them by their numbers, which count from 1.
- * A is the owner of a WAL, H the holder of its copy, and C a custodian. docs/decisions/0017 has the rules R1 to R7.
+ * A is the owner of a WAL, H the holder of its copy, and C a recovering broker. docs/decisions/0017 has the rules R1 to R7.
  */
 import type { Failure } from "../cluster-failures.ts";
 
@@ -17,7 +17,7 @@ const CHANGES = "test/unit/storage/wal/sides/remote-sides.test.ts";
 const SWEEP = "test/unit/controller/gc/wal-sweep.test.ts";
 const RULES = "test/unit/controller/takeover-rules.test.ts";
 const ZOMBIE = "test/sim/machines/zombie.test.ts";
-const CUSTODIANS = "test/sim/machines/custodians.test.ts";
+const RECOVERING_BROKERS = "test/sim/machines/recovering-brokers.test.ts";
 const SUSPICIONS = "test/sim/machines/suspicions.test.ts";
 
 export const MACHINE_FAILURES: readonly MachineFailure[] = [
@@ -171,19 +171,19 @@ export const MACHINE_FAILURES: readonly MachineFailure[] = [
     failure: "C suspects A, and A restarts. C's slot fences the new process.",
     closedBy: "The fence names the epoch.",
     bugs: [],
-    test: [CUSTODIANS, "a custodian's late fence does not end the next process"],
+    test: [RECOVERING_BROKERS, "a recovering broker's late fence does not end the next process"],
   },
   {
-    failure: "One custodian stalls, another one repeats the takeover, and the first wakes.",
+    failure: "One recovering broker stalls, another one repeats the takeover, and the first wakes.",
     closedBy: "The controller refuses the first one's epoch.",
     bugs: [],
-    test: [CUSTODIANS, "a stalled attempt is repeated by another custodian"],
+    test: [RECOVERING_BROKERS, "a stalled attempt is repeated by another recovering broker"],
   },
   {
-    failure: "A scan takes 15 s, and custodians replace each other every 10 s.",
+    failure: "A scan takes 15 s, and recovering brokers replace each other every 10 s.",
     closedBy: "The time doubles with each attempt.",
     bugs: ["patience-stays-short"],
-    test: [CUSTODIANS, "the patience doubles"],
+    test: [RECOVERING_BROKERS, "the patience doubles"],
   },
   {
     failure: "A adopts partitions at its registration, and dies before it has a side.",
@@ -195,7 +195,7 @@ export const MACHINE_FAILURES: readonly MachineFailure[] = [
     failure: "A broker registers during an evacuation, but does not serve yet. The partitions wait for a later registration.",
     closedBy: "They are assigned when it serves.",
     bugs: ["retired-wal-not-adopted"],
-    test: [CUSTODIANS, "are assigned when a registered broker begins to serve"],
+    test: [RECOVERING_BROKERS, "are assigned when a registered broker begins to serve"],
   },
   {
     failure: "All brokers have died. The first new one cannot register before its former WAL is retired.",

@@ -11,7 +11,7 @@ function loseOwnerAndCrashHolder(zones: string) {
   const owner = cluster.hosts.at(-1)!;
   cluster.createTopic(1, "orders", zones.length);
   cluster.produce("orders", "a");
-  const { walId } = cluster.getCustody(owner);
+  const { walId } = cluster.getRemoteWal(owner);
   const holder = cluster.brokers.tryFindHolder(owner)!;
   cluster.brokers.lose(owner);
   cluster.brokers.crash(holder);
@@ -45,7 +45,7 @@ test("way 12: a header that has outlived its copy on a formatted volume does not
   cluster.runUntilServing(holder);
   cluster.run(15_000);
   expect(cluster.events.filter(({ event }) => event === "wal.copy-missing").map(({ fields }) => fields.walId)).toContain(walId);
-  expect(cluster.image.getCustody(walId)).toMatchObject({ attempt: undefined, retiredSlot: undefined });
+  expect(cluster.image.getRemoteWal(walId)).toMatchObject({ attempt: undefined, retiredSlot: undefined });
 });
 
 test("the evacuator that a holder has started during the suspicion is the one that takes over", () => {

@@ -1,6 +1,6 @@
 /** Whole brokers with mirrors: the choice of sides, and drains. */
 import { expect, test } from "bun:test";
-import { isInUse } from "../../../src/metadata/takeovers/custody.ts";
+import { isInUse } from "../../../src/metadata/takeovers/remote-wals.ts";
 import type { HostSpec } from "../world/sim-hosts.ts";
 import { isOfSide } from "../world/store-rules.ts";
 import { ScriptedHosts } from "./scripted-hosts.ts";
@@ -43,7 +43,7 @@ test("a takeover that a holder has decided on is refused when the owner has chan
     return evacuator === cluster.evacuators[0] ? acknowledged.promise : undefined;
   };
   cluster.cutFromPeers(owner, 600_000);
-  cluster.runUntil("the owner has changed sides", () => cluster.getCustody(owner).side.place.kind === "bucket");
+  cluster.runUntil("the owner has changed sides", () => cluster.getRemoteWal(owner).side.place.kind === "bucket");
   cluster.produce("orders", "b");
   const [late] = cluster.evacuators;
   acknowledged.resolve();
@@ -59,7 +59,7 @@ test("a holder that drains leaves after its owner has moved, to the bucket if no
   const [owner, holder] = cluster.hosts;
   cluster.brokers.drain(holder!);
   cluster.runUntil("the holder has left", () => cluster.image.getBroker(2)?.isFenced === true, 2_000);
-  expect(cluster.getCustody(owner!).side.place.kind).toBe("bucket");
+  expect(cluster.getRemoteWal(owner!).side.place.kind).toBe("bucket");
   expect(cluster.events.findLast(({ event }) => event === "wal.side-changed")?.fields).toMatchObject({ reason: "its holder drains" });
   cluster.produce("orders", "b");
   cluster.runUntil("the holder has ended", () => holder!.current === undefined);
@@ -86,7 +86,7 @@ test.each(["peer", "s3", "mirror-second"] as const)("all brokers of kind %s stop
   cluster.addStoreRule(({ key, bytes }) => void (bytes?.length === 0 && key.includes("/wal/") && keys.push(key)));
   for (const host of cluster.hosts) cluster.brokers.drain(host);
   cluster.runUntil("all have ended", () => cluster.hosts.every(({ current }) => current === undefined), 5_000);
-  expect([[...cluster.image.custodies()].filter(isInUse), keys]).toEqual([[], []]);
+  expect([[...cluster.image.remoteWals()].filter(isInUse), keys]).toEqual([[], []]);
   const ends = cluster.events.filter(({ event }) => event === "broker.stopped").map(({ message }) => message);
   expect(ends).toEqual(cluster.hosts.map(() => "all records are in the object store"));
   expect(namesOf(cluster)).not.toContain("broker.fenced");
@@ -123,7 +123,7 @@ test("while the bucket is down for all, mirrors with peer: go on beyond the time
 test("a mirror leaves a second bucket that fails, and returns to it", () => {
   const cluster = startWithRecords("mirror-second", "a");
   const isInSecond = (): boolean => {
-    const { place } = cluster.getCustody(cluster.hosts[0]!).side;
+    const { place } = cluster.getRemoteWal(cluster.hosts[0]!).side;
     return place.kind === "bucket" && place.store !== "";
   };
   expect(isInSecond()).toBe(true);

@@ -27,7 +27,7 @@ test("a mirror whose bucket side has lost an object is recovered from its device
   const host = cluster.hosts[0]!;
   cluster.createTopic(1, "orders", 2);
   for (const value of ["a", "b"]) cluster.produce("orders", value);
-  deleteSecondObject(cluster, host, cluster.getCustody(host).walId);
+  deleteSecondObject(cluster, host, cluster.getRemoteWal(host).walId);
   cluster.brokers.crash(host);
   cluster.brokers.boot(host);
   cluster.runUntilServing(host);
@@ -43,7 +43,7 @@ test("a mirror whose bucket side has lost all its commits, but not its header, i
   for (const value of ["a", "b"]) cluster.produce("orders", value);
   const { bucket }: { bucket: ObjectStore } = cluster.brokers;
   finish(cluster, host, async () => {
-    const { objects } = await bucket.list(`${cluster.image.clusterId}/wal/${cluster.getCustody(host).walId}/`);
+    const { objects } = await bucket.list(`${cluster.image.clusterId}/wal/${cluster.getRemoteWal(host).walId}/`);
     await bucket.delete(objects.map(({ key }) => key).filter((key) => !key.endsWith("/header")));
   });
   cluster.brokers.crash(host);
@@ -53,15 +53,15 @@ test("a mirror whose bucket side has lost all its commits, but not its header, i
   expect(cluster.fetch("orders")).toEqual(Array(2).fill(["a", "b"]));
 });
 
-test("a device that returns late gets its turn, although a custodian keeps failing on the damaged side", () => {
+test("a device that returns late gets its turn, although a recovering broker keeps failing on the damaged side", () => {
   const cluster = new ScriptedHosts({ hosts: [{ kind: "mirror-s3" }] });
   const host = cluster.hosts[0]!;
   cluster.createTopic(1, "orders", 2);
   for (const value of ["a", "b"]) cluster.produce("orders", value);
-  const { walId } = cluster.getCustody(host);
+  const { walId } = cluster.getRemoteWal(host);
   cluster.brokers.crash(host);
   deleteSecondObject(cluster, cluster.add({ kind: "mirror-s3" }), walId);
-  cluster.runUntil("five attempts have failed", () => (cluster.image.getCustody(walId)?.attempt?.count ?? 0) >= 5);
+  cluster.runUntil("five attempts have failed", () => (cluster.image.getRemoteWal(walId)?.attempt?.count ?? 0) >= 5);
   cluster.brokers.boot(host);
   cluster.runUntilServing(host);
   cluster.run(1_000);
@@ -72,7 +72,7 @@ test("a damaged side without a device holds only the harmed partition, until its
   const cluster = new ScriptedHosts({ hosts: [{ kind: "s3" }] });
   cluster.createTopic(1, "orders", 2);
   for (const value of ["a", "b"]) cluster.produce("orders", value);
-  const { walId } = cluster.getCustody(cluster.hosts[0]!);
+  const { walId } = cluster.getRemoteWal(cluster.hosts[0]!);
   cluster.brokers.lose(cluster.hosts[0]!);
   const next = cluster.add({ kind: "s3" });
   deleteSecondObject(cluster, next, walId);
@@ -83,7 +83,7 @@ test("a damaged side without a device holds only the harmed partition, until its
   expect(abandon(true)).toBe("done");
   cluster.run(5_000);
   expect(cluster.listOwners("orders")).toEqual([2, 2]);
-  expect(cluster.image.getCustody(walId)?.retiredSlot).toBeDefined();
+  expect(cluster.image.getRemoteWal(walId)?.retiredSlot).toBeDefined();
 });
 
 test("a partition that crashes every evacuator does not keep the others offline", () => {
@@ -144,13 +144,13 @@ test("a WAL without partitions is retired although its broker and its holder are
   const owner = cluster.hosts[2]!;
   cluster.createTopic(1, "orders", 3);
   cluster.produce("orders", "a");
-  const { walId, side } = cluster.getCustody(owner);
+  const { walId, side } = cluster.getRemoteWal(owner);
   const holderId = side.place.kind === "peer" ? side.place.nodeId : -1;
   const survivorId = 3 - holderId;
   for (const partition of [0, 1, 2]) cluster.reassign(1, "orders", partition, survivorId);
   cluster.run(3_000);
   for (const host of [owner, cluster.hosts[holderId - 1]!]) cluster.brokers.lose(host);
-  cluster.runUntil("the WAL is retired", () => cluster.image.getCustody(walId)?.retiredSlot !== undefined, 30_000);
+  cluster.runUntil("the WAL is retired", () => cluster.image.getRemoteWal(walId)?.retiredSlot !== undefined, 30_000);
   expect(cluster.fetch("orders")).toEqual([["a"], ["a"], ["a"]]);
   expect(cluster.history.findings).toEqual([]);
 });

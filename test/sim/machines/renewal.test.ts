@@ -6,11 +6,11 @@ import { expectRecords, listEvents, startCluster, TOPIC } from "./failure-script
 test("a start that has waited for its device does not format the WAL that another process has begun there meanwhile", () => {
   const cluster = startCluster([{ kind: "mirror-s3" }]);
   const host = cluster.hosts[0]!;
-  const { walId } = cluster.getCustody(host);
+  const { walId } = cluster.getRemoteWal(host);
   cluster.kill(host);
   cluster.brokers.startBroker(host);
   const first = host.current!;
-  cluster.runUntil("the former WAL is retired", () => cluster.image.getCustody(walId)?.retiredSlot !== undefined);
+  cluster.runUntil("the former WAL is retired", () => cluster.image.getRemoteWal(walId)?.retiredSlot !== undefined);
   first.process.pause(false);
   // The second process gets the lock, and registers only after the first one has read the log.
   host.current = undefined;
@@ -33,12 +33,12 @@ test("a start that has waited for its device does not format the WAL that anothe
 test("partitions of a broker that has stopped cleanly do not wait for the takeover of another one", () => {
   const cluster = startCluster([{ kind: "mirror-s3" }, { kind: "mirror-s3" }]);
   const [killed, stopped] = cluster.hosts as [SimHost, SimHost];
-  const { walId } = cluster.getCustody(killed);
+  const { walId } = cluster.getRemoteWal(killed);
   cluster.kill(killed);
   cluster.brokers.drain(stopped);
   cluster.runUntil("the last broker has stopped", () => stopped.current === undefined);
   cluster.brokers.startBroker(killed);
-  cluster.runUntil("the takeover has begun", () => cluster.image.getCustody(walId)?.attempt !== undefined);
+  cluster.runUntil("the takeover has begun", () => cluster.image.getRemoteWal(walId)?.attempt !== undefined);
   cluster.brokers.lose(killed);
   cluster.brokers.startBroker(stopped);
   cluster.runUntilServing(stopped);
@@ -64,10 +64,10 @@ test("a start waits for an outage of the bucket that begins when its former WAL 
 test("a start does not wait for the evacuator of an earlier start that crashed with its host", () => {
   const cluster = startCluster([{ kind: "mirror-s3" }]);
   const host = cluster.hosts[0]!;
-  const { walId } = cluster.getCustody(host);
+  const { walId } = cluster.getRemoteWal(host);
   cluster.brokers.crash(host);
   cluster.brokers.boot(host);
-  cluster.runUntil("the first attempt has begun", () => cluster.image.getCustody(walId)?.attempt !== undefined);
+  cluster.runUntil("the first attempt has begun", () => cluster.image.getRemoteWal(walId)?.attempt !== undefined);
   cluster.brokers.crash(host);
   cluster.brokers.boot(host);
   cluster.runUntil("the host serves", () => host.current?.broker !== undefined, 5_000);

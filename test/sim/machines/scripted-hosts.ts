@@ -2,7 +2,7 @@
 import type { World } from "../../../src/broker/world.ts";
 import type { Config } from "../../../src/config/config.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
-import type { WalCustody } from "../../../src/metadata/takeovers/takeover-state.ts";
+import type { RemoteWal } from "../../../src/metadata/takeovers/takeover-state.ts";
 import type { LogFields } from "../../../src/telemetry/telemetry.ts";
 import { type Command, makeSurroundings, SCRIPTED_SEED, SCRIPTED_SIZES, ScriptedWorld } from "../scripted-world.ts";
 import type { SimProcess } from "../world/process.ts";
@@ -95,8 +95,8 @@ export class ScriptedHosts extends ScriptedWorld {
   }
 
   /** Of the WAL of a broker that the log lists as running. */
-  getCustody(host: SimHost): WalCustody {
-    return this.image.getCustody(this.brokers.tryGetRegistration(host)!.walId)!;
+  getRemoteWal(host: SimHost): RemoteWal {
+    return this.image.getRemoteWal(this.brokers.tryGetRegistration(host)!.walId)!;
   }
 
   /** The host and the other hosts do not reach each other for so long. Clients reach it. */

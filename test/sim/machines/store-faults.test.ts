@@ -296,7 +296,7 @@ test(
 );
 
 test.each([1, 2])(
-  "idle broker %d cannot write, and a takeover still ends, whichever broker is its first custodian",
+  "idle broker %d cannot write, and a takeover still ends, whichever broker is its first recovering broker",
   (sickId) => {
     const cluster = start("s3");
     const producer = new SteadyProducer(cluster, TOPIC, { partitions: [cluster.listOwners(TOPIC).indexOf(3)] });

@@ -39,7 +39,7 @@ test("a broker in the minority is taken over, and its next process receives no p
   cluster.run(25_000);
   cluster.createTopic(1, "later", 6);
   expect(new Set([...cluster.listOwners(TOPIC), ...cluster.listOwners("later")])).toEqual(new Set([1, 3]));
-  // The second custodian joins a takeover that takes long. The next process has another node id.
+  // The second recovering broker joins a takeover that takes long. The next process has another node id.
   expect(new Set(listEvents(cluster, "takeover.started").map(({ fields }) => fields.peer))).toEqual(new Set([2]));
   expect(cluster.getNodeId(victim)).not.toBe(2);
   expectRecords(cluster);
@@ -114,12 +114,12 @@ test.each([false, true])("the first broker that reaches the bucket after an outa
   expectNoTakeover(cluster);
 });
 
-test("a suspect's time does not run while the custodian cannot read the log", () => {
+test("a suspect's time does not run while the recovering broker cannot read the log", () => {
   const cluster = startCluster(onBuckets(2), ["takeover.wait.ms=3000"]);
-  const [custodian, suspect] = cluster.hosts;
+  const [recoveringBroker, suspect] = cluster.hosts;
   cluster.brokers.freeze(suspect!);
   cluster.runUntil("it is suspected", () => listEvents(cluster, "suspicion.opened").length > 0);
-  const end = cluster.cutFromBuckets(custodian!);
+  const end = cluster.cutFromBuckets(recoveringBroker!);
   cluster.run(3_500);
   end();
   cluster.run(1_200);

@@ -26,7 +26,7 @@ function start(count = 2, kind: WalKindName = "peer") {
   for (const value of VALUES.slice(2)) cluster.produce(TOPIC, value);
   const owner = cluster.hosts[0]!;
   const holder = cluster.brokers.tryFindHolder(owner)!;
-  const { walId, side } = cluster.getCustody(owner);
+  const { walId, side } = cluster.getRemoteWal(owner);
   const partition = cluster.listOwners(TOPIC).indexOf(1);
   const getCommits = (host: SimHost) => listCommits(host.disk, walId, 0, host === owner ? undefined : side.number);
   const restore = (host: SimHost): void => host.disk.bytes.set(snapshots.get(host)!);
@@ -120,7 +120,7 @@ test("a holder that returns long after the owner's start has failed on a damaged
   flipByte(scene.getCommits(owner)[1]!);
   cluster.brokers.launcher.damagedWals.add(walId);
   cluster.brokers.boot(owner);
-  cluster.runUntil("eight attempts have failed", () => (cluster.image.getCustody(walId)?.attempt?.count ?? 0) >= 8, 240_000);
+  cluster.runUntil("eight attempts have failed", () => (cluster.image.getRemoteWal(walId)?.attempt?.count ?? 0) >= 8, 240_000);
   cluster.brokers.boot(holder);
   expect(awaitTakeover(cluster, 1)).toBeLessThan(12_000);
   expectAll(scene);
@@ -238,7 +238,7 @@ describe("a side that returns after the takeover rescues what it has more", () =
     const scene = start(2, "express");
     const { cluster, owner, walId } = scene;
     const bucket = cluster.brokers.tryFindFastBucket(owner)!;
-    const header = `${cluster.image.clusterId}/${sideHeaderKey(walId, cluster.getCustody(owner).side.number)}`;
+    const header = `${cluster.image.clusterId}/${sideHeaderKey(walId, cluster.getRemoteWal(owner).side.number)}`;
     const endOutage = cluster.failFastBucket(bucket.zone, { kind: "refuse" });
     cluster.brokers.lose(owner);
     finish(scene, cluster.hosts[0]!, async (config, world) => {
@@ -360,13 +360,13 @@ test("a mirror whose device has damaged what it must upload gives the device up,
   expect(cluster.fetch(TOPIC)[partition]).toEqual([...VALUES, ...Array(18).fill(large)]);
 });
 
-test("a custodian whose evacuators always crash gives up its turn", () => {
+test("a recovering broker whose evacuators always crash gives up its turn", () => {
   const scene = start(3, "s3");
   const { cluster, owner, walId } = scene;
   let broken: string | undefined;
   cluster.brokers.imageListeners.add((image) => {
     const evacuator = cluster.evacuators.at(-1);
-    if (image.getCustody(walId)?.attempt === undefined || evacuator === undefined) return;
+    if (image.getRemoteWal(walId)?.attempt === undefined || evacuator === undefined) return;
     broken ??= evacuator.host;
     if (evacuator.host === broken) cluster.scheduler.post(undefined, 0, "test.kill", () => evacuator.kill("by the test"));
   });

@@ -181,7 +181,7 @@ test.each(["s3", "peer"] as const)("an outage of the bucket for all fences no br
 
 test("the log confirms a mirror whose holder is silent and cannot be replaced yet", () => {
   const { cluster, host } = startCluster("peer");
-  expect([cluster.ask(host, commit(7n)), cluster.getCustody(host).side.place.kind]).toEqual([NONE, "peer"]);
+  expect([cluster.ask(host, commit(7n)), cluster.getRemoteWal(host).side.place.kind]).toEqual([NONE, "peer"]);
   cluster.addStoreRule(({ bytes }) => (bytes === undefined ? undefined : { kind: "hold-request" }));
   cluster.cutFromPeers(host, NEVER_MS);
   expect(cluster.ask(host, fetchOffset)).toBe(7n);

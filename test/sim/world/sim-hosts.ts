@@ -8,7 +8,7 @@ import type { World } from "../../../src/broker/world.ts";
 import type { Config } from "../../../src/config/config.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
-import { isInUse, listHeldBy } from "../../../src/metadata/takeovers/custody.ts";
+import { isInUse, listHeldBy } from "../../../src/metadata/takeovers/remote-wals.ts";
 import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
 import { REGION_COUNT } from "../../../src/storage/wal/wal-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
@@ -224,13 +224,13 @@ export class SimHosts implements SimBrokers {
 
   /** The host that holds the listed copy of this host's WAL. */
   tryFindHolder(host: SimHost): SimHost | undefined {
-    const place = this.image?.getCustody(this.tryGetRegistration(host)?.walId ?? "")?.side.place;
+    const place = this.image?.getRemoteWal(this.tryGetRegistration(host)?.walId ?? "")?.side.place;
     return place?.kind === "peer" ? this.tryFindHost(place.nodeId) : undefined;
   }
 
   /** The fast bucket that has the listed side of this host's WAL. */
   tryFindFastBucket(host: SimHost): FastBucket | undefined {
-    const place = this.image?.getCustody(this.tryGetRegistration(host)?.walId ?? "")?.side.place;
+    const place = this.image?.getRemoteWal(this.tryGetRegistration(host)?.walId ?? "")?.side.place;
     return this.fastBuckets.find(({ store }) => place?.kind === "bucket" && place.store === store);
   }
 
@@ -239,9 +239,9 @@ export class SimHosts implements SimBrokers {
     const { image } = this;
     const header = readOwnHeader(disk);
     if (image === undefined || header?.claimedBy === undefined) return false;
-    if (listHeldBy(image.custodies(), header.claimedBy.nodeId).length > 0) return true;
-    const custody = image.getCustody(header.walId);
-    return custody === undefined ? image.hasPartitionsOf(header.walId) : isInUse(custody);
+    if (listHeldBy(image.remoteWals(), header.claimedBy.nodeId).length > 0) return true;
+    const remoteWal = image.getRemoteWal(header.walId);
+    return remoteWal === undefined ? image.hasPartitionsOf(header.walId) : isInUse(remoteWal);
   }
 
   /** A new host, whose broker starts at once. */

@@ -59,7 +59,7 @@ export class SimMachines {
   takeovers = 0;
   /** Some evacuators are killed at one of their effects. */
   crashesEvacuators = true;
-  /** An evacuator's request reaches its custodian when the promise that this returns has resolved. */
+  /** An evacuator's request reaches its recovering broker when the promise that this returns has resolved. */
   holdRelay: ((evacuator: SimProcess) => Promise<unknown> | undefined) | undefined;
   /** Called when an evacuator gets its order, before it runs. */
   readonly evacuationListeners = new Set<(process: SimProcess, order: EvacuationOrder) => void>();

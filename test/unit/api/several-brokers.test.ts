@@ -157,7 +157,7 @@ describe("a new producer at the new owner", () => {
     const { api, topicId } = harness();
     const sendLater = async (producerId: number) => codeOf(await produce(api, { producerId, baseSequence: 1 }));
     await api.clock.advance(200_000);
-    api.metadata.custodies = [TAKEN_OVER];
+    api.metadata.remoteWals = [TAKEN_OVER];
     api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
     await api.clock.advance(10_000);
     api.metadata.setPartition(topicId, 0, { ownerNodeId: 1, leaderEpoch: 2 });
@@ -175,7 +175,7 @@ describe("a new producer at the new owner", () => {
 
   test("way 22: is guarded for 120 s by a broker that has started after the takeover", async () => {
     const metadata = new FakeMetadata();
-    metadata.custodies = [TAKEN_OVER];
+    metadata.remoteWals = [TAKEN_OVER];
     metadata.setPartition(metadata.addTopic("t").topicId, 0, { leaderEpoch: 1 });
     const api = new ApiHarness({}, undefined, metadata);
     await api.clock.advance(119_000);

@@ -96,7 +96,7 @@ class Stage {
       brokers: () => brokers,
       getBroker: (nodeId: number) => brokers.find((broker) => broker.nodeId === nodeId),
       hasPartitionsOf: () => true,
-      getCustody: () => undefined,
+      getRemoteWal: () => undefined,
       isGone: () => false,
     };
     const reach = async (): Promise<void> => {

@@ -4,11 +4,11 @@ import type { BrokerReport } from "../../../src/cluster/cluster-admin.ts";
 import { nameWal, type ReportedImage, reportWals } from "../../../src/cluster/wal-report.ts";
 import { parseObjectStore } from "../../../src/config/places.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
-import type { WalCustody } from "../../../src/metadata/takeovers/takeover-state.ts";
+import type { RemoteWal } from "../../../src/metadata/takeovers/takeover-state.ts";
 import { AMAZON } from "../../../src/objectstore/kinds/vendors.ts";
 import type { SidePlace } from "../../../src/storage/wal/sides/wal-side.ts";
 
-interface Spec extends Partial<Pick<BrokerReport, "condition" | "walRemote">>, Partial<Pick<WalCustody, "attempt" | "retiredSlot">> {
+interface Spec extends Partial<Pick<BrokerReport, "condition" | "walRemote">>, Partial<Pick<RemoteWal, "attempt" | "retiredSlot">> {
   readonly place?: string;
   readonly side?: SidePlace;
   readonly rack?: string;
@@ -31,7 +31,7 @@ function show(specs: readonly Spec[], store = "s3://bucket/weir?region=us-east-1
     getBroker: (nodeId: number) => brokers[nodeId - 1],
     getMember: (nodeId: number) => ({ walPlace: at(nodeId).place ?? "block:/dev/wal", machineId: at(nodeId).machine ?? `boot-${nodeId}` }),
     getSuspicion: (nodeId: number) => at(nodeId).suspectedBy && { senderNodeId: at(nodeId).suspectedBy },
-    getCustody: (walId: string) => {
+    getRemoteWal: (walId: string) => {
       const { side, attempt, retiredSlot } = at(Number(walId.slice("wal-".length)));
       return side && { side: { number: 3, place: side }, attempt, retiredSlot };
     },
@@ -108,7 +108,7 @@ test("a mirror that has fallen back on the cluster's bucket is degraded, and sur
 test("a takeover is shown in both phases, with the WAL that the partitions wait for", () => {
   const lost = { side: IN_CLUSTER_BUCKET, owns: ["wal-1", "wal-1"] };
   expect(show([{ ...lost, condition: "silent", suspectedBy: 2 }])[3]).toBe("suspected by broker 2; 2 partitions wait for WAL wal-1");
-  const attempt = { count: 2, brokerEpoch: 8, custodian: { nodeId: 3, brokerEpoch: 4 } };
+  const attempt = { count: 2, brokerEpoch: 8, recoveringBroker: { nodeId: 3, brokerEpoch: 4 } };
   expect(show([{ ...lost, condition: "stopped", attempt }])[3]).toStartWith("being taken over by broker 3 (attempt 2); 2 partitions");
 });
 

@@ -4,7 +4,7 @@ import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts"
 import type { TakeoverClaim } from "../../../src/controller/changes.ts";
 import type { RegisterOptions } from "../../../src/controller/open-cluster-metadata.ts";
 import { statusOf } from "../../../src/metadata/broker-status.ts";
-import { getPatienceMs } from "../../../src/metadata/takeovers/custody.ts";
+import { getPatienceMs } from "../../../src/metadata/takeovers/remote-wals.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { commitRange, createTopic, drive, LISTENERS, objectCommit, openCluster } from "./cluster-harness.ts";
@@ -43,7 +43,7 @@ class Cluster {
   }
 
   takeOver(expectedEpoch: number, claim: Partial<TakeoverClaim> = {}): Promise<BrokerMetadata> {
-    const takeover = { source: { kind: "side", number: 1 }, suspicionSlot: undefined, custodian: undefined, ...claim } as const;
+    const takeover = { source: { kind: "side", number: 1 }, suspicionSlot: undefined, recoveringBroker: undefined, ...claim } as const;
     return this.register(1, { listeners: [], expectedEpoch, takeover });
   }
 
@@ -59,7 +59,7 @@ test("a takeover that names a side which is no longer listed fences nobody", asy
   await expect(cluster.takeOver(owner.brokerEpoch)).rejects.toMatchObject(CHANGED);
   await cluster.takeOver(owner.brokerEpoch, { source: { kind: "side", number: 2 } });
   await expect(cluster.run(owner.setSide(onPeer(3, 2)))).rejects.toMatchObject({ code: "broker-fenced" });
-  expect((await cluster.readImage()).getCustody("wal-1")).toMatchObject({ side: onPeer(2, 2), stores: ["s3://express/x"] });
+  expect((await cluster.readImage()).getRemoteWal("wal-1")).toMatchObject({ side: onPeer(2, 2), stores: ["s3://express/x"] });
 });
 
 test("side numbers rise, and a holder is another broker that runs", async () => {
@@ -71,7 +71,7 @@ test("side numbers rise, and a holder is another broker that runs", async () => 
   expect(await cluster.run(holder.leave("drained"))).toContain("holds the copy of WAL wal-1");
   expect(await cluster.run(owner.setSide({ ...FIRST_SIDE, number: 3 }))).toBeUndefined();
   expect(await cluster.run(holder.leave("drained"))).toBeUndefined();
-  expect((await cluster.readImage()).getCustody("wal-2")?.retiredSlot).toBeDefined();
+  expect((await cluster.readImage()).getRemoteWal("wal-2")?.retiredSlot).toBeDefined();
 });
 
 test("a takeover is refused once its suspicion is closed, also when another one is open", async () => {
@@ -115,17 +115,17 @@ test("the committed position does not move during a takeover, so a later attempt
   await expect(cluster.run(late)).rejects.toMatchObject({ code: "broker-fenced" });
 });
 
-test("the patience for an attempt doubles, and ends with its custodian's epoch", async () => {
+test("the patience for an attempt doubles, and ends with its recovering broker's epoch", async () => {
   const cluster = new Cluster();
   const [owner, other] = [await cluster.start(1), await cluster.start(2)];
-  const custodian = { nodeId: 2, brokerEpoch: other.brokerEpoch };
+  const recoveringBroker = { nodeId: 2, brokerEpoch: other.brokerEpoch };
   const readPatienceMs = async (): Promise<number> => {
     const image = await cluster.readImage();
-    return getPatienceMs(image.getCustody("wal-1")!.attempt!, (nodeId) => image.getBroker(nodeId));
+    return getPatienceMs(image.getRemoteWal("wal-1")!.attempt!, (nodeId) => image.getBroker(nodeId));
   };
-  const first = await cluster.takeOver(owner.brokerEpoch, { custodian });
+  const first = await cluster.takeOver(owner.brokerEpoch, { recoveringBroker });
   expect(await readPatienceMs()).toBe(10_000);
-  await cluster.takeOver(first.brokerEpoch, { custodian });
+  await cluster.takeOver(first.brokerEpoch, { recoveringBroker });
   expect(await readPatienceMs()).toBe(20_000);
   await cluster.run(other.leave("drained"));
   expect(await readPatienceMs()).toBe(0);
@@ -147,7 +147,7 @@ test("a WAL with a remote side has one writer, and its node id gets another WAL 
 test("a WAL counts as empty without a side only while the log has not seen it opened, or no partition depends on it", async () => {
   const cluster = new Cluster();
   const owner = await cluster.register(1, { side: FIRST_SIDE });
-  expect(owner.image.getCustody("wal-1")?.side).toEqual(FIRST_SIDE);
+  expect(owner.image.getRemoteWal("wal-1")?.side).toEqual(FIRST_SIDE);
   await cluster.run(owner.recordWalOpened(1, 0));
   await cluster.run(createTopic(owner, "orders"));
   await expect(cluster.takeOver(owner.brokerEpoch, { source: { kind: "none" } })).rejects.toMatchObject(CHANGED);

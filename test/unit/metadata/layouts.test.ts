@@ -29,7 +29,7 @@ const written = { objectKey: "k", sizeBytes: 8, nodeId: 9, walId: "w" };
 const accusation = { nodeId: 1, brokerEpoch: 2, senderNodeId: 3, reachedCount: 4 };
 const hidden = { cause: "c", hiddenAtMs: 2, slot: 3, sizeBytes: 4, oldestMs: 5 };
 const retention = { policy: "p", ms: "1", bytes: "2" };
-const custodian = { nodeId: 7, brokerEpoch: 8 };
+const recoveringBroker = { nodeId: 7, brokerEpoch: 8 };
 const object = { number: 7, key: "k", sizeBytes: 8, nodeId: 9, walId: "w" };
 const partition = {
   ownerNodeId: 2,
@@ -79,7 +79,7 @@ const RECORDS: RecordBodies = {
   "side-listed": { walId: "w", side: { number: 2, place: { kind: "bucket", store: "s" } } },
   "broker-suspected": accusation,
   "suspicion-closed": { nodeId: 1 },
-  "takeover-begun": { walId: "w", custodian },
+  "takeover-begun": { walId: "w", recoveringBroker },
   "wal-retired": { walId: "w" },
   "wal-removed": { walId: "w" },
   "topic-hidden": { topicId, hidden },
@@ -127,7 +127,7 @@ const ENTITIES: Record<keyof typeof ENTITY, unknown> = {
     index: 1,
     value: { slot: 2, replacedAtMs: 8, compactedEndOffset: 9, forkLimitOffset: 10, ranges: [{ ...span, object }] },
   },
-  custody: { walId: "w", side, listedSlot: 4, stores: ["s"], attempt: { count: 5, brokerEpoch: 6, custodian }, retiredSlot: 9 },
+  remoteWal: { walId: "w", side, listedSlot: 4, stores: ["s"], attempt: { count: 5, brokerEpoch: 6, recoveringBroker }, retiredSlot: 9 },
   suspicion: { ...accusation, slot: 5 },
   removedNodeId: 1,
   page: { objectNumber: 1, note },

@@ -6,7 +6,6 @@ import type {
   ClusterMetadata,
   ConfigChange,
   ConfigOutcome,
-  CustodyView,
   FeatureOutcome,
   FeatureUpdate,
   HiddenTopic,
@@ -14,6 +13,7 @@ import type {
   LogStart,
   NewTopic,
   PartitionView,
+  RemoteWalView,
   TopicGrowth,
   TopicOutcome,
   TopicView,
@@ -38,7 +38,7 @@ export class FakeMetadata implements ClusterMetadata {
   ]);
   brokers: BrokerView[];
   removedNodeId = 0;
-  custodies: CustodyView[] = [];
+  remoteWals: RemoteWalView[] = [];
   /** When set, changes reject with it. */
   failure: Error | undefined;
   /** `ImageView.findCompactionMs` of all partitions. */
@@ -81,7 +81,7 @@ export class FakeMetadata implements ClusterMetadata {
       getFinalizedFeatures: () => this.features,
       getConfigsToken: () => this.#configsToken,
       getConfigs: (type, name) => this.configs.get(`${type}:${name}`) ?? new Map(),
-      custodies: () => this.custodies,
+      remoteWals: () => this.remoteWals,
       isGone: () => false,
       configuredResources: (type) =>
         [...this.configs.keys()].filter((key) => key.startsWith(`${type}:`)).map((key) => key.slice(key.indexOf(":") + 1)),

@@ -2,8 +2,8 @@
  * What aimed strikes share. An aimed strike leads to one interleaving for which a rule of docs/decisions/0017 exists, and which chance
  * reaches too seldom. It runs alone (`HostsPlan.takesTurns`), and gives up when the cluster takes another course.
  */
-import { isInUse } from "../../../../src/metadata/takeovers/custody.ts";
-import type { WalCustody } from "../../../../src/metadata/takeovers/takeover-state.ts";
+import { isInUse } from "../../../../src/metadata/takeovers/remote-wals.ts";
+import type { RemoteWal } from "../../../../src/metadata/takeovers/takeover-state.ts";
 import { parseSideKey, type SideKey } from "../../../../src/storage/wal/sides/bucket-keys.ts";
 import { CLUSTER_STORE } from "../../../../src/storage/wal/sides/wal-side.ts";
 import type { LogModel } from "../../checkers/history.ts";
@@ -22,7 +22,7 @@ export interface Victim {
   readonly walId: string;
 }
 
-export function getSideKind({ side: { place } }: WalCustody): SideKind {
+export function getSideKind({ side: { place } }: RemoteWal): SideKind {
   if (place.kind === "peer") return "peer";
   return place.store === CLUSTER_STORE ? "cluster-bucket" : "second-bucket";
 }
@@ -36,8 +36,8 @@ export async function tryPickVictim(stage: Stage, qualifies: (host: SimHost, sid
   const list = (): Victim[] =>
     stage.hosts.hosts.flatMap((host) => {
       const broker = stage.hosts.tryGetRegistration(host);
-      const custody = broker && stage.image.getCustody(broker.walId);
-      const isFit = custody !== undefined && qualifies(host, getSideKind(custody)) && listLedLogs(stage, host).length > 0;
+      const remoteWal = broker && stage.image.getRemoteWal(broker.walId);
+      const isFit = remoteWal !== undefined && qualifies(host, getSideKind(remoteWal)) && listLedLogs(stage, host).length > 0;
       return broker !== undefined && isFit ? [{ host, nodeId: broker.nodeId, walId: broker.walId }] : [];
     });
   const isReady = (): boolean => stage.hosts.isWhole && stage.pool.isFull && stage.hosts.listLeftovers().length === 0 && list().length > 0;
@@ -56,14 +56,14 @@ export function keepWriting(stage: Stage, { host }: Victim, end: Promise<unknown
 }
 
 export function untilRetired(stage: Stage, { walId }: Victim, withinMs: number): Promise<boolean> {
-  return stage.until(() => !isInUse(stage.image.getCustody(walId)), withinMs);
+  return stage.until(() => !isInUse(stage.image.getRemoteWal(walId)), withinMs);
 }
 
 /** Resolves at the moment at which a slot lists such a side for the victim. False: none has in time. */
 export async function untilListed(stage: Stage, { walId }: Victim, kind: SideKind, withinMs: number): Promise<boolean> {
   const isListed = (): true | undefined => {
-    const custody = stage.image.getCustody(walId);
-    return (custody !== undefined && getSideKind(custody) === kind) || undefined;
+    const remoteWal = stage.image.getRemoteWal(walId);
+    return (remoteWal !== undefined && getSideKind(remoteWal) === kind) || undefined;
   };
   return (isListed() ?? (await stage.next(stage.hosts.imageListeners, isListed, withinMs))) === true;
 }

@@ -60,11 +60,11 @@ export const FAST_BUCKET_STRIKES = {
   /** The owner leaves its bucket. Around the slot that lists the new side, it ends or stands still, or the new bucket fails too. */
   "change-interrupted": async (stage, host) => {
     const { random, hosts } = stage;
-    const custody = stage.image.getCustody(hosts.tryGetRegistration(host)?.walId ?? "");
-    if (custody === undefined) return;
+    const remoteWal = stage.image.getRemoteWal(hosts.tryGetRegistration(host)?.walId ?? "");
+    if (remoteWal === undefined) return;
     const begun = Promise.withResolvers<string | undefined>();
     const watch = ({ operation, key, bucketZone }: StoreRequest): undefined => {
-      if (operation === "createOnce" && key.endsWith(sideHeaderKey(custody.walId, custody.side.number + 1))) begun.resolve(bucketZone);
+      if (operation === "createOnce" && key.endsWith(sideHeaderKey(remoteWal.walId, remoteWal.side.number + 1))) begun.resolve(bucketZone);
     };
     const end = stage.sleep(stage.seconds(4, 12));
     const interrupt = async (zone: string | undefined): Promise<void> => {
@@ -125,7 +125,7 @@ async function untilWhole(stage: Stage): Promise<void> {
   const isWhole = (): boolean =>
     hosts.isWhole &&
     pool.isFull &&
-    [...stage.image.custodies()].every(({ walId }) => isLiving(walId) || !stage.image.hasPartitionsOf(walId));
+    [...stage.image.remoteWals()].every(({ walId }) => isLiving(walId) || !stage.image.hasPartitionsOf(walId));
   while (isAlone(stage) && !isWhole()) await stage.sleep(200);
 }
 

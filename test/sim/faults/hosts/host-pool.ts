@@ -5,7 +5,7 @@
  * So a lost volume is put aside. It returns on a new host only if the log lists a copy that was lost too. Nobody can tell that from a
  * long outage of the host. A volume whose broker has stopped with exit code 0 is destroyed, whatever it holds.
  */
-import { isInUse } from "../../../../src/metadata/takeovers/custody.ts";
+import { isInUse } from "../../../../src/metadata/takeovers/remote-wals.ts";
 import { hasRemoteSide, REGION_COUNT } from "../../../../src/storage/wal/wal-format.ts";
 import type { SeededRandom } from "../../../unit/support/seeded-random.ts";
 import type { Faults } from "../../world/faults.ts";
@@ -112,9 +112,9 @@ export class HostPool {
 
   #watchLostVolumes(): void {
     for (const lost of this.#lostVolumes) {
-      const custody = this.#hosts.image?.getCustody(lost.walId);
-      if (isInUse(custody) && this.#lostCopies.has(`${lost.walId}/${custody.side.number}`)) this.#giveBack(lost);
-      else if (!isInUse(custody) && this.#process.scheduler.nowMs - lost.lostMs > KEEP_MS) this.#lostVolumes.delete(lost);
+      const remoteWal = this.#hosts.image?.getRemoteWal(lost.walId);
+      if (isInUse(remoteWal) && this.#lostCopies.has(`${lost.walId}/${remoteWal.side.number}`)) this.#giveBack(lost);
+      else if (!isInUse(remoteWal) && this.#process.scheduler.nowMs - lost.lostMs > KEEP_MS) this.#lostVolumes.delete(lost);
     }
     this.#process.clock.schedule(CHECK_EVERY_MS, () => this.#watchLostVolumes());
   }

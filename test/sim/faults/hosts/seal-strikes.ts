@@ -129,7 +129,7 @@ async function damageSide(
   const victim = await tryPickVictim(stage, (host, side) => hasDevice(host.kind) && side === "second-bucket");
   if (victim === undefined) return;
   const { hosts, image } = stage;
-  const getSideNumber = (): number => stage.image.getCustody(victim.walId)?.side.number ?? 0;
+  const getSideNumber = (): number => stage.image.getRemoteWal(victim.walId)?.side.number ?? 0;
   const sideNumber = getSideNumber();
   await stage.sleep(leastAgeMs);
   const writing = stage.sleep(1_500);

@@ -13,7 +13,7 @@ export const SIDE_STRIKES = {
     const victim = await tryPickVictim(stage, (host) => hasDevice(host.kind));
     if (victim === undefined) return;
     const { harmed, down } = await cutPower(stage, victim);
-    const sideNumber = harmed === victim.host ? undefined : stage.image.getCustody(victim.walId)?.side.number;
+    const sideNumber = harmed === victim.host ? undefined : stage.image.getRemoteWal(victim.walId)?.side.number;
     const commits = listCommits(harmed.disk, victim.walId, stage.image.getWal(victim.walId)?.committed.lsn ?? 0, sideNumber);
     const commit = random.chance(60) ? commits.at(-1) : commits[random.nextInt(commits.length + 1)];
     // Not in the WAL id, without which the first commit of a WAL looks like one of its predecessor.

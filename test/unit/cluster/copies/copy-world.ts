@@ -10,7 +10,7 @@ import { StreamSides } from "../../../../src/cluster/copies/stream-sides.ts";
 import type { SealedCopy } from "../../../../src/machine/evacuation-order.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
-import type { WalCustody } from "../../../../src/metadata/takeovers/takeover-state.ts";
+import type { RemoteWal } from "../../../../src/metadata/takeovers/takeover-state.ts";
 import { reachCopy } from "../../../../src/recovery/wal-sources.ts";
 import type { WalPosition } from "../../../../src/storage/types.ts";
 import { listRegions } from "../../../../src/storage/wal/regions/regions.ts";
@@ -49,14 +49,14 @@ export class CopyWorld {
   device = new JournalingWalDevice(DEVICE_BYTES);
   broker!: SimBroker;
   holder!: RegionHolder;
-  readonly #custodies = new Map<string, WalCustody>();
+  readonly #remoteWals = new Map<string, RemoteWal>();
   readonly #brokers = new Map<number, BrokerState>();
   #listeners: (() => void)[] = [];
   readonly #image: CopyImage = {
     clusterId: CLUSTER_ID,
-    getCustody: (walId) => this.#custodies.get(walId),
+    getRemoteWal: (walId) => this.#remoteWals.get(walId),
     getBroker: (nodeId) => this.#brokers.get(nodeId),
-    custodies: () => this.#custodies.values(),
+    remoteWals: () => this.#remoteWals.values(),
   };
 
   constructor(options: Partial<RegionHolderOptions> = {}) {
@@ -109,7 +109,7 @@ export class CopyWorld {
     const listeners = [{ name: "PLAINTEXT", host: process.host, port: 1 }];
     this.#brokers.set(nodeId, { nodeId, walId, listeners, isFenced: false, lastSequence: 1 } as unknown as BrokerState);
     const side = { number: 1, place: { kind: "bucket", store: CLUSTER_STORE } } as const;
-    this.#custodies.set(walId, { walId, side, listedSlot: 1, stores: [], attempt: undefined, retiredSlot: undefined });
+    this.#remoteWals.set(walId, { walId, side, listedSlot: 1, stores: [], attempt: undefined, retiredSlot: undefined });
     this.owners.push({ broker, chain, sides });
     introduce([this.broker, ...this.owners.map((owner) => owner.broker)]);
     return { broker, chain, sides };
@@ -142,19 +142,19 @@ export class CopyWorld {
   }
 
   list({ chain }: Owner, number: number, nodeId = HOLDER_ID): void {
-    this.changeCustody(chain.walId, { side: { number, place: { kind: "peer", nodeId } } });
+    this.changeRemoteWal(chain.walId, { side: { number, place: { kind: "peer", nodeId } } });
   }
 
   /** As the registration of an evacuator does. The holder's connections do not follow, so only its own rules are seen. */
   fence({ chain: { nodeId, walId } }: Owner): void {
     this.#brokers.set(nodeId, { ...this.#brokers.get(nodeId)!, listeners: [] });
-    this.changeCustody(walId, { attempt: { count: 1, brokerEpoch: 9, custodian: undefined } });
+    this.changeRemoteWal(walId, { attempt: { count: 1, brokerEpoch: 9, recoveringBroker: undefined } });
   }
 
   /** Undefined removes the WAL. */
-  changeCustody(walId: string, change: Partial<WalCustody> | undefined): void {
-    if (change === undefined) this.#custodies.delete(walId);
-    else this.#custodies.set(walId, { ...this.#custodies.get(walId)!, ...change });
+  changeRemoteWal(walId: string, change: Partial<RemoteWal> | undefined): void {
+    if (change === undefined) this.#remoteWals.delete(walId);
+    else this.#remoteWals.set(walId, { ...this.#remoteWals.get(walId)!, ...change });
     for (const listener of this.#listeners) listener();
   }
 

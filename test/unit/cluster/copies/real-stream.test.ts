@@ -45,7 +45,7 @@ test("small commits and commits above the holder's memory arrive byte for byte",
     const chain = new CommitChain(1, 0);
     const { walId } = chain;
     const owner = { walId, listeners: [{}], lastSequence: 1 };
-    const image = { clusterId: CLUSTER_ID, getCustody: () => ({ side: { number: 1 } }), getBroker: () => owner, custodies: () => [] };
+    const image = { clusterId: CLUSTER_ID, getRemoteWal: () => ({ side: { number: 1 } }), getBroker: () => owner, remoteWals: () => [] };
     const metadata = { image: image as unknown as CopyImage, onChange: () => {} };
     const regions = listRegions(device, REGION_BLOCKS);
     const allocateRing = (bytes: number): Uint8Array => addon.mapRing(bytes);

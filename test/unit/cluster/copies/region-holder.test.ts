@@ -239,7 +239,7 @@ describe("a region", () => {
     const world = new CopyWorld();
     const owner = world.addListedOwner();
     const before = world.device.durableImage();
-    world.changeCustody(owner.chain.walId, change);
+    world.changeRemoteWal(owner.chain.walId, change);
     world.run(10);
     expect(world.held).toEqual([]);
     expect(world.settle(owner.side.confirm())).toBe(closed);
@@ -253,7 +253,7 @@ describe("a region", () => {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const world = new CopyWorld({ rescue: () => promise });
     const owner = world.addListedOwner();
-    world.changeCustody(owner.chain.walId, { retiredSlot: 9 });
+    world.changeRemoteWal(owner.chain.walId, { retiredSlot: 9 });
     const released = watch(world.holder.releaseHolder(new AbortController().signal));
     world.run(1_000);
     expect([world.held, released.state]).toEqual([["1:2"], "open"]);

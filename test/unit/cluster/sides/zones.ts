@@ -1,6 +1,6 @@
 /** The image and the peers of a cluster of mirrors, as the choice of a holder sees them. */
 import { ClusterImage } from "../../../../src/metadata/image.ts";
-import { NO_TAKEOVERS, type WalCustody } from "../../../../src/metadata/takeovers/takeover-state.ts";
+import { NO_TAKEOVERS, type RemoteWal } from "../../../../src/metadata/takeovers/takeover-state.ts";
 import type { PeerState } from "../../../../src/peer/peer-network.ts";
 import { BUCKET, peer } from "../../storage/wal/sides/mirror-stage.ts";
 import { type BrokerPlan, makeImage } from "../../support/make-image.ts";
@@ -27,11 +27,11 @@ export class Zones {
   }
 
   get image(): ClusterImage {
-    const custodies = [...this.brokers.keys()].filter((nodeId) => !this.deviceOnly.has(nodeId)).map((nodeId) => this.#custodyOf(nodeId));
+    const remoteWals = [...this.brokers.keys()].filter((nodeId) => !this.deviceOnly.has(nodeId)).map((nodeId) => this.#remoteWalOf(nodeId));
     const suspicions = [...this.suspects].map((nodeId) => ({ nodeId, brokerEpoch: 1, senderNodeId: 1, reachedCount: 1, slot: 1 }));
     const takeovers = {
       ...NO_TAKEOVERS,
-      custodies: new Map(custodies.map((custody) => [custody.walId, custody])),
+      remoteWals: new Map(remoteWals.map((remoteWal) => [remoteWal.walId, remoteWal])),
       suspicions: new Map(suspicions.map((suspicion) => [suspicion.nodeId, suspicion])),
     };
     return new ClusterImage({ ...makeImage({ brokers: [...this.brokers.values()] }).parts, takeovers });
@@ -46,7 +46,7 @@ export class Zones {
     };
   }
 
-  #custodyOf(nodeId: number): WalCustody {
+  #remoteWalOf(nodeId: number): RemoteWal {
     const holder = this.holders.get(nodeId);
     const side = { number: 1, place: holder === undefined ? BUCKET : peer(holder) };
     return { walId: `wal-${nodeId}`, side, listedSlot: 1, stores: [], attempt: undefined, retiredSlot: undefined };

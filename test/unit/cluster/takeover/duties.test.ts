@@ -25,8 +25,8 @@ interface Failure {
 function findDuty(nodeId: number, { contact = "lost", condition, hasSignedOff = false, holder }: Failure) {
   const brokers = [...SURVIVORS.map((id) => ({ nodeId: id })), { nodeId: FAILED, ...(hasSignedOff ? { listeners: [] } : {}) }];
   const place: SideListing["place"] = holder === undefined ? { kind: "bucket", store: CLUSTER_STORE } : { kind: "peer", nodeId: holder };
-  const custody = { walId: "wal-9", side: { number: 1, place }, listedSlot: 1, stores: [], attempt: undefined, retiredSlot: undefined };
-  const takeovers = { ...NO_TAKEOVERS, custodies: new Map([[custody.walId, custody]]) };
+  const remoteWal = { walId: "wal-9", side: { number: 1, place }, listedSlot: 1, stores: [], attempt: undefined, retiredSlot: undefined };
+  const takeovers = { ...NO_TAKEOVERS, remoteWals: new Map([[remoteWal.walId, remoteWal]]) };
   const image = new ClusterImage({ ...makeImage({ brokers }).parts, takeovers });
   const duties = new Duties({
     metadata: { image, brokerEpoch: 1 },

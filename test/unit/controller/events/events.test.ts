@@ -118,7 +118,7 @@ test("a lost broker with a remote side is listed and can be forgotten after its 
   const cluster = new Cluster();
   const first = await cluster.start(1);
   await cluster.start(2, { side: inBucket(1) });
-  const takeover = { source: { kind: "side", number: 1 }, suspicionSlot: undefined, custodian: undefined } as const;
+  const takeover = { source: { kind: "side", number: 1 }, suspicionSlot: undefined, recoveringBroker: undefined } as const;
   await cluster.run((await cluster.actAs(2, { takeover })).leave("evacuated"));
   // Like the sweeps, and like a controller of an earlier release, this leaves the failure.
   const failure = FAILURES.get((await cluster.open()).image, 2)!;

@@ -9,7 +9,7 @@ import type { ScriptedHosts } from "./scripted-hosts.ts";
 /** Runs until the attempt with that number has fenced the broker, and answers its evacuator. */
 function awaitAttempt(cluster: ScriptedHosts, nodeId: number, count: number): SimProcess {
   const { walId } = cluster.image.getBroker(nodeId)!;
-  cluster.runUntil(`attempt ${count} has begun`, () => cluster.image.getCustody(walId)?.attempt?.count === count, 30_000);
+  cluster.runUntil(`attempt ${count} has begun`, () => cluster.image.getRemoteWal(walId)?.attempt?.count === count, 30_000);
   return cluster.evacuators.at(-1)!;
 }
 
@@ -43,7 +43,7 @@ test("all hosts are lost, and an empty one takes them over after one wait, two a
   expectRecords(cluster);
 });
 
-test("a custodian's late fence does not end the next process of that node id", () => {
+test("a recovering broker's late fence does not end the next process of that node id", () => {
   const cluster = startCluster([{ kind: "mirror-s3" }, { kind: "mirror-s3" }]);
   const victim = cluster.hosts[1]!;
   cluster.kill(victim);
@@ -66,15 +66,15 @@ test("a custodian's late fence does not end the next process of that node id", (
   expectRecords(cluster);
 });
 
-test("a stalled attempt is repeated by another custodian, and changes nothing when it wakes", () => {
+test("a stalled attempt is repeated by another recovering broker, and changes nothing when it wakes", () => {
   const cluster = startCluster(onBuckets(3));
   cluster.brokers.lose(cluster.hosts[1]!);
   const stalled = awaitAttempt(cluster, 2, 1);
   stalled.pause();
   cluster.run(1_000);
   expect(describeCluster(cluster, 1)).toMatchObject({ brokers: [1, 3], leaders: [1, -1, 3] });
-  const { custodian } = cluster.image.getCustody(cluster.image.getBroker(2)!.walId)!.attempt!;
-  cluster.brokers.tryFindHost(custodian?.nodeId)!.current!.process.pause();
+  const { recoveringBroker } = cluster.image.getRemoteWal(cluster.image.getBroker(2)!.walId)!.attempt!;
+  cluster.brokers.tryFindHost(recoveringBroker?.nodeId)!.current!.process.pause();
   const second = awaitAttempt(cluster, 2, 2);
   second.pause();
   stalled.wake();
@@ -82,11 +82,11 @@ test("a stalled attempt is repeated by another custodian, and changes nothing wh
   expect(stalled.crashPoint).toContain("exit code");
   expect(cluster.listOwners(TOPIC)[1]).toBe(2);
   second.wake();
-  awaitTakeover(cluster, 2, custodian!.nodeId);
+  awaitTakeover(cluster, 2, recoveringBroker!.nodeId);
   expectRecords(cluster);
 });
 
-test("the only custodian ends its stalled evacuator after 10 s, and tries again", () => {
+test("the only recovering broker ends its stalled evacuator after 10 s, and tries again", () => {
   const cluster = startCluster([{ kind: "peer" }, { kind: "peer" }]);
   cluster.brokers.lose(cluster.hosts[1]!);
   awaitAttempt(cluster, 2, 1).pause();
@@ -114,7 +114,7 @@ test("the partitions of an owner whose holder is dead too have no leader, and th
   expectRecords(cluster);
 });
 
-test("the patience doubles, so custodians do not replace each other for ever during a scan of 14 s", () => {
+test("the patience doubles, so recovering brokers do not replace each other for ever during a scan of 14 s", () => {
   const cluster = startCluster(onBuckets(4));
   cluster.brokers.lose(cluster.hosts[1]!);
   for (const count of [1, 2]) {
@@ -124,11 +124,11 @@ test("the patience doubles, so custodians do not replace each other for ever dur
   }
   const { walId } = cluster.image.getBroker(2)!;
   awaitTakeover(cluster, 2);
-  expect(cluster.image.getCustody(walId)?.attempt?.count).toBe(2);
+  expect(cluster.image.getRemoteWal(walId)?.attempt?.count).toBe(2);
   expectRecords(cluster);
 });
 
-test("a custodian repeats its own failed attempt after a second", () => {
+test("a recovering broker repeats its own failed attempt after a second", () => {
   const cluster = startCluster(onBuckets(2));
   cluster.brokers.lose(cluster.hosts[1]!);
   awaitAttempt(cluster, 2, 1).kill("by the test");
