@@ -10,7 +10,7 @@ import { findClientMetricsError } from "../config/client-metrics-settings.ts";
 import { findBatchSizeError } from "../config/limits.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
-import { isCopiedSetting } from "../link/keeper/copied-settings.ts";
+import { isCopiedSetting } from "../link/controller/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
 import { nameLink } from "../metadata/links/copy-refusals.ts";

@@ -54,7 +54,7 @@ import type { Controller } from "./controller.ts";
 import type { Relay } from "./controller-link.ts";
 import type { GarbageCollector } from "./gc/garbage-collector.ts";
 import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
-import { LogKeeper } from "./log-keeper.ts";
+import { LogPoller } from "./log-poller.ts";
 import type { PageWriter } from "./page-writer.ts";
 import type { Loads } from "./placement/placement.ts";
 
@@ -98,7 +98,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   /** `close` has recorded the stop. */
   hasSignedOff = false;
   readonly #deps: BrokerMetadataDependencies;
-  readonly #keeper: LogKeeper;
+  readonly #poller: LogPoller;
   readonly #fencedListeners: ((reason: Trouble) => void)[] = [];
   readonly #polledListeners: ((beganMs: number) => void)[] = [];
   #nextProducerId = 0;
@@ -112,7 +112,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     this.pages = dependencies.pages;
     this.committedRanges = new ImageCommittedRanges(log, this.pages);
     controller.onFailed((reason) => this.#fail(reason));
-    this.#keeper = new LogKeeper({
+    this.#poller = new LogPoller({
       ...dependencies,
       brokerEpoch: channel.brokerEpoch,
       isReigning: () => controller.isReigning,
@@ -149,12 +149,12 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
 
   /** Another broker says that `slot` is certain: reads on at once if the image is below it. */
   reach(slot: number): Promise<void> {
-    return this.#keeper.reach(slot);
+    return this.#poller.reach(slot);
   }
 
   /** The same, with a copy of the slot that saves reading it. */
   accept(copy: SlotCopy): Promise<void> {
-    return this.#keeper.accept(copy);
+    return this.#poller.accept(copy);
   }
 
   /** For the others. Undefined: they read it from the object store. */
@@ -164,11 +164,11 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
 
   /** Reads what others have written while this process stood still. Resolves soon, also when the object store does not answer. */
   catchUp(): Promise<void> {
-    return this.#keeper.catchUp();
+    return this.#poller.catchUp();
   }
 
   readOn(): Promise<boolean> | undefined {
-    return this.#keeper.readOn();
+    return this.#poller.readOn();
   }
 
   /** Called after each poll of the log that has found no takeover of this broker. `beganMs` is by the monotonic clock. */
@@ -352,7 +352,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
 
   /** The last request of an evacuator that has uploaded everything and found no broker to take the partitions. */
   async signOffEmpty(): Promise<void> {
-    await this.#keeper.close();
+    await this.#poller.close();
     await this.#deps.channel.signOff(true);
   }
 
@@ -433,7 +433,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     const { channel, collector, controller, keys } = this.#deps;
     collector.close();
     keys.close();
-    await this.#keeper.close();
+    await this.#poller.close();
     if (signOff) await this.#signOff(isWalEmpty, waitsForStore);
     channel.fail(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
     await controller.close();

@@ -76,8 +76,8 @@ export interface DutyReport {
   readonly groups?: readonly LinkedGroupStatus[];
 }
 
-/** One part of the keeper's work. The keeper runs at the controller. Two brokers can run it at once for a while. */
-export interface KeeperDuty {
+/** One part of the link controller's work. The link controller runs at the controller. Two brokers can run it at once for a while. */
+export interface LinkTask {
   /** Called for each link every 5 s, never twice at once. A Trouble becomes a problem in the link's status. */
   poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport>;
 }

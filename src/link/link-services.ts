@@ -3,7 +3,7 @@ import type { Link } from "../metadata/links/link-tables.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan } from "../protocol/links/link-reports.ts";
 import type { Forwarder } from "./forward/forwarder.ts";
-import type { ClusterCopies, KeeperDuty, Sources, SwitchedGroups } from "./link-ports.ts";
+import type { ClusterCopies, LinkTask, Sources, SwitchedGroups } from "./link-ports.ts";
 
 /** A link that does not exist yet has no cluster id. */
 export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "forwards" | "acls"> & { readonly sourceClusterId?: string };
@@ -20,11 +20,11 @@ export interface LinkServices {
   readonly forwarder: Forwarder;
 }
 
-/** What the keeper and the commands use of the other parts. */
+/** What the link controller and the commands use of the other parts. */
 export interface LinkPorts {
   readonly sources: Sources;
-  /** The keeper runs each of them on its own, beside its duty for the topics. One of them sets the link's `hasCopiedRights`. */
-  readonly duties: readonly KeeperDuty[];
+  /** The link controller runs each of them on its own, beside its duty for the topics. One of them sets the link's `hasCopiedRights`. */
+  readonly duties: readonly LinkTask[];
   readonly clusterCopies: ClusterCopies;
   readonly switchedGroups: SwitchedGroups;
   /** What `create` and `update` would do. Rejects with a Trouble. */

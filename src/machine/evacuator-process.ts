@@ -3,7 +3,7 @@
  * and waits for a node id. A takeover then waits neither for the start of a process nor for a long log. Each process evacuates once.
  * All of them end with their parent.
  *
- * Neighbours: `recovery/standby.ts` is the child's side, and `cluster/takeover/standby-keeper.ts` says when a standby is needed.
+ * Neighbours: `recovery/standby.ts` is the child's side, and `cluster/takeover/standby-manager.ts` says when a standby is needed.
  */
 import type { Subprocess } from "bun";
 import type { Clock } from "../base/clock.ts";

@@ -61,7 +61,7 @@ export interface Scenario {
   readonly transactionWorkers: number;
   /** Writers of a compacted topic, and as many readers (`sim-tables.ts`). Default: none. */
   readonly tableClients?: number;
-  /** Somebody forks the compacted topic, changes its settings and deletes records and topics (`table-keeper.ts`). Default: nobody. */
+  /** Somebody forks the compacted topic, changes its settings and deletes records and topics (`table-operator.ts`). Default: nobody. */
   readonly changesTables?: boolean;
   /** The largest value of the compacted topic. Default: 900. */
   readonly tableValueBytes?: number;

@@ -1,4 +1,4 @@
-/** Constructs what a broker does for the groups of links: the gate of its coordinator, and the keeper's duty. */
+/** Constructs what a broker does for the groups of links: the gate of its coordinator, and the link controller's duty. */
 import { LINK_GROUPS } from "../../link/groups/group-call.ts";
 import { GroupDuty } from "../../link/groups/group-duty.ts";
 import { GroupHolds } from "../../link/groups/group-holds.ts";

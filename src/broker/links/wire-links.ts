@@ -17,7 +17,7 @@ import type { Security } from "../wire-security.ts";
 import { wireCopy } from "./wire-copy.ts";
 import { wireForwarder } from "./wire-forward.ts";
 import { wireGroups } from "./wire-groups.ts";
-import { wireKeeper } from "./wire-keeper.ts";
+import { wireLinkController } from "./wire-link-controller.ts";
 import { wirePlan, wireSchemas, wireSources } from "./wire-source.ts";
 
 export interface LinkInputs extends ServingParts {
@@ -52,7 +52,7 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
     resync: (link, patterns, acceptsLoss) => resync.run(link, patterns, acceptsLoss),
     prepareUndelete: (topicIds) => prepareUndelete(inputs, topicIds),
   };
-  return { commands: wireKeeper(inputs, ports, services), forwarder };
+  return { commands: wireLinkController(inputs, ports, services), forwarder };
 }
 
 async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]): Promise<string | undefined> {

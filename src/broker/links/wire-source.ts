@@ -2,7 +2,7 @@
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
-import { translateSettings } from "../../link/keeper/copied-settings.ts";
+import { translateSettings } from "../../link/controller/copied-settings.ts";
 import type { ClusterCopies } from "../../link/link-ports.ts";
 import type { LinkPorts } from "../../link/link-services.ts";
 import type { PlanOptions } from "../../link/plan/plan-link.ts";

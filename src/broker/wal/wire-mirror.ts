@@ -4,7 +4,7 @@ import type { PeerSides } from "../../cluster/copies/copies.ts";
 import { BucketPreference } from "../../cluster/sides/bucket-preference.ts";
 import { guardDevice } from "../../cluster/sides/device-guard.ts";
 import { PeerPreference } from "../../cluster/sides/peer-preference.ts";
-import { SideKeeper } from "../../cluster/sides/side-keeper.ts";
+import { SideManager } from "../../cluster/sides/side-manager.ts";
 import type { SidePreference } from "../../cluster/sides/side-preference.ts";
 import { changesSides, isMirror } from "../../config/wal-kinds.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
@@ -35,7 +35,7 @@ export function wireMirror(inputs: MirrorInputs): Service | undefined {
   const preference = makePreference(inputs);
   if (config.walRemote?.kind === "express")
     declareExpressMetrics(world.metrics, () => preference.isPreferred(sides.listed.side.listing.place));
-  const keeper = new SideKeeper({
+  const manager = new SideManager({
     ...world,
     sides,
     preference,
@@ -45,10 +45,10 @@ export function wireMirror(inputs: MirrorInputs): Service | undefined {
     isRetired: () => !isInUse(metadata.image.getRemoteWal(walId)),
   });
   return {
-    getWarnings: () => (keeper.warning === undefined ? [] : [keeper.warning]),
+    getWarnings: () => (manager.warning === undefined ? [] : [manager.warning]),
     close() {
       guard?.close();
-      keeper.close();
+      manager.close();
     },
   };
 }

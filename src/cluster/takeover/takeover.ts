@@ -27,7 +27,7 @@ import { listPeers, tellNewSlot } from "../membership.ts";
 import { Duties, type Duty, FAILURE_PAUSE, type SideReason } from "./duties.ts";
 import { FailureDetector, LATE_MS, listOthers, type PeerReport } from "./failure-detector.ts";
 import type { OfflinePartitions } from "./offline-partitions.ts";
-import { StandbyKeeper } from "./standby-keeper.ts";
+import { StandbyManager } from "./standby-manager.ts";
 import { Suspicions } from "./suspicions.ts";
 import { TakeoverMetrics } from "./takeover-metrics.ts";
 import type { UploadWatch } from "./upload-watch.ts";
@@ -115,7 +115,7 @@ export class Takeover {
   readonly #witness: WitnessClock;
   readonly #suspicions: Suspicions;
   readonly #duties: Duties;
-  readonly #standby: StandbyKeeper;
+  readonly #standby: StandbyManager;
   readonly #metrics: TakeoverMetrics;
   /** By node id. */
   #cases = new Map<number, Case>();
@@ -132,7 +132,7 @@ export class Takeover {
     this.#witness = new WitnessClock(metadata, clock);
     this.#suspicions = new Suspicions({ ...options, witness: this.#witness });
     this.#duties = new Duties({ ...options, witness: this.#witness, suspicions: this.#suspicions });
-    this.#standby = new StandbyKeeper(options);
+    this.#standby = new StandbyManager(options);
     this.#metrics = new TakeoverMetrics(options.metrics);
     peers.reportCutOff(() => this.#witness.isCutOff || options.isYielding());
     peers.handle(TAKEOVER, async (_from, news) => {

@@ -1,7 +1,8 @@
 /**
  * The share groups of one shard: heartbeats, and what administrators do to the start offsets of an empty group.
  *
- * Neighbours: `../members/shard-groups.ts` (writes, sessions), `share-heartbeat.ts` (the plans), `state-keeper.ts` (the partitions' state).
+ * Neighbours: `../members/shard-groups.ts` (writes, sessions), `share-heartbeat.ts` (the plans), `state-manager.ts` (the partitions'
+ * state).
  */
 import type { Assignment, HeartbeatAnswer } from "../consumer/consumer-group-types.ts";
 import { eachAssigned } from "../consumer/topic-partitions.ts";
@@ -17,7 +18,7 @@ import type { NamedPartitions, NewStart, ShareGroupDescription, ShareHeartbeat, 
 import { assignShares, planShareHeartbeat, planShareRemoval, type ShareContext } from "./share-heartbeat.ts";
 import { StateCalls } from "./state-calls.ts";
 import { listTopicIds, NO_STATES } from "./state-index.ts";
-import { StateKeeper } from "./state-keeper.ts";
+import { StateManager } from "./state-manager.ts";
 
 export type ShareGroupsOptions = ShardGroupsOptions & Pick<ShardOptions, "clock" | "settings" | "shareState" | "shareOwners" | "onBug">;
 
@@ -25,14 +26,14 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
   readonly kind = "share";
   protected readonly decode = decodeShareChange;
   readonly #options: ShareGroupsOptions;
-  readonly #keeper: StateKeeper;
+  readonly #manager: StateManager;
   /** From the end of the load until the shard closes. */
   #isActive = false;
 
   constructor(options: ShareGroupsOptions) {
     super(options);
     this.#options = options;
-    this.#keeper = new StateKeeper({
+    this.#manager = new StateManager({
       ...options,
       calls: new StateCalls({ ...options, patienceMs: options.settings.commitTimeoutMs, isClosed: () => !this.#isActive }),
       isCurrent: (group) => this.#isActive && this.isCurrent(group),
@@ -53,19 +54,19 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
     super.onLoaded();
     this.#isActive = true;
     for (const group of this.all()) {
-      this.#keeper.forgetGoneTopics(group);
-      this.#keeper.settle(group);
+      this.#manager.forgetGoneTopics(group);
+      this.#manager.settle(group);
     }
   }
 
   override noteTopicsChanged(): void {
     super.noteTopicsChanged();
-    for (const group of this.all()) this.#keeper.forgetGoneTopics(group);
+    for (const group of this.all()) this.#manager.forgetGoneTopics(group);
   }
 
   override close(): void {
     this.#isActive = false;
-    this.#keeper.close();
+    this.#manager.close();
   }
 
   // --- members ---
@@ -73,7 +74,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
   async heartbeat(request: ShareHeartbeat): Promise<HeartbeatAnswer | Refusal> {
     const { groupId, memberId, memberEpoch } = request;
     if (memberEpoch === LEAVE_EPOCH) return this.leave(request);
-    for (let orders = this.#keeper.tryAwaitOrders(groupId); orders !== undefined; orders = this.#keeper.tryAwaitOrders(groupId))
+    for (let orders = this.#manager.tryAwaitOrders(groupId); orders !== undefined; orders = this.#manager.tryAwaitOrders(groupId))
       await orders;
     if (!this.#isActive) return refuse("not-coordinator", "");
     const found = this.findOrCreate(groupId, memberEpoch === 0);
@@ -87,9 +88,9 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
       group.isMetadataStale = false;
       group.zones.hear(request);
       this.hear(group, request);
-      this.#keeper.watchForLoss(group, this.#options.wallMs());
+      this.#manager.watchForLoss(group, this.#options.wallMs());
       if (group.epoch !== epochBefore) this.noteRebalance(group, `member ${memberId} sent a heartbeat`);
-      if (plan.changes.some(({ kind }) => kind === "state-index")) this.#keeper.settle(group);
+      if (plan.changes.some(({ kind }) => kind === "state-index")) this.#manager.settle(group);
     });
     return failure === undefined ? plan.answer : refuse(failure, "");
   }
@@ -155,7 +156,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
   /** For a link, which has checked that no member subscribes to these topics. */
   copyStarts(groupId: string, starts: readonly NewStart[]): Promise<Refusal | undefined> {
     return this.#order(groupId, true, async (group) => {
-      const failure = starts.length === 0 ? undefined : await this.#keeper.replaceStarts(group, starts);
+      const failure = starts.length === 0 ? undefined : await this.#manager.replaceStarts(group, starts);
       return failure === undefined ? undefined : refuse(failure, "");
     });
   }
@@ -165,7 +166,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
     return this.#whileEmpty(groupId, async (group) => {
       if (group.index === NO_STATES) return { deleted: undefined };
       const deleted = new Set(topicIds).intersection(new Set(listTopicIds(group.index)));
-      const failure = await this.#keeper.deleteTopics(group, [...deleted]);
+      const failure = await this.#manager.deleteTopics(group, [...deleted]);
       return failure === undefined ? { deleted } : refuse(failure, "");
     });
   }
@@ -176,7 +177,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
     removeRecords: (group: ShareGroup) => Promise<GroupError | undefined>,
   ): Promise<GroupError | undefined> {
     const result = await this.#whileEmpty(groupId, async (group) => {
-      const failure = await this.#keeper.deleteTopics(group, listTopicIds(group.index));
+      const failure = await this.#manager.deleteTopics(group, listTopicIds(group.index));
       return failure ?? (this.#isActive ? removeRecords(group) : "not-coordinator");
     });
     return typeof result === "object" ? result.error : result;
@@ -192,12 +193,12 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
 
   /** No member joins until the job has ended. What it leaves half done is finished in the background. */
   #order<Result>(groupId: string, creates: boolean, job: (group: ShareGroup) => Promise<Result>): Promise<Result | Refusal> {
-    return this.#keeper.order(groupId, async () => {
+    return this.#manager.order(groupId, async () => {
       if (!this.#isActive) return refuse("not-coordinator", "");
       const group = creates && !this.#options.groups.has(groupId) ? this.create(groupId) : this.findGroup(groupId);
       if (isRefusal(group)) return group;
       const result = await job(group);
-      this.#keeper.settle(group);
+      this.#manager.settle(group);
       return result;
     });
   }

@@ -9,7 +9,7 @@ import type { LinkEdit, LinkEditor } from "../../metadata/links/link-edits.ts";
 import { type Link, type LinkedTopic, listLinkedTopics } from "../../metadata/links/link-tables.ts";
 import { matchesAny, matchesPattern } from "../../protocol/links/topic-patterns.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import type { AskKeeper } from "../keeper/keeper-call.ts";
+import type { AskLinkController } from "../controller/controller-call.ts";
 import { EDIT_DEADLINE_MS, type PartitionCopy } from "../link-ports.ts";
 import type { LinkPorts } from "../link-services.ts";
 
@@ -19,7 +19,7 @@ export interface AdminParts {
   readonly logger: Logger;
   readonly metadata: ClusterMetadata & LinkEditor;
   readonly ports: LinkPorts;
-  readonly askKeeper: AskKeeper;
+  readonly askLinkController: AskLinkController;
 }
 
 export interface NamedTopic {
@@ -29,7 +29,7 @@ export interface NamedTopic {
   readonly entry: LinkedTopic;
 }
 
-/** For the answers of the keeper and the owners, which do not ask the source for them. */
+/** For the answers of the link controller and the owners, which do not ask the source for them. */
 export const REPORT_DEADLINE_MS = 1_500;
 
 export function refusal(code: string, message: string, remedy?: string): Trouble {

@@ -24,7 +24,7 @@ export class LinkAdmin implements LinkCommands {
   }
 
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined {
-    const { metadata, askKeeper } = this.#parts;
+    const { metadata, askLinkController } = this.#parts;
     const { image } = metadata;
     const asked = listLinks(image).flatMap((link) => {
       const isWanted = (topic: string) =>
@@ -35,7 +35,7 @@ export class LinkAdmin implements LinkCommands {
     if (asked.length === 0) return undefined;
     // Without an answer the topic is created, and the link shows a conflict if the source has it.
     const finding = asked.map(async (question) => {
-      const answer = await askKeeper(question, REPORT_DEADLINE_MS).catch(ignoreTrouble);
+      const answer = await askLinkController(question, REPORT_DEADLINE_MS).catch(ignoreTrouble);
       return (answer?.found ?? []).map((topic) => [topic, question.link] as const);
     });
     return Promise.all(finding).then((found) => new Map(found.flat()));

@@ -9,7 +9,7 @@ import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
 import type { LinkAnswer, LinkWish, TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
-import { POLL_WAIT_MS } from "../keeper/kept-link.ts";
+import { POLL_WAIT_MS } from "../controller/kept-link.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";
@@ -113,9 +113,9 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, 
   return { kind: "plan", plan, isApplied: true };
 }
 
-/** A keeper that misses this polls within 5 s by itself. */
+/** A link controller that misses this polls within 5 s by itself. */
 export async function pollNow(parts: AdminParts, link: string, topics: readonly string[] = []) {
-  const report = await parts.askKeeper({ op: "poll", link, topics }, POLL_WAIT_MS + REPORT_DEADLINE_MS).catch(ignoreTrouble);
+  const report = await parts.askLinkController({ op: "poll", link, topics }, POLL_WAIT_MS + REPORT_DEADLINE_MS).catch(ignoreTrouble);
   await readOnBriefly(parts);
   return report;
 }
@@ -136,7 +136,7 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
     const listCopies = () => listTopics(metadata.image, link).filter(({ entry }) => isCopy(entry));
     const obstacle = await parts.ports.prepareUndelete(listCopies().map(({ topicId }) => topicId));
     if (obstacle !== undefined && !acceptsLoss && round === 1) await expectNoLastCopy(parts, link, listCopies(), obstacle);
-    // Otherwise the keeper links the topics again.
+    // Otherwise the link controller links the topics again.
     await edit(parts, { op: "update", name, set: { excludes: ["*"] } });
     const copies = listCopies();
     for (let first = 0; first < copies.length; first += DELETED_TOGETHER) {

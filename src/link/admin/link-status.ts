@@ -1,10 +1,10 @@
-/** Joins the metadata, the keeper's report and the owners' reports. It never waits for the source. */
+/** Joins the metadata, the link controller's report and the owners' reports. It never waits for the source. */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { isCopy, type Link } from "../../metadata/links/link-tables.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
+import type { LinkControllerReport } from "../controller/controller-call.ts";
 import { isDeletedAtSource } from "../copy/stops.ts";
 import { describeGroupStates } from "../groups/group-topics.ts";
-import type { KeeperReport } from "../keeper/keeper-call.ts";
 import { FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
 import { type AdminParts, listTopics, type NamedTopic, REPORT_DEADLINE_MS, readOnBriefly, reportCopies } from "./admin-parts.ts";
 
@@ -58,7 +58,7 @@ function describeTopic(topic: NamedTopic, copies: readonly PartitionCopy[], isKe
   };
 }
 
-function reportSilence({ message }: Trouble): KeeperReport {
+function reportSilence({ message }: Trouble): LinkControllerReport {
   const problem = {
     code: "link-controller-silent",
     message: `the controller has not reported on the link: ${message}`,
@@ -70,12 +70,12 @@ function reportSilence({ message }: Trouble): KeeperReport {
 export async function readStatus(parts: AdminParts, link: Link): Promise<LinkStatus> {
   const { name, from, sourceClusterId, forwards, acls } = link;
   const [answer, copies] = await Promise.all([
-    parts.askKeeper({ op: "report", link: name }, REPORT_DEADLINE_MS).catch(keepTrouble),
+    parts.askLinkController({ op: "report", link: name }, REPORT_DEADLINE_MS).catch(keepTrouble),
     reportCopies(parts, link),
   ]);
   const isKept = !(answer instanceof Trouble);
   const { problems, warnings, groups, unlinked } = isKept ? answer : reportSilence(answer);
-  // The keeper may have linked topics that this broker does not know yet.
+  // The link controller may have linked topics that this broker does not know yet.
   await readOnBriefly(parts);
   const linked = listTopics(parts.metadata.image, link);
   const names = new Set(linked.map((topic) => topic.name));
@@ -93,7 +93,7 @@ export async function readStatus(parts: AdminParts, link: Link): Promise<LinkSta
       ...linked.map((topic) => describeTopic(topic, copies.get(topic.topicId) ?? [], isKept)),
       ...unlinked.filter(({ topic }) => !names.has(topic)).map((topic) => ({ ...topic, ...UNKNOWN, ...UNUSED })),
     ].sort((left, right) => (left.topic < right.topic ? -1 : 1)),
-    // The keeper's report is from its last poll, and a group can have moved since.
+    // The link controller's report is from its last poll, and a group can have moved since.
     groups: groups.map((each) => ({ ...each, ...describeGroupStates(parts.metadata.image, link, each.group) })),
   };
 }

@@ -7,7 +7,7 @@
  *   3. Wait until each owner durably has the source's end. No transaction may be open.
  *   4. Write "promoted" with those ends, and with the source's log starts.
  *
- * Each write names the revision that it has seen, so a promotion that the keeper has ended cannot be completed late.
+ * Each write names the revision that it has seen, so a promotion that the link controller has ended cannot be completed late.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -19,8 +19,8 @@ import { isCopy, type Link } from "../../metadata/links/link-tables.ts";
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { matchesAny } from "../../protocol/links/topic-patterns.ts";
+import { listSourceTopics } from "../controller/source-topics.ts";
 import { DOUBT_MS } from "../forward/doubts.ts";
-import { listSourceTopics } from "../keeper/source-topics.ts";
 import type { PartitionCopy } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import {
@@ -223,7 +223,7 @@ export class Promotion {
       for (const { name } of ready) this.#results.set(name, { topic: name, outcome: "done", pauseMs });
     } catch (error) {
       const { code, message } = keepTrouble(error);
-      // One by one, because the state of one of them may have changed. The keeper ends what remains.
+      // One by one, because the state of one of them may have changed. The link controller ends what remains.
       if (isHeld) await Promise.all(topics.map((topic) => change([topic], 1, () => ({ state: "copying" })).catch(ignoreTrouble)));
       this.#sift(topics, () => ({ code, message, remedy: "check the topic's state with `weir link status`, and repeat the command" }));
     }

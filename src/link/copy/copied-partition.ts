@@ -79,7 +79,7 @@ export class CopiedPartition implements StreamId {
     return this.#currentAtMs === undefined ? undefined : this.#clock.monotonicMs() - this.#currentAtMs;
   }
 
-  /** Until this owner has reached an end of the source, the time that the keeper has stored bounds it. */
+  /** Until this owner has reached an end of the source, the time that the link controller has stored bounds it. */
   get lagMs(): number | undefined {
     const { followingAtMs } = this.entry;
     if (this.#currentAtMs !== undefined || followingAtMs === undefined) return this.ownLagMs;

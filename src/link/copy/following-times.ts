@@ -1,10 +1,10 @@
 /**
- * The keeper's duty that stores when each topic was last following. A new owner that cannot reach the source takes its lag from that time,
- * and a compacted topic is judged by it. It also stores roughly where the source's partitions end, for a failover.
+ * The link controller's duty that stores when each topic was last following. A new owner that cannot reach the source takes its lag from
+ * that time, and a compacted topic is judged by it. It also stores roughly where the source's partitions end, for a failover.
  */
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-tables.ts";
-import { type ClusterCopies, type DutyReport, isFollowing, type KeeperDuty, type PartitionCopy } from "../link-ports.ts";
+import { type ClusterCopies, type DutyReport, isFollowing, type LinkTask, type PartitionCopy } from "../link-ports.ts";
 import type { CopyOptions } from "./copy-context.ts";
 
 export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "topicRules" | "clock"> {
@@ -17,7 +17,7 @@ const DEADLINE_MS = 4_000;
 const DOUBTED_MS = 10 * 60_000;
 const TOPICS_AT_ONCE = 500;
 
-export class FollowingTimes implements KeeperDuty {
+export class FollowingTimes implements LinkTask {
   readonly #options: FollowingTimesOptions;
 
   constructor(options: FollowingTimesOptions) {

@@ -1,11 +1,11 @@
-/** What the keeper asks of the coordinators of a link's groups. */
+/** What the link controller asks of the coordinators of a link's groups. */
 import type { GroupPresence } from "../../group/group-gate.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { SourceOffset } from "./source-groups.ts";
 
 export interface CopiedOffset extends SourceOffset {
-  /** The keeper saw the source lower it, or does not know the former offset. */
+  /** The link controller saw the source lower it, or does not know the former offset. */
   readonly mayLower?: true;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The keeper's work for groups: it has the source's groups noted, copies their offsets, and has them moved in topics that were switched.
- * The offsets are read first, then the topics catch up, and only then are the offsets committed.
+ * The link controller's work for groups: it has the source's groups noted, copies their offsets, and has them moved in topics that were
+ * switched. The offsets are read first, then the topics catch up, and only then are the offsets committed.
  *
  * Neighbours: `source-groups.ts` (the reading), `group-orders.ts` (the way to the coordinators), `group-writer.ts` (what they do).
  */
@@ -10,7 +10,7 @@ import type { KafkaClient } from "../../client/kafka-client.ts";
 import { getGroupState, isFollowed } from "../../metadata/links/group-states.ts";
 import { LINKS, type Link, type LinkedGroup, listLinkedGroups } from "../../metadata/links/link-tables.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
-import type { ClusterCopies, DutyReport, KeeperDuty, SwitchedGroups } from "../link-ports.ts";
+import type { ClusterCopies, DutyReport, LinkTask, SwitchedGroups } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import { forgetGoneGroups, type GoneGroupsOptions } from "./gone-groups.ts";
 import type { CopiedOffset, GroupOrder } from "./group-call.ts";
@@ -31,7 +31,7 @@ export interface GroupDutyOptions extends GoneGroupsOptions {
   readonly clusterCopies: ClusterCopies;
 }
 
-/** What this keeper knows of a group from its earlier polls. */
+/** What this link controller knows of a group from its earlier polls. */
 interface Memory {
   readonly revision: number;
   topics: readonly string[];
@@ -66,7 +66,7 @@ function describeFailure(trouble: Trouble, subject: string): LinkProblem {
   return { ...toProblem(trouble), message: `${subject}: ${trouble.message}.` };
 }
 
-export class GroupDuty implements KeeperDuty, SwitchedGroups {
+export class GroupDuty implements LinkTask, SwitchedGroups {
   readonly #options: GroupDutyOptions;
   /** By link, and then by group id. */
   readonly #memories = new Map<string, { readonly createdAtMs: number; readonly groups: Map<string, Memory> }>();

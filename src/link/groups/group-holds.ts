@@ -1,6 +1,6 @@
 /**
- * Holds the clients of a group until it has moved here in their topics, and carries out the keeper's orders. It runs at every coordinator.
- * Requests for the same topics share one attempt to move the group, and the outcome of an attempt is reused for a moment.
+ * Holds the clients of a group until it has moved here in their topics, and carries out the link controller's orders. It runs at every
+ * coordinator. Requests for the same topics share one attempt to move the group, and the outcome of an attempt is reused for a moment.
  */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -25,7 +25,7 @@ const ORDERS_AT_ONCE = 64;
 
 const UNDECIDED = new Trouble({ code: "link-group-undecided", message: "its move is not complete", retryable: true });
 
-/** What a client or the keeper wants of a group. */
+/** What a client or the link controller wants of a group. */
 interface Wish {
   readonly groupId: string;
   readonly use: GroupUse;

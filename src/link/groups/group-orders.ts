@@ -1,4 +1,4 @@
-/** Brings the keeper's orders to the coordinators of their groups. */
+/** Brings the link controller's orders to the coordinators of their groups. */
 import type { Clock } from "../../base/clock.ts";
 import { groupBySize } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
@@ -21,7 +21,7 @@ const CALL_MS = 10_000;
 const HOLDS_MS = 1_000;
 const BYTES_PER_CALL = 512 * 1024;
 const FIELD_BYTES = 128;
-/** A shard that nobody has used yet is loaded by the first order, and a coordinator's image can lag behind the keeper's. */
+/** A shard that nobody has used yet is loaded by the first order, and a coordinator's image can lag behind the link controller's. */
 const PASSING = new Set(["loading", "not-coordinator", "not-available", "moved"]);
 const RETRY_PAUSES_MS = [100, 400];
 

@@ -17,7 +17,7 @@ import { ACLS, parseEntry } from "../../security/acl-store.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
 import { QUOTAS } from "../../security/quota-entity.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import type { DutyReport, KeeperDuty } from "../link-ports.ts";
+import type { DutyReport, LinkTask } from "../link-ports.ts";
 import { describeMissingTenants, readMissingTenants, tryReadMembership } from "./missing-tenants.ts";
 import { findAclObstacle, itemsOf, readSourceAcls, readSourceQuotas, warnOfLeftPermissions } from "./source-permissions.ts";
 
@@ -52,7 +52,7 @@ function isWidening({ key, value }: Edit): boolean {
   return key.type === OwnResourceType.ACL && (parseEntry(key.name).permission === Permission.ALLOW) === (value !== undefined);
 }
 
-export class PermissionsDuty implements KeeperDuty {
+export class PermissionsDuty implements LinkTask {
   readonly #options: PermissionsDutyOptions;
 
   constructor(options: PermissionsDutyOptions) {

@@ -10,8 +10,8 @@ import { describeGroupsApi, newDescribeGroupsRequest } from "../../protocol/mess
 import { listTransactionsApi, newListTransactionsRequest } from "../../protocol/messages/list-transactions.ts";
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../protocol/messages/metadata.ts";
 import { nameOf, Operation } from "../../security/authorizer.ts";
-import type { CopiedSettings, SourceSetting } from "../keeper/copied-settings.ts";
-import { toSourceSetting } from "../keeper/source-topics.ts";
+import type { CopiedSettings, SourceSetting } from "../controller/copied-settings.ts";
+import { toSourceSetting } from "../controller/source-topics.ts";
 import type { PlannedLink } from "../link-services.ts";
 import { listSome } from "../permissions/source-permissions.ts";
 import type { Findings } from "./findings.ts";

@@ -1,6 +1,7 @@
 /**
  * `weir link resync`. One slot stops a topic, the owners upload and compare (`resync-owner.ts`), and a second slot exchanges the topic for
- * a copy (`controller/links/resync-rules.ts`). A resync that fails between them is cancelled: at once, or by the keeper after a crash.
+ * a copy (`controller/links/resync-rules.ts`). A resync that fails between them is cancelled: at once, or by the link controller after a
+ * crash.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -18,7 +19,7 @@ import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { listTopicsOf, readSourceGroups, throwTrouble } from "../groups/source-groups.ts";
-import { type DutyReport, EDIT_DEADLINE_MS, type KeeperDuty } from "../link-ports.ts";
+import { type DutyReport, EDIT_DEADLINE_MS, type LinkTask } from "../link-ports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import { findEnds, type OwnerParts, type PartitionEnds, RESYNC } from "./resync-owner.ts";
@@ -49,9 +50,9 @@ const ABANDONED_AFTER_MS = 120_000;
 const TOPICS_AT_ONCE = 16;
 const MAX_SOURCE_PARTITIONS = 100_000;
 
-export class Resync implements KeeperDuty {
+export class Resync implements LinkTask {
   readonly #parts: ResyncParts;
-  /** By link, and then by attempt: when this keeper first saw it. */
+  /** By link, and then by attempt: when this link controller first saw it. */
   readonly #seenMs = new Map<string, Map<string, number>>();
 
   constructor(parts: ResyncParts) {

@@ -17,7 +17,7 @@ const EACH_CHANGE_IS_NEW: readonly Edit[] = [
 /** A broker does not notice that it was replaced, and the controller does not mind. */
 const NO_FENCE: readonly Edit[] = [
   {
-    file: "src/controller/log-keeper.ts",
+    file: "src/controller/log-poller.ts",
     find: "    if (current !== brokerEpoch) {",
     replace: "    if (current === undefined || current < 0 * brokerEpoch) {",
   },

@@ -158,7 +158,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
         replace: "(this.#newest ?? staying[0])!.chunks.map((chunk) => chunk.key)",
       },
       { find: "manifest.chunks.every(({ key }) => listing.chunkKeys.has(key)) && ", replace: "" },
-      { file: "src/controller/log-keeper.ts", find: "      if (this.#isShared) await log.findSnapshot();\n", replace: "" },
+      { file: "src/controller/log-poller.ts", find: "      if (this.#isShared) await log.findSnapshot();\n", replace: "" },
       // Chunks that stay the same, after minutes and not after days.
       { file: "src/metadata/log/snapshot-format.ts", find: "OBJECTS_PER_CHUNK = 16_384", replace: "OBJECTS_PER_CHUNK = 4" },
     ],

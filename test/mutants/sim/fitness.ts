@@ -52,7 +52,7 @@ export const FITNESS_MUTANTS: readonly Mutant[] = [
     name: "yielding-owner-changes-holder",
     tests: STORE_TESTS,
     harm: "a mirror that cannot upload escapes each takeover by moving its copy",
-    file: "src/cluster/sides/side-keeper.ts",
+    file: "src/cluster/sides/side-manager.ts",
     find: ' === "peer" && this.#options.isYielding()) return;',
     replace: ' === "peer" && false) return;',
   },

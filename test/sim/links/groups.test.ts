@@ -94,7 +94,7 @@ test("offsets follow the source, also downwards, and also for a group that reads
   expect(groupIds.map((groupId) => readOffset(west, groupId)?.committedOffset)).toEqual([2n, 8n, 1n, undefined]);
 });
 
-test("offsets that the source has lowered while no keeper ran are lowered here", () => {
+test("offsets that the source has lowered while no link controller ran are lowered here", () => {
   const { east, west } = setUp();
   commit(east, "g", 8);
   west.linkFrom(east);

@@ -5,7 +5,7 @@ import { drawProducerIdFloor } from "../../../src/link/admin/link-changes.ts";
 import { checkQuestion } from "../../../src/link/admin/link-questions.ts";
 import { sumProgress } from "../../../src/link/admin/link-status.ts";
 import { Promotion } from "../../../src/link/admin/promotion.ts";
-import { translateSettings } from "../../../src/link/keeper/copied-settings.ts";
+import { translateSettings } from "../../../src/link/controller/copied-settings.ts";
 import type { PartitionCopy } from "../../../src/link/link-ports.ts";
 import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { LINKED_TOPICS } from "../../../src/metadata/links/link-tables.ts";
@@ -114,7 +114,7 @@ test("progress is that of the worst partition, and unknown while one has not rep
   expect(sumProgress(copies, 3)).toMatchObject({ lagRecords: null, lagSeconds: null, secondsLeft: null });
 });
 
-test("a topic that is linked just after the keeper's report is promoted", async () => {
+test("a topic that is linked just after the link controller's report is promoted", async () => {
   const texts = new Map([[LINKED_TOPICS.layout.name("id"), JSON.stringify({ link: "old", state: "copying", revision: 0 })]]);
   const image = {
     configuredResources: () => ["id"],
@@ -129,7 +129,12 @@ test("a topic that is linked just after the keeper's report is promoted", async 
     switchedGroups: { afterSwitch: async () => {} },
   };
   const metadata = { image, readOn: () => undefined, editLinks: async () => undefined };
-  const parts = { clock: new ManualClock(), metadata, ports, askKeeper: async () => ({ unlinked: [{ topic: "t", problem: null }] }) };
+  const parts = {
+    clock: new ManualClock(),
+    metadata,
+    ports,
+    askLinkController: async () => ({ unlinked: [{ topic: "t", problem: null }] }),
+  };
   const promotion = new Promotion(parts as never, { name: "old" } as never, { topics: ["*"], isDryRun: false, isForced: true });
   expect(await promotion.run()).toMatchObject([{ topic: "t", outcome: "done" }]);
 });

@@ -18,10 +18,10 @@ import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
 import { LAG_BOUNDS, LAG_RECORDS } from "../../../src/group/lag/partition-probes.ts";
 import { GROUP_MOVE } from "../../../src/group/moves/move-call.ts";
+import { LINK_CONTROLLER_CALL } from "../../../src/link/controller/controller-call.ts";
 import { LINK_CATCH_UP, LINK_REPORT } from "../../../src/link/copy/peer-copies.ts";
 import { LINK_DOUBTS } from "../../../src/link/forward/former-owners.ts";
 import { LINK_GROUPS } from "../../../src/link/groups/group-call.ts";
-import { KEEPER_CALL } from "../../../src/link/keeper/keeper-call.ts";
 import { REACH_CALL } from "../../../src/link/plan/reach-check.ts";
 import { RESYNC } from "../../../src/link/resync/resync-owner.ts";
 import type { PeerMessage } from "../../../src/peer/messages.ts";
@@ -355,7 +355,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     { status: 200, body: Uint8Array.of(123, 125), lasting: { subject: "orders-value", purges: 2 } },
   ),
   asked(
-    KEEPER_CALL,
+    LINK_CONTROLLER_CALL,
     { op: "poll", link: "old", topics: ["orders"] },
     {
       problems: [{ code: "source-slow", message: "no answer", remedy: "wait", topic: "orders", group: "g" }],

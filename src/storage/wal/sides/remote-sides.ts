@@ -11,7 +11,7 @@
  * | `proposed` | each commit in the ring                | both              | go on | releases wait for a refusal or a new change |
  *
  * A side receives bytes of the ring only while releases wait for it, and it is closed before they stop waiting. So it never reads ring
- * memory that has been reused. When and where to change is decided by `cluster/sides/side-keeper.ts`.
+ * memory that has been reused. When and where to change is decided by `cluster/sides/side-manager.ts`.
  */
 import { assert } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";

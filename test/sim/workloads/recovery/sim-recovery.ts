@@ -16,7 +16,7 @@ import type { ClientPlace } from "../sim-clients.ts";
 import { TxnChannel } from "../transactions/txn-channel.ts";
 import { GROUP, readOffset } from "../transactions/txn-requests.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
-import { RecoveryKeeper, requestTopic, type TopicPlan } from "./recovery-keeper.ts";
+import { RecoveryOperator, requestTopic, type TopicPlan } from "./recovery-operator.ts";
 import { RecoveryReader } from "./recovery-reader.ts";
 import { LONGEST_TIMEOUT_MS, RecoveryWriter } from "./recovery-writer.ts";
 
@@ -36,7 +36,7 @@ export class SimRecovery implements Workload {
   readonly #context: WorkloadContext;
   readonly #model: RecoveryModel;
   readonly #reader: RecoveryReader;
-  readonly #keeper: RecoveryKeeper;
+  readonly #keeper: RecoveryOperator;
   readonly #keeperPlace: ClientPlace;
   readonly #plainWriter: RecoveryWriter;
   /** By the partition for which each commits offsets. */
@@ -55,7 +55,7 @@ export class SimRecovery implements Workload {
     this.#context = context;
     this.#model = model;
     this.#reader = new RecoveryReader(place, model);
-    this.#keeper = new RecoveryKeeper(this.#keeperPlace, model);
+    this.#keeper = new RecoveryOperator(this.#keeperPlace, model);
     this.#plainWriter = new RecoveryWriter({ place, model });
     for (const input of model.logs.filter(({ topic }) => topic === JOURNAL.name))
       this.#transactors.set(input, new RecoveryWriter({ place, model, transactions: { name: `writer-${input.partition}`, input } }));

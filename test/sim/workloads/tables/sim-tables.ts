@@ -1,6 +1,6 @@
 /**
  * The clients of compacted topics: writers of keyed records and tombstones, with and without transactions, and readers who want the newest record of each key. There is one
- * such topic, and where it is asked for, somebody who changes, forks and deletes it (`table-keeper.ts`).
+ * such topic, and where it is asked for, somebody who changes, forks and deletes it (`table-operator.ts`).
  */
 import {
   createTopicsApi,
@@ -12,7 +12,7 @@ import { TableLog, TableModel, TableTopic } from "../../checkers/table-model.ts"
 import type { ClientPlace } from "../sim-clients.ts";
 import { TxnChannel } from "../transactions/txn-channel.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
-import { TableKeeper } from "./table-keeper.ts";
+import { TableOperator } from "./table-operator.ts";
 import { TableReader } from "./table-reader.ts";
 import { TableWriter } from "./table-writer.ts";
 
@@ -30,7 +30,7 @@ const CONFIGS = {
 export class SimTables implements Workload {
   readonly #context: WorkloadContext;
   readonly #model: TableModel;
-  readonly #clients: (TableWriter | TableReader | TableKeeper)[] = [];
+  readonly #clients: (TableWriter | TableReader | TableOperator)[] = [];
 
   constructor(context: WorkloadContext) {
     this.#context = context;
@@ -67,7 +67,7 @@ export class SimTables implements Workload {
     }
     if (!changesTables) return;
     const place = this.#context.place("table-keeper");
-    const keeper = new TableKeeper(place, this.#model, new TableReader(place, "the keeper", this.#model, DELETE_RETENTION_MS / 2));
+    const keeper = new TableOperator(place, this.#model, new TableReader(place, "the keeper", this.#model, DELETE_RETENTION_MS / 2));
     this.#clients.push(keeper);
     begin("table-keeper", keeper.run(leisure));
   }

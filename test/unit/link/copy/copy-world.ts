@@ -1,9 +1,9 @@
 /** The copies of one broker, with real partition logs on a fake storage, and a scripted source. */
 
 import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
+import { GoneTopics } from "../../../../src/link/controller/gone-topics.ts";
 import { FollowingTimes } from "../../../../src/link/copy/following-times.ts";
 import { OwnedCopies } from "../../../../src/link/copy/owned-copies.ts";
-import { GoneTopics } from "../../../../src/link/keeper/gone-topics.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
 import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedTopic } from "../../../../src/metadata/links/link-tables.ts";
 import { OwnResourceType } from "../../../../src/metadata/own-resources.ts";
@@ -97,14 +97,14 @@ export class CopyWorld {
     this.#store(OwnResourceType.LINKED_TOPIC, this.topicId, { ...this.entry, ...ended, ...set });
   }
 
-  /** One poll of the keeper. */
+  /** One poll of the link controller. */
   async storeFollowingTime(): Promise<void> {
     const metadata = Object.assign(this.metadata, { editLinks: this.#editLinks });
     const copies = { report: async (link: string) => this.copies.report(link) };
     await new FollowingTimes({ metadata, copies, clock: this.clock, topicRules: new TopicRulesCache(fakeConfig()) }).poll({ name: "old" });
   }
 
-  /** Two polls of the keeper, and the time in which the owner follows them. */
+  /** Two polls of the link controller, and the time in which the owner follows them. */
   async followListing(isListed: boolean): Promise<void> {
     const metadata = Object.assign(this.metadata, { editLinks: this.#editLinks });
     const clusterCopies = { report: async (link: string) => this.copies.report(link) };

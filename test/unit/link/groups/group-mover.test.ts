@@ -1,4 +1,4 @@
-/** The move of a group at its coordinator. In way 17, offsets that a keeper has read earlier arrive late. */
+/** The move of a group at its coordinator. In way 17, offsets that a link controller has read earlier arrive late. */
 import { expect, test } from "bun:test";
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
 import { HELD_JOIN_MS } from "../../../../src/group/group-gate.ts";
@@ -83,7 +83,7 @@ async function start() {
   };
 }
 
-test("way 17: an offset is lowered only if the keeper saw the source lower it", async () => {
+test("way 17: an offset is lowered only if the link controller saw the source lower it", async () => {
   const { copy } = await start();
   expect(await copy(3)).toEqual([undefined, 5n]);
   expect(await copy(3, { mayLower: true })).toEqual([undefined, 3n]);

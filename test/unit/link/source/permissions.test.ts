@@ -1,6 +1,6 @@
 /** The copy of ACLs and quotas, into a real metadata log. */
 import { expect, test } from "bun:test";
-import { TopicDuty } from "../../../../src/link/keeper/topic-duty.ts";
+import { TopicDuty } from "../../../../src/link/controller/topic-duty.ts";
 import { PermissionsDuty } from "../../../../src/link/permissions/permissions-duty.ts";
 import { planPermissions } from "../../../../src/link/plan/plan-permissions.ts";
 import { planTenants } from "../../../../src/link/plan/plan-tenants.ts";

@@ -1,4 +1,4 @@
-/** What the keeper does with topics and their settings, and the commands that change a link. */
+/** What the link controller does with topics and their settings, and the commands that change a link. */
 import { expect, test } from "bun:test";
 import { changeConfigs, topicResource } from "../../../src/client/admin/configs.ts";
 import { commitOffsets, readCommitted } from "../../../src/client/admin/groups/committed-offsets.ts";

@@ -48,7 +48,7 @@ const POLICIES = ["compact", "delete", "compact,delete", "compact,delete"];
 
 const ACTIONS = { fork: 5, restore: 3, changePolicy: 3, deleteRecords: 3, deleteTopic: 3 };
 
-export class TableKeeper {
+export class TableOperator {
   private readonly place: ClientPlace;
   private readonly model: TableModel;
   private readonly reader: TableReader;

@@ -1,13 +1,13 @@
-/** Constructs the keeper of links, and what answers `weir link`. */
+/** Constructs the link controller, and what answers `weir link`. */
 import { planTopic } from "../../api/topics/topic-creation.ts";
 import { LinkAdmin } from "../../link/admin/link-admin.ts";
-import { LinkKeeper } from "../../link/keeper/link-keeper.ts";
+import { LinkController } from "../../link/controller/link-controller.ts";
 import type { LinkPorts } from "../../link/link-services.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import type { ServingParts } from "../parts.ts";
 import type { Services } from "../services.ts";
 
-export function wireKeeper({ config, world, metadata, peers }: ServingParts, ports: LinkPorts, services: Services): LinkAdmin {
+export function wireLinkController({ config, world, metadata, peers }: ServingParts, ports: LinkPorts, services: Services): LinkAdmin {
   const { clock, random, logger, metrics, onBug } = world;
   const common = { clock, random, logger, metadata, ports };
   const findTopicError = (topic: NewTopic): string | undefined => {
@@ -15,6 +15,6 @@ export function wireKeeper({ config, world, metadata, peers }: ServingParts, por
     const planned = planTopic({ config, metadata }, { ...topic, assignments: [], configs }, { isVisible: () => false });
     return "code" in planned ? (planned.message ?? `error ${planned.code}`) : undefined;
   };
-  const keeper = services.add("handed-over", new LinkKeeper({ ...common, config, metrics, onBug, peers, findTopicError }));
-  return new LinkAdmin({ ...common, askKeeper: keeper.ask });
+  const linkController = services.add("handed-over", new LinkController({ ...common, config, metrics, onBug, peers, findTopicError }));
+  return new LinkAdmin({ ...common, askLinkController: linkController.ask });
 }

@@ -1,8 +1,8 @@
-/** What any broker asks of the keeper. */
+/** What any broker asks of the link controller. */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
 
-export type KeeperQuestion =
+export type LinkControllerRequest =
   | { readonly op: "report"; readonly link: string }
   /** Polls the source now, and then reports. The settings of `topics` are compared in this poll. */
   | { readonly op: "poll"; readonly link: string; readonly topics: readonly string[] }
@@ -17,7 +17,7 @@ export interface UnlinkedTopic {
   readonly problem: LinkProblem | null;
 }
 
-export interface KeeperReport {
+export interface LinkControllerReport {
   readonly problems: readonly LinkProblem[];
   readonly warnings: readonly LinkProblem[];
   readonly groups: readonly LinkedGroupStatus[];
@@ -26,7 +26,7 @@ export interface KeeperReport {
   readonly found?: readonly string[];
 }
 
-export const KEEPER_CALL = peerCall<KeeperQuestion, KeeperReport>("link-status");
+export const LINK_CONTROLLER_CALL = peerCall<LinkControllerRequest, LinkControllerReport>("link-status");
 
 /** Rejects with a Trouble. */
-export type AskKeeper = (question: KeeperQuestion, deadlineMs: number) => Promise<KeeperReport>;
+export type AskLinkController = (question: LinkControllerRequest, deadlineMs: number) => Promise<LinkControllerReport>;

@@ -39,7 +39,7 @@ export async function requestTopic(channel: TxnChannel, { name, partitions, sett
   return (await channel.ask(undefined, "create-topic", createTopicsApi, 7, request, codesOf)).answer.topics[0];
 }
 
-export class RecoveryKeeper {
+export class RecoveryOperator {
   readonly #place: ClientPlace;
   readonly #model: RecoveryModel;
   #isStopping = false;

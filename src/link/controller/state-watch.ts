@@ -13,7 +13,7 @@ export interface StateWatchOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** It counts from when this keeper saw the state, by its own clock. The revision makes a late or early end harmless. */
+/** It counts from when this link controller saw the state, by its own clock. The revision makes a late or early end harmless. */
 const PROMOTION_LIMIT_MS = 10_000;
 const RETRY_MS = 1_000;
 

@@ -7,12 +7,12 @@ import { listLinkedTopics, listLinks } from "../../metadata/links/link-tables.ts
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Metrics, Series } from "../../telemetry/telemetry.ts";
-import { type AskKeeper, KEEPER_CALL, type KeeperQuestion, type KeeperReport } from "./keeper-call.ts";
+import { type AskLinkController, LINK_CONTROLLER_CALL, type LinkControllerReport, type LinkControllerRequest } from "./controller-call.ts";
 import { KeptLink, type KeptLinkOptions } from "./kept-link.ts";
 import { SOURCE_IN_USE } from "./source-use.ts";
 import { StateWatch } from "./state-watch.ts";
 
-export interface LinkKeeperOptions extends KeptLinkOptions {
+export interface LinkControllerOptions extends KeptLinkOptions {
   readonly metrics: Metrics;
   readonly peers: Pick<PeerNetwork, "request" | "handle">;
 }
@@ -20,24 +20,24 @@ export interface LinkKeeperOptions extends KeptLinkOptions {
 const STATES = ["waiting", "conflict", "copying", "promoting", "stopped", "promoted", "failed-over"] as const;
 
 /** After a takeover the controller can be a broker that has left, until the next change. The lowest running node id then stands in. */
-function findKeeper(image: ImageView): number {
+function findLinkController(image: ImageView): number {
   const running = image.brokers().flatMap((broker) => (isRunning(broker) ? broker.nodeId : []));
   return running.length === 0 || running.includes(image.controllerNodeId) ? image.controllerNodeId : Math.min(...running);
 }
 
-export class LinkKeeper {
-  readonly #options: LinkKeeperOptions;
+export class LinkController {
+  readonly #options: LinkControllerOptions;
   readonly #kept = new Map<string, KeptLink>();
   #states: StateWatch | undefined;
   /** Those of the image that was followed last. */
   #tokens: { readonly links: object; readonly topics: object } | undefined;
   #isRunning = false;
 
-  constructor(options: LinkKeeperOptions) {
+  constructor(options: LinkControllerOptions) {
     this.#options = options;
     const { metadata, peers, metrics } = options;
     metadata.onChange(() => this.#follow());
-    peers.handle(KEEPER_CALL, (_, question) => this.#answer(question));
+    peers.handle(LINK_CONTROLLER_CALL, (_, question) => this.#answer(question));
     metrics.observedSeries("weir_link_topics", "Topics of a link in each state. The controller reports it.", ["link", "state"], () =>
       this.#countTopics(),
     );
@@ -69,17 +69,17 @@ export class LinkKeeper {
     this.#follow();
   }
 
-  /** Asks the keeper, on whichever broker it runs. */
-  readonly ask: AskKeeper = (question, deadlineMs) => {
+  /** Asks the link controller, on whichever broker it runs. */
+  readonly ask: AskLinkController = (question, deadlineMs) => {
     const { metadata, peers, config, clock } = this.#options;
-    const nodeId = findKeeper(metadata.image);
-    if (nodeId !== config.nodeId) return peers.request(nodeId, KEEPER_CALL, question, deadlineMs);
+    const nodeId = findLinkController(metadata.image);
+    if (nodeId !== config.nodeId) return peers.request(nodeId, LINK_CONTROLLER_CALL, question, deadlineMs);
     return withDeadline(clock, deadlineMs, this.#answer(question), () => {
       throw new Trouble({ code: "link-controller-silent", message: "the controller has not answered in time", retryable: true });
     });
   };
 
-  async #answer(question: KeeperQuestion): Promise<KeeperReport> {
+  async #answer(question: LinkControllerRequest): Promise<LinkControllerReport> {
     this.#follow();
     const kept = this.#kept.get(question.link);
     if (kept === undefined) {
@@ -94,7 +94,7 @@ export class LinkKeeper {
 
   #follow(): void {
     const { metadata, config } = this.#options;
-    if (!this.#isRunning || findKeeper(metadata.image) !== config.nodeId) {
+    if (!this.#isRunning || findLinkController(metadata.image) !== config.nodeId) {
       if (this.#tokens !== undefined) this.#resign();
       return;
     }
@@ -127,7 +127,7 @@ export class LinkKeeper {
     this.#tokens = undefined;
   }
 
-  #measure(read: (report: KeeperReport, link: string) => number): Series[] {
+  #measure(read: (report: LinkControllerReport, link: string) => number): Series[] {
     return [...this.#kept].map(([link, kept]) => ({ labels: { link }, value: read(kept.getReport(), link) }));
   }
 

@@ -21,7 +21,7 @@ import { fencedTrouble, takenOverTrouble } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
 import { isSnapshotDue } from "./snapshot-times.ts";
 
-export interface LogKeeperDependencies {
+export interface LogPollerDependencies {
   readonly log: MetadataLog;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -51,8 +51,8 @@ const READ_ON_LIMIT_MS = 1_500;
 /** Fewer slots than this are cheaper to read at the next start than a snapshot is to write at close. */
 const MIN_SLOTS_FOR_LAST_SNAPSHOT = 100;
 
-export class LogKeeper {
-  readonly #deps: LogKeeperDependencies;
+export class LogPoller {
+  readonly #deps: LogPollerDependencies;
   readonly #hasRemoteSide: boolean;
   #timer: TimerHandle | undefined;
   #pollsSinceFloor = 0;
@@ -68,7 +68,7 @@ export class LogKeeper {
   /** For each poll under way, oldest first: who waits for it. A later poll that succeeds answers them too. */
   readonly #openPolls: { readonly waiting: PromiseWithResolvers<boolean> | undefined }[] = [];
 
-  constructor(dependencies: LogKeeperDependencies) {
+  constructor(dependencies: LogPollerDependencies) {
     this.#deps = dependencies;
     this.#hasRemoteSide = dependencies.log.image.getRemoteWal(dependencies.walId) !== undefined;
     dependencies.log.onImage(() => this.#onImage());

@@ -22,7 +22,7 @@ export interface NewSide extends WalSide {
   onAskedToMove?(listener: () => void): void;
 }
 
-export interface SideKeeperOptions {
+export interface SideManagerOptions {
   readonly sides: RemoteSides;
   readonly preference: SidePreference;
   readonly makeSide: (listing: SideListing) => NewSide;
@@ -48,8 +48,8 @@ const FALLBACK_PAUSE_MS = 1_000;
 /** A broker that starts reaches its preferred side sooner, and warns of nothing. */
 const WARN_AFTER_MS = 2_000;
 
-export class SideKeeper {
-  readonly #options: SideKeeperOptions;
+export class SideManager {
+  readonly #options: SideManagerOptions;
   readonly #tasks: PeriodicTasks;
   readonly #listedStall: StallMeter;
   readonly #newStall: StallMeter;
@@ -63,7 +63,7 @@ export class SideKeeper {
   #soundMs: number;
   #hasWarned = false;
 
-  constructor(options: SideKeeperOptions) {
+  constructor(options: SideManagerOptions) {
     const { clock, metrics } = options;
     this.#options = options;
     this.#listedStall = new StallMeter(clock, LOOK_EVERY_MS);

@@ -9,7 +9,7 @@ import type { Fencer } from "../../machine/fencer.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import { listOthers } from "./failure-detector.ts";
 
-export interface StandbyKeeperOptions {
+export interface StandbyManagerOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
   readonly fencer: Pick<Fencer, "canReach">;
   readonly evacuators: Pick<Evacuators, "standBy">;
@@ -23,11 +23,11 @@ const STANDBY_BROKERS = 2;
 /** After a start or a takeover, clients need the processor more than the next standby does. */
 const STANDBY_AFTER_MS = 2_000;
 
-export class StandbyKeeper {
-  readonly #options: StandbyKeeperOptions;
+export class StandbyManager {
+  readonly #options: StandbyManagerOptions;
   #notBeforeMs = 0;
 
-  constructor(options: StandbyKeeperOptions) {
+  constructor(options: StandbyManagerOptions) {
     this.#options = options;
     this.postpone();
   }

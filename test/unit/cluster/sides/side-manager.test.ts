@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { BucketPreference } from "../../../../src/cluster/sides/bucket-preference.ts";
 import { PeerPreference } from "../../../../src/cluster/sides/peer-preference.ts";
-import { SideKeeper } from "../../../../src/cluster/sides/side-keeper.ts";
+import { SideManager } from "../../../../src/cluster/sides/side-manager.ts";
 import type { SidePreference } from "../../../../src/cluster/sides/side-preference.ts";
 import type { SidePlace } from "../../../../src/storage/wal/sides/wal-side.ts";
 import { PrometheusMetrics } from "../../../../src/telemetry/prometheus-metrics.ts";
@@ -17,7 +17,7 @@ async function keep(makePreference: (stage: MirrorStage) => SidePreference) {
   const stage = await MirrorStage.open(BUCKET, { metrics });
   const made: FakeSide[] = [];
   const world = { isLogUp: true, isRetired: false, prepare: (_side: FakeSide): void => {} };
-  const keeper = new SideKeeper({
+  const manager = new SideManager({
     sides: stage.sides,
     preference: makePreference(stage),
     makeSide(listing) {
@@ -48,7 +48,7 @@ async function keep(makePreference: (stage: MirrorStage) => SidePreference) {
     return stage.listed.listing.place;
   };
   await stage.settle();
-  return { stage, keeper, made, world, metrics, pass };
+  return { stage, manager, made, world, metrics, pass };
 }
 
 async function keepWithPeers(racks: string) {
@@ -68,15 +68,15 @@ describe("a mirror with peer:", () => {
   });
 
   test("a holder that is silent for 1 s is replaced, by the bucket if there is no other, and is avoided for 60 s", async () => {
-    const { stage, keeper, metrics, pass } = await keepWithPeers("ab");
+    const { stage, manager, metrics, pass } = await keepWithPeers("ab");
     stage.listed.isPrompt = false;
     await stage.append();
     expect(await pass(950)).toEqual(peer(2));
     expect([await pass(100), stage.isAllReleased]).toEqual([BUCKET, true]);
     expect(await pass(59_000)).toEqual(BUCKET);
-    expect(keeper.warning).toContain("the cluster's bucket");
+    expect(manager.warning).toContain("the cluster's bucket");
     expect(await metrics.render()).toContain("weir_wal_mirror_degraded 1");
-    expect([await pass(1_100), keeper.warning]).toEqual([peer(2), undefined]);
+    expect([await pass(1_100), manager.warning]).toEqual([peer(2), undefined]);
     expect(stage.logger.names().filter((name) => name.includes("mirror"))).toEqual(["wal.mirror-degraded", "wal.mirror-restored"]);
   });
 
@@ -196,11 +196,11 @@ describe("a mirror with another bucket", () => {
   });
 
   test("a broker that starts while that bucket is down acknowledges, and says why it is degraded", async () => {
-    const { stage, keeper, made, pass } = await keepWithBucket({ isUp: false, probeCount: 0 });
+    const { stage, manager, made, pass } = await keepWithBucket({ isUp: false, probeCount: 0 });
     await stage.append();
     await pass(2_100);
     expect([stage.isAllReleased, made.length]).toEqual([true, 0]);
-    expect(keeper.warning).toContain("store-unavailable");
+    expect(manager.warning).toContain("store-unavailable");
   });
 });
 
@@ -221,7 +221,7 @@ describe("a WAL with express:", () => {
     const probe = async (store: string): Promise<void> => {
       if (down.has(store)) throw troubleOf("store-unavailable");
     };
-    const { stage, keeper, pass } = await keep(({ clock }) => new BucketPreference({ buckets, probe, clock, onBug }));
+    const { stage, manager, pass } = await keep(({ clock }) => new BucketPreference({ buckets, probe, clock, onBug }));
     const lose = async (store: string): Promise<SidePlace> => {
       down.add(store);
       stage.listed.isPrompt = false;
@@ -229,31 +229,31 @@ describe("a WAL with express:", () => {
       return pass(1_050);
     };
     expect(await pass(100)).toEqual(B);
-    expect([await lose("s3://b"), stage.isAllReleased, keeper.warning]).toEqual([C, true, undefined]);
+    expect([await lose("s3://b"), stage.isAllReleased, manager.warning]).toEqual([C, true, undefined]);
     expect([await lose("s3://c"), stage.isAllReleased]).toEqual([BUCKET, true]);
     await pass(4_000);
-    expect(keeper.warning).toMatch(/zone b fails.*zone c fails/);
+    expect(manager.warning).toMatch(/zone b fails.*zone c fails/);
     down.delete("s3://c");
     expect(await pass(33_000)).toEqual(C);
     down.clear();
-    expect([await pass(35_000), keeper.warning]).toEqual([C, undefined]);
+    expect([await pass(35_000), manager.warning]).toEqual([C, undefined]);
   });
 
   test("without a bucket in another zone it stays in the cluster's, and says why", async () => {
     const options = { buckets: [], whyNone: "no rack", probe: async () => {}, onBug };
-    const { keeper, made, pass } = await keep(({ clock }) => new BucketPreference({ ...options, clock }));
-    expect([await pass(2_100), made.length, keeper.warning]).toEqual([BUCKET, 0, expect.stringContaining("no rack")]);
+    const { manager, made, pass } = await keep(({ clock }) => new BucketPreference({ ...options, clock }));
+    expect([await pass(2_100), made.length, manager.warning]).toEqual([BUCKET, 0, expect.stringContaining("no rack")]);
   });
 });
 
 test("a mirror in the cluster's bucket waits for that bucket, and never runs on its device alone", async () => {
   const probe = () => Promise.reject(new Error("the cluster's bucket is probed"));
-  const { stage, keeper, made, pass } = await keep(
+  const { stage, manager, made, pass } = await keep(
     ({ clock }) => new BucketPreference({ buckets: [{ store: "", name: "the configured bucket" }], probe, clock, onBug }),
   );
   stage.listed.isPrompt = false;
   await stage.append();
   await pass(10_000);
   expect([stage.releasedLsn, made.length]).toEqual([0, 0]);
-  expect(keeper.warning).toContain("acknowledgements wait");
+  expect(manager.warning).toContain("acknowledgements wait");
 });

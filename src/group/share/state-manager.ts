@@ -18,7 +18,7 @@ import type { NamedPartitions, NewStart, ShareChange, StateIndex } from "./share
 import type { StateCalls } from "./state-calls.ts";
 import { allPartitions, beginDeleting, beginInitializing, endInitializing, forgetTopics } from "./state-index.ts";
 
-export interface StateKeeperOptions {
+export interface StateManagerOptions {
   readonly calls: StateCalls;
   readonly timers: TimerQueue;
   readonly logger: Logger;
@@ -35,8 +35,8 @@ const CHECK_EVERY_MS = 30_000;
 
 type Outcome = GroupError | undefined;
 
-export class StateKeeper {
-  readonly #options: StateKeeperOptions;
+export class StateManager {
+  readonly #options: StateManagerOptions;
   /** By group id: the end of its last job, and of its last administrator's job. */
   readonly #lastJobs = new Map<string, Promise<unknown>>();
   readonly #lastOrders = new Map<string, Promise<unknown>>();
@@ -45,7 +45,7 @@ export class StateKeeper {
   /** Wall time of the last look for lost state. */
   readonly #checkedMs = new WeakMap<ShareGroup, number>();
 
-  constructor(options: StateKeeperOptions) {
+  constructor(options: StateManagerOptions) {
     this.#options = options;
   }
 

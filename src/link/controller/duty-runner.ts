@@ -3,7 +3,7 @@
 import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { Link } from "../../metadata/links/link-tables.ts";
-import type { DutyReport, KeeperDuty, Sources } from "../link-ports.ts";
+import type { DutyReport, LinkTask, Sources } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 
 export interface DutyRunnerOptions {
@@ -16,11 +16,11 @@ export interface DutyRunnerOptions {
 export class DutyRunner {
   /** Undefined: the first poll has not ended. */
   report: DutyReport | undefined;
-  readonly #duty: KeeperDuty;
+  readonly #duty: LinkTask;
   readonly #options: DutyRunnerOptions;
   #source: KafkaClient | undefined;
 
-  constructor(duty: KeeperDuty, options: DutyRunnerOptions) {
+  constructor(duty: LinkTask, options: DutyRunnerOptions) {
     this.#duty = duty;
     this.#options = options;
     options.signal.addEventListener("abort", () => this.#disconnect(), { once: true });

@@ -1,4 +1,4 @@
-/** What the keeper does and knows for one link. */
+/** What the link controller does and knows for one link. */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -6,10 +6,10 @@ import { LINKS, type Link } from "../../metadata/links/link-tables.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { warnOfDeadLetters } from "../forward/dead-letters.ts";
-import type { KeeperDuty } from "../link-ports.ts";
+import type { LinkTask } from "../link-ports.ts";
 import type { LinkPorts } from "../link-services.ts";
+import type { LinkControllerReport } from "./controller-call.ts";
 import { DutyRunner } from "./duty-runner.ts";
-import type { KeeperReport } from "./keeper-call.ts";
 import { listSourceTopics } from "./source-topics.ts";
 import { SOURCE_IN_USE, SourceUseDuty } from "./source-use.ts";
 import { TopicDuty, type TopicDutyOptions } from "./topic-duty.ts";
@@ -44,7 +44,7 @@ export class KeptLink {
     this.#tasks = new PeriodicTasks(options);
     const { signal } = this.#tasks;
     const getLink = () => LINKS.get(metadata.image, link.name) ?? this.#link;
-    const toRunner = (duty: KeeperDuty) => new DutyRunner(duty, { sources: ports.sources, signal, getLink, onReport: () => this.#log() });
+    const toRunner = (duty: LinkTask) => new DutyRunner(duty, { sources: ports.sources, signal, getLink, onReport: () => this.#log() });
     this.#topicDuty = new TopicDuty(options);
     this.#topics = toRunner(this.#topicDuty);
     this.#others = [new SourceUseDuty(metadata, ports), ...ports.duties].map(toRunner);
@@ -79,7 +79,7 @@ export class KeptLink {
     return names.filter((name) => !this.#topicDuty.isCopiedBack(name) && (listed?.has(name) ?? this.#topicDuty.wasListed(name)));
   }
 
-  getReport(): KeeperReport {
+  getReport(): LinkControllerReport {
     const link = this.#link;
     const joined = this.#joinReports();
     const ofNow = [...this.#topicDuty.warnOfOwnTopics(link), ...warnOfDeadLetters(this.#options.metadata.image, link)];
@@ -90,7 +90,7 @@ export class KeptLink {
     this.#tasks.close();
   }
 
-  #joinReports(): Omit<KeeperReport, "unlinked"> {
+  #joinReports(): Omit<LinkControllerReport, "unlinked"> {
     const reports = [this.#topics.report ?? { problems: [STARTING] }, ...this.#others.flatMap(({ report }) => report ?? [])];
     // A source that is down fails every duty in the same way.
     const problems = new Map(reports.flatMap((report) => report.problems ?? []).map((problem) => [problem.message, problem]));

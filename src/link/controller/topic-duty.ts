@@ -1,4 +1,4 @@
-/** The keeper's duty for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
+/** The link controller's duty for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
 
 import { type Random, randomUuid } from "../../base/random.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -17,12 +17,12 @@ import {
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
-import { type DutyReport, EDIT_DEADLINE_MS, type KeeperDuty } from "../link-ports.ts";
+import { type DutyReport, EDIT_DEADLINE_MS, type LinkTask } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
+import type { UnlinkedTopic } from "./controller-call.ts";
 import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied-settings.ts";
 import { GoneTopics, type GoneTopicsOptions } from "./gone-topics.ts";
-import type { UnlinkedTopic } from "./keeper-call.ts";
 import { listSourceTopics, readSourceSettings, type SourceTopic } from "./source-topics.ts";
 
 export interface TopicDutyOptions extends GoneTopicsOptions {
@@ -42,7 +42,7 @@ const MAX_SOURCE_EPOCH = 2 ** 30;
 const MAX_PARTITIONS = 100_000;
 const SHOWN_EXCLUDES = 10;
 
-export class TopicDuty implements KeeperDuty {
+export class TopicDuty implements LinkTask {
   readonly #options: TopicDutyOptions;
   readonly #gone: GoneTopics;
   /** As the source has listed them last. */
