@@ -70,7 +70,7 @@ export interface ClusterCopies {
   catchUp(topicIds: readonly string[], deadlineMs: number): Promise<readonly PartitionCopy[]>;
 }
 
-export interface DutyReport {
+export interface TaskReport {
   readonly problems?: readonly LinkProblem[];
   readonly warnings?: readonly LinkProblem[];
   readonly groups?: readonly LinkedGroupStatus[];
@@ -79,7 +79,7 @@ export interface DutyReport {
 /** One part of the link controller's work. The link controller runs at the controller. Two brokers can run it at once for a while. */
 export interface LinkTask {
   /** Called for each link every 5 s, never twice at once. A Trouble becomes a problem in the link's status. */
-  poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport>;
+  poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport>;
 }
 
 /** What the commands ask of the groups. */

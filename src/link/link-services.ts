@@ -23,8 +23,8 @@ export interface LinkServices {
 /** What the link controller and the commands use of the other parts. */
 export interface LinkPorts {
   readonly sources: Sources;
-  /** The link controller runs each of them on its own, beside its duty for the topics. One of them sets the link's `hasCopiedRights`. */
-  readonly duties: readonly LinkTask[];
+  /** The link controller runs each of them on its own, beside its task for the topics. One of them sets the link's `hasCopiedRights`. */
+  readonly tasks: readonly LinkTask[];
   readonly clusterCopies: ClusterCopies;
   readonly switchedGroups: SwitchedGroups;
   /** What `create` and `update` would do. Rejects with a Trouble. */

@@ -1,8 +1,8 @@
-/** Constructs what a broker does for the groups of links: the gate of its coordinator, and the link controller's duty. */
+/** Constructs what a broker does for the groups of links: the gate of its coordinator, and the link controller's task. */
 import { LINK_GROUPS } from "../../link/groups/group-call.ts";
-import { GroupDuty } from "../../link/groups/group-duty.ts";
 import { GroupHolds } from "../../link/groups/group-holds.ts";
 import { OrderSender } from "../../link/groups/group-orders.ts";
+import { GroupTask } from "../../link/groups/group-task.ts";
 import { SourcePool } from "../../link/groups/source-pool.ts";
 import type { LinkPorts } from "../../link/link-services.ts";
 import { listLinkedGroups, listLinks } from "../../metadata/links/link-tables.ts";
@@ -14,7 +14,7 @@ export function wireGroups(
   inputs: ServingParts & { readonly coordinators: Coordinators },
   { sources, clusterCopies }: Pick<LinkPorts, "sources" | "clusterCopies">,
   services: Services,
-): GroupDuty {
+): GroupTask {
   const { world, config, metadata, peers } = inputs;
   const { clock, logger, metrics } = world;
   const { groups } = inputs.coordinators;
@@ -32,5 +32,5 @@ export function wireGroups(
       }));
     }),
   );
-  return new GroupDuty({ clock, config, metadata, sender, clusterCopies });
+  return new GroupTask({ clock, config, metadata, sender, clusterCopies });
 }

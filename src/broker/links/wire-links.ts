@@ -4,7 +4,7 @@ import { findUndeleteObstacle } from "../../api/topics/topic-undelete.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { forwardLetters } from "../../link/forward/dead-letters.ts";
 import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
-import { PermissionsDuty } from "../../link/permissions/permissions-duty.ts";
+import { PermissionsTask } from "../../link/permissions/permissions-task.ts";
 import { Resync } from "../../link/resync/resync-command.ts";
 import type { FetchWaiters } from "../../partition/fetch-waiters.ts";
 import type { Registry } from "../../registry/registry.ts";
@@ -39,13 +39,13 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   const forwarder = wireForwarder(inputs, sources, localCopies, services);
   inputs.coordinators.deadLetters.forwardWith(forwardLetters(forwarder, metadata));
   const groups = wireGroups(inputs, { sources, clusterCopies }, services);
-  const permissions = new PermissionsDuty({ metadata, authorizer: security.authorizer, logger: world.logger });
+  const permissions = new PermissionsTask({ metadata, authorizer: security.authorizer, logger: world.logger });
   const findsEarlyBroker = () => findsEarlyRelease(inputs);
   const resync = new Resync({ ...toCommonOptions(inputs), peers, sources, loadTable: inputs.tables.loadOwn, findsEarlyBroker });
   wireSchemas(registry, clusterCopies);
   const ports: LinkPorts = {
     sources,
-    duties: [followingTimes, groups, permissions, resync],
+    tasks: [followingTimes, groups, permissions, resync],
     clusterCopies,
     switchedGroups: groups,
     plan: wirePlan(inputs, sources),

@@ -1,11 +1,11 @@
 /**
  * Has the partitions of a failed broker given to the living ones, for every kind of WAL. It checks the other brokers, and runs and retries
- * the duties that follow. Every decision here may be wrong without harm. The evacuation of a device needs its lock, and that of a remote
+ * the tasks that follow. Every decision here may be wrong without harm. The evacuation of a device needs its lock, and that of a remote
  * side needs the controller's consent and the seal.
  *
  * No timer runs while no other broker is registered.
  *
- * Neighbours: `failure-detector.ts`, `suspicions.ts` and `duties.ts` judge. `recovery/evacuation.ts` runs in the child process.
+ * Neighbours: `failure-detector.ts`, `suspicions.ts` and `takeover-tasks.ts` judge. `recovery/evacuation.ts` runs in the child process.
  */
 import { assert } from "../../base/assert.ts";
 import { longestPauseMs } from "../../base/backoff.ts";
@@ -24,12 +24,12 @@ import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "../membership.ts";
-import { Duties, type Duty, FAILURE_PAUSE, type SideReason } from "./duties.ts";
 import { FailureDetector, LATE_MS, listOthers, type PeerReport } from "./failure-detector.ts";
 import type { OfflinePartitions } from "./offline-partitions.ts";
 import { StandbyManager } from "./standby-manager.ts";
 import { Suspicions } from "./suspicions.ts";
 import { TakeoverMetrics } from "./takeover-metrics.ts";
+import { FAILURE_PAUSE, type SideReason, type TakeoverTask, TakeoverTasks } from "./takeover-tasks.ts";
 import type { UploadWatch } from "./upload-watch.ts";
 import { WitnessClock } from "./witness-clock.ts";
 
@@ -79,13 +79,13 @@ interface Case {
   readonly broker: BrokerState;
   /** When the broker was last found answering, or first seen. */
   readonly openedMs: number;
-  /** The kind or reason of the duty at the last check. */
-  cause: Duty["kind"] | SideReason | undefined;
+  /** The kind or reason of the task at the last check. */
+  cause: TakeoverTask["kind"] | SideReason | undefined;
   /** When that cause was first found. */
   sinceMs: number;
   /** It is infinite if the fencer has refused. The partitions then wait for the next start of their broker. */
   nextTryMs: number;
-  running: Duty["kind"] | undefined;
+  running: TakeoverTask["kind"] | undefined;
   /** Ends the evacuator of a remote side if it has reported nothing until then, by the witness clock. */
   watchdog: { dueMs: number; readonly abort: AbortController } | undefined;
   failureCount: number;
@@ -114,7 +114,7 @@ export class Takeover {
   readonly #detector: FailureDetector;
   readonly #witness: WitnessClock;
   readonly #suspicions: Suspicions;
-  readonly #duties: Duties;
+  readonly #takeoverTasks: TakeoverTasks;
   readonly #standby: StandbyManager;
   readonly #metrics: TakeoverMetrics;
   /** By node id. */
@@ -131,7 +131,7 @@ export class Takeover {
     this.#detector = new FailureDetector(options);
     this.#witness = new WitnessClock(metadata, clock);
     this.#suspicions = new Suspicions({ ...options, witness: this.#witness });
-    this.#duties = new Duties({ ...options, witness: this.#witness, suspicions: this.#suspicions });
+    this.#takeoverTasks = new TakeoverTasks({ ...options, witness: this.#witness, suspicions: this.#suspicions });
     this.#standby = new StandbyManager(options);
     this.#metrics = new TakeoverMetrics(options.metrics);
     peers.reportCutOff(() => this.#witness.isCutOff || options.isYielding());
@@ -162,7 +162,7 @@ export class Takeover {
     this.#witness.tick();
     const reports = this.#detector.checkPeers();
     this.#suspicions.update(reports);
-    this.#duties.update(reports);
+    this.#takeoverTasks.update(reports);
     offline.update(reports, this.#suspicions);
     this.#cases = new Map(reports.map((report) => [report.broker.nodeId, this.#getCase(report)]));
     for (const [nodeId, untilMs] of this.#leftUntilMs) if (untilMs <= clock.monotonicMs()) this.#leftUntilMs.delete(nodeId);
@@ -171,7 +171,7 @@ export class Takeover {
       const { nodeId, walId } = report.broker;
       const isLate = report.contact === "none" ? image.hasPartitionsOf(walId) : report.silentMs >= LATE_MS;
       if (isLate && image.getRemoteWal(walId) !== undefined) this.#isAlert = true;
-      // From the first late answer on, so that the fencer's wait is not added to that of the duty.
+      // From the first late answer on, so that the fencer's wait is not added to that of the task.
       fencer.watch(nodeId, isLate ? image.getMember(nodeId) : undefined);
       this.#pursue(report);
     }
@@ -182,7 +182,7 @@ export class Takeover {
   /** A holder seals its copy first. The watchdog is set when the evacuator gets its order. */
   #needsEvacuator(report: PeerReport): boolean {
     const { running, watchdog } = this.#getCase(report);
-    return running === undefined ? this.#duties.isImminent(report) : running === "side" && watchdog === undefined;
+    return running === undefined ? this.#takeoverTasks.isImminent(report) : running === "side" && watchdog === undefined;
   }
 
   #getCase({ broker, contact }: PeerReport): Case {
@@ -200,32 +200,32 @@ export class Takeover {
     if (open.watchdog !== undefined && this.#witness.nowMs >= open.watchdog.dueMs) open.watchdog.abort.abort();
     if (open.running === "device") this.#announce(open.broker.nodeId);
     if (open.running !== undefined) return;
-    const duty = this.#duties.find(report);
-    const cause = duty?.kind === "side" ? duty.reason : duty?.kind;
+    const task = this.#takeoverTasks.find(report);
+    const cause = task?.kind === "side" ? task.reason : task?.kind;
     if (cause !== open.cause) [open.cause, open.sinceMs] = [cause, clock.monotonicMs()];
-    if (duty === undefined) return;
-    if (clock.monotonicMs() < Math.max(open.sinceMs + duty.waitMs, open.nextTryMs) || !this.#mayBegin(open, duty)) return;
-    this.#run(open, duty).catch(onBug);
+    if (task === undefined) return;
+    if (clock.monotonicMs() < Math.max(open.sinceMs + task.waitMs, open.nextTryMs) || !this.#mayBegin(open, task)) return;
+    this.#run(open, task).catch(onBug);
   }
 
-  #mayBegin(open: Case, duty: Duty): boolean {
-    if (duty.kind === "adopt") return true;
+  #mayBegin(open: Case, task: TakeoverTask): boolean {
+    if (task.kind === "adopt") return true;
     if (this.#evacuatorCount >= MAX_EVACUATORS || this.#options.cannotEvacuate()) return false;
-    if (duty.kind === "side") return duty.reason !== "lock" || !open.hasTriedLock;
+    if (task.kind === "side") return task.reason !== "lock" || !open.hasTriedLock;
     if (this.#leftUntilMs.has(open.broker.nodeId)) return false;
-    const verdict = this.#options.fencer.assess(open.broker.nodeId, duty.member);
+    const verdict = this.#options.fencer.assess(open.broker.nodeId, task.member);
     if (verdict === "alive") this.#logSilence(open);
     return verdict === "fenceable";
   }
 
-  async #run(open: Case, duty: Duty): Promise<void> {
+  async #run(open: Case, task: TakeoverTask): Promise<void> {
     assert(open.broker.nodeId !== this.#options.nodeId, `broker ${open.broker.nodeId} would take over from itself`);
-    const evacuatorCount = duty.kind === "adopt" ? 0 : 1;
-    open.running = duty.kind;
+    const evacuatorCount = task.kind === "adopt" ? 0 : 1;
+    open.running = task.kind;
     this.#evacuatorCount += evacuatorCount;
     try {
-      if (duty.kind === "device") await this.#takeOverDevice(open, duty.member);
-      else if (duty.kind === "side") await this.#takeOverSide(open, duty);
+      if (task.kind === "device") await this.#takeOverDevice(open, task.member);
+      else if (task.kind === "side") await this.#takeOverSide(open, task);
       else await this.#adopt(open);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
@@ -254,7 +254,7 @@ export class Takeover {
     if ((await this.#evacuate(open, order)) === "alive") this.#logSilence(open);
   }
 
-  async #takeOverSide(open: Case, { reason, verdict }: Extract<Duty, { kind: "side" }>): Promise<void> {
+  async #takeOverSide(open: Case, { reason, verdict }: Extract<TakeoverTask, { kind: "side" }>): Promise<void> {
     const { metadata, sealCopy, clock, logger, nodeId: ownId } = this.#options;
     const { nodeId, walId } = open.broker;
     if (reason === "lock") open.hasTriedLock = true;

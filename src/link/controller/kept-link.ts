@@ -9,12 +9,12 @@ import { warnOfDeadLetters } from "../forward/dead-letters.ts";
 import type { LinkTask } from "../link-ports.ts";
 import type { LinkPorts } from "../link-services.ts";
 import type { LinkControllerReport } from "./controller-call.ts";
-import { DutyRunner } from "./duty-runner.ts";
 import { listSourceTopics } from "./source-topics.ts";
-import { SOURCE_IN_USE, SourceUseDuty } from "./source-use.ts";
-import { TopicDuty, type TopicDutyOptions } from "./topic-duty.ts";
+import { SOURCE_IN_USE, SourceUseTask } from "./source-use.ts";
+import { TaskRunner } from "./task-runner.ts";
+import { TopicTask, type TopicTaskOptions } from "./topic-task.ts";
 
-export interface KeptLinkOptions extends TopicDutyOptions {
+export interface KeptLinkOptions extends TopicTaskOptions {
   readonly ports: LinkPorts;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
@@ -30,9 +30,9 @@ const STARTING: LinkProblem = { code: "link-starting", message: "the first poll 
 export class KeptLink {
   readonly #options: KeptLinkOptions;
   readonly #tasks: PeriodicTasks;
-  readonly #topicDuty: TopicDuty;
-  readonly #topics: DutyRunner;
-  readonly #others: readonly DutyRunner[];
+  readonly #topicTask: TopicTask;
+  readonly #topics: TaskRunner;
+  readonly #others: readonly TaskRunner[];
   #link: Link;
   /** Codes. */
   #logged: ReadonlySet<string> = new Set();
@@ -44,10 +44,10 @@ export class KeptLink {
     this.#tasks = new PeriodicTasks(options);
     const { signal } = this.#tasks;
     const getLink = () => LINKS.get(metadata.image, link.name) ?? this.#link;
-    const toRunner = (duty: LinkTask) => new DutyRunner(duty, { sources: ports.sources, signal, getLink, onReport: () => this.#log() });
-    this.#topicDuty = new TopicDuty(options);
-    this.#topics = toRunner(this.#topicDuty);
-    this.#others = [new SourceUseDuty(metadata, ports), ...ports.duties].map(toRunner);
+    const toRunner = (task: LinkTask) => new TaskRunner(task, { sources: ports.sources, signal, getLink, onReport: () => this.#log() });
+    this.#topicTask = new TopicTask(options);
+    this.#topics = toRunner(this.#topicTask);
+    this.#others = [new SourceUseTask(metadata, ports), ...ports.tasks].map(toRunner);
     for (const runner of [this.#topics, ...this.#others]) this.#tasks.nowAndEvery(POLL_MS, () => runner.run());
   }
 
@@ -64,7 +64,7 @@ export class KeptLink {
     const runOthers = () => Promise.all(this.#others.map((runner) => runner.run()));
     const poll = async () => {
       if (!this.#link.hasCopiedRights) await runOthers();
-      this.#topicDuty.hurry(topics);
+      this.#topicTask.hurry(topics);
       await this.#topics.run();
       runOthers().catch(this.#options.onBug);
     };
@@ -76,14 +76,14 @@ export class KeptLink {
     const ask = async () => listSourceTopics(this.#topics.source, names);
     const isAsked = this.#topics.report?.problems?.every(({ topic }) => topic !== undefined) ?? true;
     const listed = isAsked ? await withDeadline(this.#options.clock, FIND_WAIT_MS, ask().catch(ignoreTrouble)) : undefined;
-    return names.filter((name) => !this.#topicDuty.isCopiedBack(name) && (listed?.has(name) ?? this.#topicDuty.wasListed(name)));
+    return names.filter((name) => !this.#topicTask.isCopiedBack(name) && (listed?.has(name) ?? this.#topicTask.wasListed(name)));
   }
 
   getReport(): LinkControllerReport {
     const link = this.#link;
     const joined = this.#joinReports();
-    const ofNow = [...this.#topicDuty.warnOfOwnTopics(link), ...warnOfDeadLetters(this.#options.metadata.image, link)];
-    return { ...joined, warnings: [...joined.warnings, ...ofNow], unlinked: this.#topicDuty.listUnlinked(link) };
+    const ofNow = [...this.#topicTask.warnOfOwnTopics(link), ...warnOfDeadLetters(this.#options.metadata.image, link)];
+    return { ...joined, warnings: [...joined.warnings, ...ofNow], unlinked: this.#topicTask.listUnlinked(link) };
   }
 
   close(): void {
@@ -92,7 +92,7 @@ export class KeptLink {
 
   #joinReports(): Omit<LinkControllerReport, "unlinked"> {
     const reports = [this.#topics.report ?? { problems: [STARTING] }, ...this.#others.flatMap(({ report }) => report ?? [])];
-    // A source that is down fails every duty in the same way.
+    // A source that is down fails every task in the same way.
     const problems = new Map(reports.flatMap((report) => report.problems ?? []).map((problem) => [problem.message, problem]));
     return {
       problems: [...problems.values()],

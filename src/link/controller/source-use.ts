@@ -1,19 +1,19 @@
 /**
- * The link controller's duty to notice clients that use the source after a switch. The source is not fenced, so they can only be reported.
+ * The link controller's task to notice clients that use the source after a switch. The source is not fenced, so they can only be reported.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { isCopy, type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
-import type { DutyReport, LinkTask } from "../link-ports.ts";
+import type { LinkTask, TaskReport } from "../link-ports.ts";
 import type { LinkPorts } from "../link-services.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import { listSourceTopics, readSourceEnds } from "./source-topics.ts";
 
 export const SOURCE_IN_USE = "link-source-in-use";
 
-export class SourceUseDuty implements LinkTask {
+export class SourceUseTask implements LinkTask {
   readonly #metadata: Pick<ClusterMetadata, "image">;
   readonly #ports: Pick<LinkPorts, "switchedGroups">;
   /** A failover knows no ends of the source, so the first ones that this link controller sees count. By topic id and partition. */
@@ -24,7 +24,7 @@ export class SourceUseDuty implements LinkTask {
     this.#ports = ports;
   }
 
-  async poll(link: Link, source: KafkaClient): Promise<DutyReport> {
+  async poll(link: Link, source: KafkaClient): Promise<TaskReport> {
     const { image } = this.#metadata;
     const switched = [...listLinkedTopics(image, link.name)].flatMap(([topicId, entry]) => {
       const name = image.getTopicById(topicId)?.name;

@@ -1,10 +1,10 @@
 /**
- * The link controller's duty that stores when each topic was last following. A new owner that cannot reach the source takes its lag from
+ * The link controller's task that stores when each topic was last following. A new owner that cannot reach the source takes its lag from
  * that time, and a compacted topic is judged by it. It also stores roughly where the source's partitions end, for a failover.
  */
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-tables.ts";
-import { type ClusterCopies, type DutyReport, isFollowing, type LinkTask, type PartitionCopy } from "../link-ports.ts";
+import { type ClusterCopies, isFollowing, type LinkTask, type PartitionCopy, type TaskReport } from "../link-ports.ts";
 import type { CopyOptions } from "./copy-context.ts";
 
 export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "topicRules" | "clock"> {
@@ -24,7 +24,7 @@ export class FollowingTimes implements LinkTask {
     this.#options = options;
   }
 
-  async poll({ name }: Pick<Link, "name">): Promise<DutyReport> {
+  async poll({ name }: Pick<Link, "name">): Promise<TaskReport> {
     const { metadata, topicRules, clock, copies } = this.#options;
     const nowMs = clock.earliestWallMs();
     const topics = [...listLinkedTopics(metadata.image, name)].flatMap(([topicId, { state, revision, followingAtMs, sourceEnds }]) => {

@@ -7,7 +7,7 @@
  * - Offsets are checked and applied in one synchronous step. One change of an entry runs at a time, and no copy runs beside it.
  * - A group leaves the state "moved" only with a new revision, so offsets that were read before its move are refused.
  *
- * Neighbours: `group-mover.ts` (when a group moves), `group-duty.ts` (the link controller's side), `metadata/links/group-states.ts`.
+ * Neighbours: `group-mover.ts` (when a group moves), `group-task.ts` (the link controller's side), `metadata/links/group-states.ts`.
  */
 import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";

@@ -19,7 +19,7 @@ import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { listTopicsOf, readSourceGroups, throwTrouble } from "../groups/source-groups.ts";
-import { type DutyReport, EDIT_DEADLINE_MS, type LinkTask } from "../link-ports.ts";
+import { EDIT_DEADLINE_MS, type LinkTask, type TaskReport } from "../link-ports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import { findEnds, type OwnerParts, type PartitionEnds, RESYNC } from "./resync-owner.ts";
@@ -87,7 +87,7 @@ export class Resync implements LinkTask {
   }
 
   /** Cancels what a broker has begun before it failed. */
-  async poll({ name }: Link): Promise<DutyReport> {
+  async poll({ name }: Link): Promise<TaskReport> {
     const { metadata, clock } = this.#parts;
     const before = this.#seenMs.get(name);
     const seen = new Map<string, number>();

@@ -21,7 +21,7 @@ export function startMirror({ folder, from, to, topics, settings = [], jvmOption
   const lines = [
     ...["clusters = old, new", `old.bootstrap.servers = ${from}`, `new.bootstrap.servers = ${to}`],
     ...["old->new.enabled = true", `old->new.topics = ${topics}`, "old.consumer.isolation.level = read_committed"],
-    ...["emit.heartbeats", "emit.checkpoints", "sync.topic.acls", "refresh.groups"].map((duty) => `${duty}.enabled = false`),
+    ...["emit.heartbeats", "emit.checkpoints", "sync.topic.acls", "refresh.groups"].map((task) => `${task}.enabled = false`),
     ...["offset-syncs.topic.location = target", "new.offset.storage.partitions = 1", "new.status.storage.partitions = 1"],
     ...settings,
   ];

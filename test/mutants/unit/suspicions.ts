@@ -57,7 +57,7 @@ export const SUSPICION_RULES: readonly Mutant[] = [
   {
     name: "retired-wal-not-adopted",
     harm: "partitions that an evacuation could give to nobody wait for a later registration",
-    file: "src/cluster/takeover/duties.ts",
+    file: "src/cluster/takeover/takeover-tasks.ts",
     find: "if (remoteWal !== undefined) return this.#findAdoption(report.broker, 0);",
     replace: "if (remoteWal !== undefined) return undefined;",
     tests: RECOVERING_BROKER_TESTS,

@@ -1,7 +1,7 @@
 /** The copy of ACLs and quotas, into a real metadata log. */
 import { expect, test } from "bun:test";
-import { TopicDuty } from "../../../../src/link/controller/topic-duty.ts";
-import { PermissionsDuty } from "../../../../src/link/permissions/permissions-duty.ts";
+import { TopicTask } from "../../../../src/link/controller/topic-task.ts";
+import { PermissionsTask } from "../../../../src/link/permissions/permissions-task.ts";
 import { planPermissions } from "../../../../src/link/plan/plan-permissions.ts";
 import { planTenants } from "../../../../src/link/plan/plan-tenants.ts";
 import type { LinkSettings } from "../../../../src/metadata/links/link-edits.ts";
@@ -47,8 +47,8 @@ async function setUp(acls: AclMode, isEnabled = true) {
   const metadata = await drive(clock, startBroker({ store: new MemoryStore(clock), clock }));
   const link = { ...LINK, acls, createdAtMs: 1, hasCopiedRights: false, hasSwitched: false };
   await drive(clock, metadata.editLinks({ op: "create", link, producerIdFloor: 2 ** 44 }, DEADLINE_MS));
-  const duty = new PermissionsDuty({ metadata, authorizer: { isEnabled }, logger: new RecordingLogger() });
-  const topics = new TopicDuty({
+  const task = new PermissionsTask({ metadata, authorizer: { isEnabled }, logger: new RecordingLogger() });
+  const topics = new TopicTask({
     metadata,
     clock,
     config: fakeConfig(),
@@ -62,7 +62,7 @@ async function setUp(acls: AclMode, isEnabled = true) {
     planTenants: (acls: readonly Acl[], names: readonly string[]) =>
       drive(clock, planTenants(metadata.image, rig.sources.open(link), acls, names)),
     pollTopics: () => drive(clock, topics.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
-    poll: () => drive(clock, duty.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
+    poll: () => drive(clock, task.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
     update: (set: Partial<LinkSettings>) => drive(clock, metadata.editLinks({ op: "update", name: "old", set }, DEADLINE_MS)),
     listUsers: () => Array.from(readAcls(metadata.image), ({ principal }) => principal.slice(5)).sort(),
   };

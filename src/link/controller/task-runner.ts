@@ -1,27 +1,27 @@
-/** Runs one duty for one link, never twice at once, with a client of its own. So a slow duty delays no other. */
+/** Runs one task for one link, never twice at once, with a client of its own. So a slow task delays no other. */
 
 import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { Link } from "../../metadata/links/link-tables.ts";
-import type { DutyReport, LinkTask, Sources } from "../link-ports.ts";
+import type { LinkTask, Sources, TaskReport } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 
-export interface DutyRunnerOptions {
+export interface TaskRunnerOptions {
   readonly sources: Sources;
   readonly signal: AbortSignal;
   getLink(): Link;
   onReport(): void;
 }
 
-export class DutyRunner {
+export class TaskRunner {
   /** Undefined: the first poll has not ended. */
-  report: DutyReport | undefined;
-  readonly #duty: LinkTask;
-  readonly #options: DutyRunnerOptions;
+  report: TaskReport | undefined;
+  readonly #task: LinkTask;
+  readonly #options: TaskRunnerOptions;
   #source: KafkaClient | undefined;
 
-  constructor(duty: LinkTask, options: DutyRunnerOptions) {
-    this.#duty = duty;
+  constructor(task: LinkTask, options: TaskRunnerOptions) {
+    this.#task = task;
     this.#options = options;
     options.signal.addEventListener("abort", () => this.#disconnect(), { once: true });
   }
@@ -41,14 +41,14 @@ export class DutyRunner {
     let source: KafkaClient | undefined;
     try {
       source = this.source;
-      this.report = await this.#duty.poll(getLink(), source, signal);
+      this.report = await this.#task.poll(getLink(), source, signal);
     } catch (error) {
       // What was known stays, so that an outage of the source ends no alert.
       if (!signal.aborted || error !== signal.reason) this.report = { ...this.report, problems: [toProblem(error)] };
       // The next client reads the link's file again.
       this.#disconnect();
     }
-    // A duty can connect again after the abort.
+    // A task can connect again after the abort.
     if (signal.aborted) source?.close();
     else onReport();
   }

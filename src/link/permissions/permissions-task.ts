@@ -17,11 +17,11 @@ import { ACLS, parseEntry } from "../../security/acl-store.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
 import { QUOTAS } from "../../security/quota-entity.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import type { DutyReport, LinkTask } from "../link-ports.ts";
+import type { LinkTask, TaskReport } from "../link-ports.ts";
 import { describeMissingTenants, readMissingTenants, tryReadMembership } from "./missing-tenants.ts";
 import { findAclObstacle, itemsOf, readSourceAcls, readSourceQuotas, warnOfLeftPermissions } from "./source-permissions.ts";
 
-export interface PermissionsDutyOptions {
+export interface PermissionsTaskOptions {
   readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs"> & LinkEditor;
   readonly authorizer: Pick<Authorizer, "isEnabled">;
   readonly logger: Logger;
@@ -52,14 +52,14 @@ function isWidening({ key, value }: Edit): boolean {
   return key.type === OwnResourceType.ACL && (parseEntry(key.name).permission === Permission.ALLOW) === (value !== undefined);
 }
 
-export class PermissionsDuty implements LinkTask {
-  readonly #options: PermissionsDutyOptions;
+export class PermissionsTask implements LinkTask {
+  readonly #options: PermissionsTaskOptions;
 
-  constructor(options: PermissionsDutyOptions) {
+  constructor(options: PermissionsTaskOptions) {
     this.#options = options;
   }
 
-  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport> {
+  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
     const { metadata, authorizer, logger } = this.#options;
     if (!this.#isDue(link)) return {};
     const acls = link.acls === "none" ? "absent" : await readSourceAcls(source);

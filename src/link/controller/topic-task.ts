@@ -1,4 +1,4 @@
-/** The link controller's duty for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
+/** The link controller's task for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
 
 import { type Random, randomUuid } from "../../base/random.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -17,7 +17,7 @@ import {
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
-import { type DutyReport, EDIT_DEADLINE_MS, type LinkTask } from "../link-ports.ts";
+import { EDIT_DEADLINE_MS, type LinkTask, type TaskReport } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import type { UnlinkedTopic } from "./controller-call.ts";
@@ -25,7 +25,7 @@ import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied
 import { GoneTopics, type GoneTopicsOptions } from "./gone-topics.ts";
 import { listSourceTopics, readSourceSettings, type SourceTopic } from "./source-topics.ts";
 
-export interface TopicDutyOptions extends GoneTopicsOptions {
+export interface TopicTaskOptions extends GoneTopicsOptions {
   readonly config: Config;
   readonly random: Random;
   readonly metadata: ClusterMetadata & LinkEditor;
@@ -42,8 +42,8 @@ const MAX_SOURCE_EPOCH = 2 ** 30;
 const MAX_PARTITIONS = 100_000;
 const SHOWN_EXCLUDES = 10;
 
-export class TopicDuty implements LinkTask {
-  readonly #options: TopicDutyOptions;
+export class TopicTask implements LinkTask {
+  readonly #options: TopicTaskOptions;
   readonly #gone: GoneTopics;
   /** As the source has listed them last. */
   #listed = new Map<string, SourceTopic>();
@@ -56,7 +56,7 @@ export class TopicDuty implements LinkTask {
   readonly #urgent = new Set<string>();
   #turn = 0;
 
-  constructor(options: TopicDutyOptions) {
+  constructor(options: TopicTaskOptions) {
     this.#options = options;
     this.#gone = new GoneTopics(options);
   }
@@ -100,7 +100,7 @@ export class TopicDuty implements LinkTask {
     });
   }
 
-  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport> {
+  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
     const listed = await listSourceTopics(source, null);
     this.#copiedBack = await this.#readCopiedBack(link, source, [...listed.keys()]);
     this.#listed = listed;

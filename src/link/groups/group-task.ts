@@ -10,7 +10,7 @@ import type { KafkaClient } from "../../client/kafka-client.ts";
 import { getGroupState, isFollowed } from "../../metadata/links/group-states.ts";
 import { LINKS, type Link, type LinkedGroup, listLinkedGroups } from "../../metadata/links/link-tables.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
-import type { ClusterCopies, DutyReport, LinkTask, SwitchedGroups } from "../link-ports.ts";
+import type { ClusterCopies, LinkTask, SwitchedGroups, TaskReport } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import { forgetGoneGroups, type GoneGroupsOptions } from "./gone-groups.ts";
 import type { CopiedOffset, GroupOrder } from "./group-call.ts";
@@ -27,7 +27,7 @@ import {
   throwTrouble,
 } from "./source-groups.ts";
 
-export interface GroupDutyOptions extends GoneGroupsOptions {
+export interface GroupTaskOptions extends GoneGroupsOptions {
   readonly clusterCopies: ClusterCopies;
 }
 
@@ -66,16 +66,16 @@ function describeFailure(trouble: Trouble, subject: string): LinkProblem {
   return { ...toProblem(trouble), message: `${subject}: ${trouble.message}.` };
 }
 
-export class GroupDuty implements LinkTask, SwitchedGroups {
-  readonly #options: GroupDutyOptions;
+export class GroupTask implements LinkTask, SwitchedGroups {
+  readonly #options: GroupTaskOptions;
   /** By link, and then by group id. */
   readonly #memories = new Map<string, { readonly createdAtMs: number; readonly groups: Map<string, Memory> }>();
 
-  constructor(options: GroupDutyOptions) {
+  constructor(options: GroupTaskOptions) {
     this.#options = options;
   }
 
-  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport> {
+  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
     const { metadata, sender } = this.#options;
     const problems: LinkProblem[] = [];
     const warnings: LinkProblem[] = [];

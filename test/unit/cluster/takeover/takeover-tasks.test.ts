@@ -1,7 +1,7 @@
 /** The reasons for a takeover of a remote side that need no suspicion, and the ranks. `test/sim/machines/` has the other rules. */
 import { expect, test } from "bun:test";
-import { Duties, type SideReason } from "../../../../src/cluster/takeover/duties.ts";
 import type { Contact, PeerReport } from "../../../../src/cluster/takeover/failure-detector.ts";
+import { type SideReason, TakeoverTasks } from "../../../../src/cluster/takeover/takeover-tasks.ts";
 import type { ProcessCondition } from "../../../../src/machine/neighbours.ts";
 import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { ClusterImage } from "../../../../src/metadata/image.ts";
@@ -22,13 +22,13 @@ interface Failure {
   readonly holder?: number;
 }
 
-function findDuty(nodeId: number, { contact = "lost", condition, hasSignedOff = false, holder }: Failure) {
+function findTask(nodeId: number, { contact = "lost", condition, hasSignedOff = false, holder }: Failure) {
   const brokers = [...SURVIVORS.map((id) => ({ nodeId: id })), { nodeId: FAILED, ...(hasSignedOff ? { listeners: [] } : {}) }];
   const place: SideListing["place"] = holder === undefined ? { kind: "bucket", store: CLUSTER_STORE } : { kind: "peer", nodeId: holder };
   const remoteWal = { walId: "wal-9", side: { number: 1, place }, listedSlot: 1, stores: [], attempt: undefined, retiredSlot: undefined };
   const takeovers = { ...NO_TAKEOVERS, remoteWals: new Map([[remoteWal.walId, remoteWal]]) };
   const image = new ClusterImage({ ...makeImage({ brokers }).parts, takeovers });
-  const duties = new Duties({
+  const tasks = new TakeoverTasks({
     metadata: { image, brokerEpoch: 1 },
     fencer: {
       canReach: () => condition !== undefined,
@@ -44,8 +44,8 @@ function findDuty(nodeId: number, { contact = "lost", condition, hasSignedOff = 
     .brokers()
     .filter((broker) => broker.nodeId !== nodeId)
     .map((broker): PeerReport => ({ broker, contact: broker.nodeId === FAILED ? contact : "answering", silentMs: 0, heardSlot: 1 }));
-  duties.update(reports);
-  return duties.find(reports.at(-1)!);
+  tasks.update(reports);
+  return tasks.find(reports.at(-1)!);
 }
 
 test.each<readonly [Failure, SideReason | undefined]>([
@@ -57,13 +57,13 @@ test.each<readonly [Failure, SideReason | undefined]>([
   [{ condition: "running" }, undefined],
   [{ condition: "stopped", contact: "silent" }, undefined],
 ])("without a suspicion, %j is the reason %p", (failure, reason) => {
-  const duty = findDuty(1, failure);
-  expect(duty?.kind === "side" ? duty.reason : duty?.kind).toBe(reason);
-  if (duty?.kind === "side") expect(duty.verdict.needsFreeLock === true).toBe(reason === "lock");
+  const task = findTask(1, failure);
+  expect(task?.kind === "side" ? task.reason : task?.kind).toBe(reason);
+  if (task?.kind === "side") expect(task.verdict.needsFreeLock === true).toBe(reason === "lock");
 });
 
 test("each broker has its own rank for a bucket side, and only the holder has one for a peer side", () => {
-  const listWaits = (failure: Failure) => SURVIVORS.map((nodeId) => findDuty(nodeId, { hasSignedOff: true, ...failure })?.waitMs);
+  const listWaits = (failure: Failure) => SURVIVORS.map((nodeId) => findTask(nodeId, { hasSignedOff: true, ...failure })?.waitMs);
   expect(new Set(listWaits({}))).toEqual(new Set([0, 500, 1_000, 1_500]));
   expect(listWaits({ holder: 3 })).toEqual([undefined, undefined, 0, undefined]);
 });
@@ -78,7 +78,7 @@ test.each([
     configs: [EMPTY_WAL_NOTES.record(FAILED, 1) as RecordBodies["config"]],
   });
   const image = new ClusterImage({ ...parts, features: new Map([[FORMAT_FEATURE, NEWEST_FORMAT]]) });
-  const duties = new Duties({
+  const tasks = new TakeoverTasks({
     metadata: { image, brokerEpoch: 1 },
     fencer: { canReach: () => true, isGone: () => verdict !== "alive", assess: () => verdict },
     uploads: { isUploaded: () => false },
@@ -87,6 +87,6 @@ test.each([
     nodeId: 1,
   });
   const report: PeerReport = { broker: image.getBroker(FAILED)!, contact: "none", silentMs: 0, heardSlot: 1 };
-  duties.update([report]);
-  expect(duties.find(report)?.kind).toBe(kind);
+  tasks.update([report]);
+  expect(tasks.find(report)?.kind).toBe(kind);
 });

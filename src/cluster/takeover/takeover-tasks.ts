@@ -1,5 +1,5 @@
 /**
- * What this broker must do about another one, and after how long. Several brokers may have the same duty. They wait by rank.
+ * What this broker must do about another one, and after how long. Several brokers may have the same task. They wait by rank.
  *
  * | The other broker's WAL | Reason                                                     | Who acts                                      |
  * |------------------------|------------------------------------------------------------|-----------------------------------------------|
@@ -24,7 +24,7 @@ import { LONG_WAIT_MS, type Suspicions } from "./suspicions.ts";
 import type { UploadWatch } from "./upload-watch.ts";
 import type { WitnessClock } from "./witness-clock.ts";
 
-export interface DutiesOptions {
+export interface TakeoverTasksOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch">;
   readonly fencer: Pick<Fencer, "canReach" | "isGone" | "assess">;
   readonly suspicions: Pick<Suspicions, "findOpen">;
@@ -36,8 +36,8 @@ export interface DutiesOptions {
 /** Why a WAL with a remote side is taken over. With "lock" the evacuator goes on only if the device's lock is free. */
 export type SideReason = "suspicion" | "signed-off" | "process-gone" | "lock" | "stalled-attempt";
 
-/** `waitMs` counts from the first check that finds the duty. */
-export type Duty =
+/** `waitMs` counts from the first check that finds the task. */
+export type TakeoverTask =
   | { readonly kind: "device"; readonly waitMs: number; readonly member: MemberInfo }
   | { readonly kind: "side"; readonly waitMs: number; readonly reason: SideReason; readonly verdict: RecoveringBrokerVerdict }
   | { readonly kind: "adopt"; readonly waitMs: number };
@@ -59,13 +59,13 @@ const COMING_BACK_MS = 3_000;
 /** So long before a suspect's time is up, the evacuator is started. */
 const PREPARE_MS = 2_000;
 
-export class Duties {
-  readonly #options: DutiesOptions;
+export class TakeoverTasks {
+  readonly #options: TakeoverTasksOptions;
   /** Node id -> when its evacuator last wrote a slot, by the witness clock. */
   #progress = new Map<number, { readonly broker: BrokerState; readonly atMs: number }>();
   #reports: readonly PeerReport[] = [];
 
-  constructor(options: DutiesOptions) {
+  constructor(options: TakeoverTasksOptions) {
     this.#options = options;
   }
 
@@ -81,11 +81,11 @@ export class Duties {
     }
   }
 
-  find(report: PeerReport): Duty | undefined {
+  find(report: PeerReport): TakeoverTask | undefined {
     const remoteWal = this.#options.metadata.image.getRemoteWal(report.broker.walId);
-    if (isInUse(remoteWal)) return this.#findSideDuty(report, remoteWal);
+    if (isInUse(remoteWal)) return this.#findSideTask(report, remoteWal);
     if (remoteWal !== undefined) return this.#findAdoption(report.broker, 0);
-    return this.#findDeviceDuty(report);
+    return this.#findDeviceTask(report);
   }
 
   /** Whether this broker is the first recovering broker of a suspect whose time is nearly up. */
@@ -96,7 +96,7 @@ export class Duties {
     return open !== undefined && open.leftMs <= PREPARE_MS && isInUse(remoteWal) && this.#findSideRank(report.broker, remoteWal) === 0;
   }
 
-  #findDeviceDuty(report: PeerReport): Duty | undefined {
+  #findDeviceTask(report: PeerReport): TakeoverTask | undefined {
     const { metadata, fencer, nodeId } = this.#options;
     const { image } = metadata;
     const graceMs = this.#findDeviceGraceMs(report);
@@ -122,7 +122,7 @@ export class Duties {
   }
 
   /** The asker may receive the partitions itself, so one that is cut off from most brokers lets the others come first. */
-  #findAdoption(broker: BrokerState, graceMs: number): Duty | undefined {
+  #findAdoption(broker: BrokerState, graceMs: number): TakeoverTask | undefined {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
     const own = image.getBroker(nodeId);
@@ -132,7 +132,7 @@ export class Duties {
     return { kind: "adopt", waitMs: graceMs + turnMs };
   }
 
-  #findSideDuty(report: PeerReport, remoteWal: RemoteWal): Duty | undefined {
+  #findSideTask(report: PeerReport, remoteWal: RemoteWal): TakeoverTask | undefined {
     const { metadata, witness, nodeId } = this.#options;
     // A recovering broker that is suspected may be the one that is cut off.
     if (!witness.isOnTime || metadata.image.getSuspicion(nodeId) !== undefined) return undefined;
@@ -160,7 +160,7 @@ export class Duties {
     return mayBeFree ? ({ reason: "lock", needsFreeLock: true } as const) : undefined;
   }
 
-  /** The duty is not looked at while this broker's own evacuator runs. So its own attempt has failed, also without a sign-off. */
+  /** The task is not looked at while this broker's own evacuator runs. So its own attempt has failed, also without a sign-off. */
   #hasStalled(broker: BrokerState, attempt: TakeoverAttempt): boolean {
     const { metadata, witness } = this.#options;
     const patienceMs = getPatienceMs(attempt, (id) => metadata.image.getBroker(id));
