@@ -58,7 +58,7 @@ export function findHome({ zones }: Item): Zone {
 
 /** The members and items of one zone. Members without a zone have an area of their own, and so have items without one. */
 interface Area<I extends Item> {
-  readonly seats: Seat<I>[];
+  readonly vacancies: Vacancy<I>[];
   readonly lots: Lot<I>[];
   /** Its items, each counted once for each holder. */
   supply: number;
@@ -75,7 +75,7 @@ interface Lot<I extends Item> {
   free: number;
 }
 
-interface Seat<I extends Item> {
+interface Vacancy<I extends Item> {
   readonly holder: Holder<I>;
   readonly area: Area<I>;
   readonly before: readonly Lot<I>[];
@@ -83,13 +83,13 @@ interface Seat<I extends Item> {
   quota: number;
 }
 
-const NO_ZONE_SEATS = Symbol("members without a zone");
+const NO_ZONE_VACANCIES = Symbol("members without a zone");
 const NO_ZONE_LOTS = Symbol("items without a zone");
 
 class Deal<I extends Item> {
   readonly #areas = new Map<string | symbol, Area<I>>();
   readonly #lots = new Map<I, Lot<I>>();
-  readonly #seats: Seat<I>[];
+  readonly #vacancies: Vacancy<I>[];
 
   constructor(holders: readonly Holder<I>[]) {
     for (const { items } of holders) {
@@ -99,12 +99,12 @@ class Deal<I extends Item> {
         lot.area.supply += 1;
       }
     }
-    this.#seats = holders.map((holder) => {
-      const area = this.#getArea(holder.zone ?? NO_ZONE_SEATS);
+    this.#vacancies = holders.map((holder) => {
+      const area = this.#getArea(holder.zone ?? NO_ZONE_VACANCIES);
       const before = holder.before.flatMap((item) => this.#lots.get(item) ?? []);
-      const seat: Seat<I> = { holder, area, before, lots: new Set(), quota: holder.least };
-      area.seats.push(seat);
-      return seat;
+      const vacancy: Vacancy<I> = { holder, area, before, lots: new Set(), quota: holder.least };
+      area.vacancies.push(vacancy);
+      return vacancy;
     });
   }
 
@@ -112,15 +112,15 @@ class Deal<I extends Item> {
   run(): I[][] | undefined {
     this.#giveExtras();
     this.#keepBefore();
-    for (const { seats, lots } of this.#areas.values()) fill(seats, lots);
+    for (const { vacancies, lots } of this.#areas.values()) fill(vacancies, lots);
     const left = [...this.#lots.values()].filter(({ free }) => free > 0);
-    fill(this.#seats, left);
+    fill(this.#vacancies, left);
     for (const lot of left) while (lot.free > 0) if (!this.#makeRoom(lot)) return undefined;
-    return this.#seats.map(({ lots }) => Array.from(lots, ({ item }) => item));
+    return this.#vacancies.map(({ lots }) => Array.from(lots, ({ item }) => item));
   }
 
   #getArea(key: string | symbol): Area<I> {
-    return this.#areas.getOrInsertComputed(key, () => ({ seats: [], lots: [], supply: 0, imports: 0, exports: 0 }));
+    return this.#areas.getOrInsertComputed(key, () => ({ vacancies: [], lots: [], supply: 0, imports: 0, exports: 0 }));
   }
 
   #addLot(item: I): Lot<I> {
@@ -132,23 +132,23 @@ class Deal<I extends Item> {
 
   /** Extras go first to zones that have more items than their members take, and there to members that had an extra. */
   #giveExtras(): void {
-    let extras = this.#seats.reduce((sum, { holder }) => sum + holder.items.length - holder.least, 0);
+    let extras = this.#vacancies.reduce((sum, { holder }) => sum + holder.items.length - holder.least, 0);
     for (const area of this.#areas.values()) area.exports = area.supply - countRoom(area);
-    const helps = ({ area, quota }: Seat<I>): boolean => area.exports > 0 && quota < area.lots.length;
-    const hadExtra = ({ before, quota }: Seat<I>): boolean => before.length > quota;
-    const hadLocalExtra = ({ before, area, quota }: Seat<I>): boolean => before.filter((lot) => lot.area === area).length > quota;
-    const turns: ((seat: Seat<I>) => boolean)[] = [
-      (seat) => helps(seat) && hadLocalExtra(seat),
-      (seat) => helps(seat) && hadExtra(seat),
+    const helps = ({ area, quota }: Vacancy<I>): boolean => area.exports > 0 && quota < area.lots.length;
+    const hadExtra = ({ before, quota }: Vacancy<I>): boolean => before.length > quota;
+    const hadLocalExtra = ({ before, area, quota }: Vacancy<I>): boolean => before.filter((lot) => lot.area === area).length > quota;
+    const turns: ((vacancy: Vacancy<I>) => boolean)[] = [
+      (vacancy) => helps(vacancy) && hadLocalExtra(vacancy),
+      (vacancy) => helps(vacancy) && hadExtra(vacancy),
       helps,
       hadExtra,
       () => true,
     ];
     for (const isNext of turns) {
-      for (const seat of this.#seats) {
-        if (extras === 0 || !seat.holder.takesExtra || seat.quota > seat.holder.least || !isNext(seat)) continue;
-        seat.quota += 1;
-        seat.area.exports -= 1;
+      for (const vacancy of this.#vacancies) {
+        if (extras === 0 || !vacancy.holder.takesExtra || vacancy.quota > vacancy.holder.least || !isNext(vacancy)) continue;
+        vacancy.quota += 1;
+        vacancy.area.exports -= 1;
         extras -= 1;
       }
     }
@@ -156,17 +156,17 @@ class Deal<I extends Item> {
     for (const area of this.#areas.values()) {
       const local = Math.min(area.supply, countRoom(area));
       area.exports = area.supply - local;
-      area.imports = area.seats.reduce((sum, { quota }) => sum + quota, 0) - local;
+      area.imports = area.vacancies.reduce((sum, { quota }) => sum + quota, 0) - local;
     }
   }
 
   /** An item of another zone is kept only if its zone has too many, and the member's zone too few. */
   #keepBefore(): void {
-    for (const seat of this.#seats) for (const lot of seat.before) if (lot.area === seat.area) take(seat, lot);
-    for (const seat of this.#seats) {
-      for (const lot of seat.before) {
-        if (lot.area === seat.area || seat.area.imports === 0 || lot.area.exports === 0 || !take(seat, lot)) continue;
-        seat.area.imports -= 1;
+    for (const vacancy of this.#vacancies) for (const lot of vacancy.before) if (lot.area === vacancy.area) take(vacancy, lot);
+    for (const vacancy of this.#vacancies) {
+      for (const lot of vacancy.before) {
+        if (lot.area === vacancy.area || vacancy.area.imports === 0 || lot.area.exports === 0 || !take(vacancy, lot)) continue;
+        vacancy.area.imports -= 1;
         lot.area.exports -= 1;
       }
     }
@@ -174,16 +174,16 @@ class Deal<I extends Item> {
 
   /** Every member with room has the item already. Another member takes it, and passes one of its own on, if possible a foreign one. */
   #makeRoom(lot: Lot<I>): boolean {
-    const roomy = this.#seats.find(({ lots, quota }) => lots.size < quota);
+    const roomy = this.#vacancies.find(({ lots, quota }) => lots.size < quota);
     assert(roomy !== undefined, "there are more items than quotas");
     for (const mayBeLocal of [false, true]) {
-      for (const seat of this.#seats) {
-        if (seat.lots.has(lot)) continue;
-        const passed = seat.lots.values().find((other) => !roomy.lots.has(other) && (mayBeLocal || other.area !== seat.area));
+      for (const vacancy of this.#vacancies) {
+        if (vacancy.lots.has(lot)) continue;
+        const passed = vacancy.lots.values().find((other) => !roomy.lots.has(other) && (mayBeLocal || other.area !== vacancy.area));
         if (passed === undefined) continue;
-        seat.lots.delete(passed);
+        vacancy.lots.delete(passed);
         roomy.lots.add(passed);
-        return take(seat, lot);
+        return take(vacancy, lot);
       }
     }
     return false;
@@ -191,24 +191,24 @@ class Deal<I extends Item> {
 }
 
 /** For the area's own items. A member holds each at most once. */
-function countRoom<I extends Item>({ seats, lots }: Area<I>): number {
-  return seats.reduce((sum, { quota }) => sum + Math.min(quota, lots.length), 0);
+function countRoom<I extends Item>({ vacancies, lots }: Area<I>): number {
+  return vacancies.reduce((sum, { quota }) => sum + Math.min(quota, lots.length), 0);
 }
 
 /** Round by round, so that each topic's partitions go to many members. */
-function fill<I extends Item>(seats: readonly Seat<I>[], lots: readonly Lot<I>[]): void {
-  const line = seats.filter((seat) => seat.lots.size < seat.quota);
+function fill<I extends Item>(vacancies: readonly Vacancy<I>[], lots: readonly Lot<I>[]): void {
+  const line = vacancies.filter((vacancy) => vacancy.lots.size < vacancy.quota);
   let next = 0;
   for (const lot of lots) {
     for (let tries = line.length - next; tries > 0 && lot.free > 0; tries--) {
-      const seat = line[next++]!;
-      take(seat, lot);
-      if (seat.lots.size < seat.quota) line.push(seat);
+      const vacancy = line[next++]!;
+      take(vacancy, lot);
+      if (vacancy.lots.size < vacancy.quota) line.push(vacancy);
     }
   }
 }
 
-function take<I extends Item>({ lots, quota }: Seat<I>, lot: Lot<I>): boolean {
+function take<I extends Item>({ lots, quota }: Vacancy<I>, lot: Lot<I>): boolean {
   if (lot.free === 0 || lots.size >= quota || lots.has(lot)) return false;
   lot.free -= 1;
   lots.add(lot);

@@ -21,7 +21,7 @@ import { toProblem } from "../link-problems.ts";
 import { type AppendTurns, appendFetched, findNextOffset } from "./append-fetched.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer, toOffset } from "./copy-context.ts";
-import { type FetchLimits, FetchSession, type Seat } from "./fetch-session.ts";
+import { type FetchLimits, FetchSession, type FetchState } from "./fetch-session.ts";
 import { MAX_THROTTLE_MS, sourceTrouble } from "./source-questions.ts";
 import { StableEnds } from "./stable-ends.ts";
 
@@ -43,7 +43,7 @@ export interface LaneBudget {
 export interface LaneOwner {
   retry(copy: CopiedPartition, problem?: LinkProblem): void;
   refuse(copy: CopiedPartition, stop: LinkStop): void;
-  seat(copy: CopiedPartition, isBackfill: boolean): void;
+  fetchState(copy: CopiedPartition, isBackfill: boolean): void;
   /** The source has no batch below this offset, and the copy is to go on there. */
   skip(copy: CopiedPartition, offset: number): void;
   /** On another connection. Rejects with a Trouble. */
@@ -59,7 +59,7 @@ interface Answer {
 }
 
 interface Load {
-  readonly seat: Seat;
+  readonly fetchState: FetchState;
   readonly fromOffset: number;
   readonly nextOffset: number;
   readonly records: Uint8Array;
@@ -87,7 +87,7 @@ export class FetchLane {
   readonly #budget: LaneBudget;
   readonly #session: FetchSession;
   /** By `CopiedPartition.name`. Those that were served last come last. */
-  readonly #seats = new Map<string, Seat>();
+  readonly #fetchStates = new Map<string, FetchState>();
   /** By what an answer calls a topic. */
   readonly #topicNames = new Map<string, string>();
   readonly #closing = new AbortController();
@@ -109,7 +109,7 @@ export class FetchLane {
   }
 
   get copies(): CopiedPartition[] {
-    return [...this.#seats.values()].map(({ copy }) => copy);
+    return [...this.#fetchStates.values()].map(({ copy }) => copy);
   }
 
   /** For how long the source has owed an answer. */
@@ -120,19 +120,19 @@ export class FetchLane {
   add(copy: CopiedPartition): void {
     const [position, levelAtMs] = [copy.log!.logEndOffset, this.#options.clock.monotonicMs()];
     assert(!this.#closing.signal.aborted, "a lane that has ended takes no partition", copy.name);
-    assert(!this.#seats.has(copy.name), "a partition is in a lane only once", copy.name);
+    assert(!this.#fetchStates.has(copy.name), "a partition is in a lane only once", copy.name);
     const offsets = { position, appendedOffset: position, askedOffset: -1, highWatermark: undefined };
-    this.#seats.set(copy.name, { copy, stableEnds: new StableEnds(), ...offsets, levelAtMs, emptyAnswers: 0 });
+    this.#fetchStates.set(copy.name, { copy, stableEnds: new StableEnds(), ...offsets, levelAtMs, emptyAnswers: 0 });
     this.#topicNames.set(copy.entry.sourceTopicId ?? copy.topic, copy.topic);
   }
 
   /** The lane ends with its last partition. */
   remove(copy: CopiedPartition): boolean {
-    const seat = this.#seats.get(copy.name);
-    if (seat?.copy !== copy) return false;
-    this.#seats.delete(copy.name);
-    this.#session.forget(seat);
-    if (this.#seats.size > 0) return true;
+    const fetchState = this.#fetchStates.get(copy.name);
+    if (fetchState?.copy !== copy) return false;
+    this.#fetchStates.delete(copy.name);
+    this.#session.forget(fetchState);
+    if (this.#fetchStates.size > 0) return true;
     this.#closing.abort(new Trouble({ code: "source-closed", message: "the connection to the source was closed", retryable: true }));
     this.#client.close();
     this.#budget.lanes -= 1;
@@ -141,11 +141,11 @@ export class FetchLane {
     return true;
   }
 
-  #has(seat: Seat): boolean {
-    return this.#seats.get(seat.copy.name) === seat;
+  #has(fetchState: FetchState): boolean {
+    return this.#fetchStates.get(fetchState.copy.name) === fetchState;
   }
 
-  #retry({ copy }: Seat, problem?: LinkProblem): void {
+  #retry({ copy }: FetchState, problem?: LinkProblem): void {
     if (this.remove(copy)) this.#owner.retry(copy, problem);
   }
 
@@ -166,7 +166,7 @@ export class FetchLane {
       }
     } catch (error) {
       const problem = toProblem(error);
-      for (const seat of [...this.#seats.values()]) this.#retry(seat, problem);
+      for (const fetchState of [...this.#fetchStates.values()]) this.#retry(fetchState, problem);
     } finally {
       this.#client.close();
     }
@@ -190,7 +190,7 @@ export class FetchLane {
       signal.throwIfAborted();
     }
     const version = connection.pickVersion(fetchApi, { max: this.#maxVersion });
-    const request = this.#session.makeRequest(this.#seats, this.#getLimits());
+    const request = this.#session.makeRequest(this.#fetchStates, this.#getLimits());
     this.#wasLongPoll = request.maxWaitMs > 0;
     const askedAtMs = clock.monotonicMs();
     this.#askedAtMs = askedAtMs;
@@ -220,38 +220,39 @@ export class FetchLane {
     const isFull = this.kind.isBackfill || response.sessionId === 0;
     if (isThrottled) this.#session.reset();
     else if (!this.kind.isBackfill) this.#session.noteAnswer(response.sessionId);
-    const loads = new Map<Seat, Load>();
+    const loads = new Map<FetchState, Load>();
     for (const { topic, topicId, partitions } of response.responses) {
       const name = version > VERSIONS.withoutTopicIds ? this.#topicNames.get(topicId) : topic;
       for (const row of partitions) {
-        const seat = this.#seats.get(`${name}-${row.partitionIndex}`);
-        const load = seat === undefined || seat.askedOffset < 0 || loads.has(seat) ? undefined : this.#readRow(seat, row);
-        if (load !== undefined) loads.set(load.seat, load);
+        const fetchState = this.#fetchStates.get(`${name}-${row.partitionIndex}`);
+        const load =
+          fetchState === undefined || fetchState.askedOffset < 0 || loads.has(fetchState) ? undefined : this.#readRow(fetchState, row);
+        if (load !== undefined) loads.set(load.fetchState, load);
       }
     }
     if (isThrottled) return [];
     const nowMs = this.#options.clock.monotonicMs();
-    for (const seat of this.#seats.values()) {
-      const { copy, highWatermark, askedOffset, position } = seat;
+    for (const fetchState of this.#fetchStates.values()) {
+      const { copy, highWatermark, askedOffset, position } = fetchState;
       // A session's answer leaves out what has not changed. A new leader may report an end below the records that it has.
-      if (highWatermark === undefined || highWatermark < askedOffset || (isFull && !loads.has(seat))) continue;
+      if (highWatermark === undefined || highWatermark < askedOffset || (isFull && !loads.has(fetchState))) continue;
       copy.noteSourceEnd(highWatermark, askedAtMs);
-      seat.stableEnds.advance(copy.log!, highWatermark);
-      if (position >= highWatermark) seat.levelAtMs = nowMs;
+      fetchState.stableEnds.advance(copy.log!, highWatermark);
+      if (position >= highWatermark) fetchState.levelAtMs = nowMs;
     }
     const all = [...loads.values()];
     if (version < VERSIONS.withoutTopicIds && all.every(({ records }) => records.length === 0)) this.#passEmptyEnds(all);
     return all;
   }
 
-  #readRow(seat: Seat, row: PartitionData): Load | undefined {
-    const { copy, position: fromOffset } = seat;
+  #readRow(fetchState: FetchState, row: PartitionData): Load | undefined {
+    const { copy, position: fromOffset } = fetchState;
     const highWatermark = toOffset(row.highWatermark);
     if (row.errorCode !== ErrorCodes.NONE || highWatermark === undefined) {
       copy.wasOutOfRange = row.errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE;
       const trouble =
         row.errorCode === ErrorCodes.NONE ? invalidAnswer(`the end ${row.highWatermark}`) : sourceTrouble(row.errorCode, copy);
-      this.#retry(seat, toProblem(trouble));
+      this.#retry(fetchState, toProblem(trouble));
       return undefined;
     }
     // Only the leader's end bounds the loss. Older versions are not sent to replicas.
@@ -260,15 +261,15 @@ export class FetchLane {
       this.#session.reset();
     }
     const records = row.records instanceof Uint8Array ? row.records : NO_RECORDS;
-    seat.highWatermark = highWatermark;
-    seat.stableEnds.reported = toOffset(row.lastStableOffset) ?? 0;
-    seat.position = findNextOffset(records, fromOffset);
+    fetchState.highWatermark = highWatermark;
+    fetchState.stableEnds.reported = toOffset(row.lastStableOffset) ?? 0;
+    fetchState.position = findNextOffset(records, fromOffset);
     if (records.length > 0) {
-      seat.emptyAnswers = 0;
-      this.#seats.delete(copy.name);
-      this.#seats.set(copy.name, seat);
+      fetchState.emptyAnswers = 0;
+      this.#fetchStates.delete(copy.name);
+      this.#fetchStates.set(copy.name, fetchState);
     }
-    return { seat, fromOffset, nextOffset: seat.position, records, row };
+    return { fetchState, fromOffset, nextOffset: fetchState.position, records, row };
   }
 
   /**
@@ -278,10 +279,10 @@ export class FetchLane {
   #passEmptyEnds(loads: readonly Load[]): void {
     const { metadata, topicRules } = this.#options;
     if (!this.kind.isBackfill || this.#maxVersion === VERSIONS.withoutReplicas) return;
-    for (const { seat } of loads) {
-      const { copy, position, highWatermark = 0 } = seat;
+    for (const { fetchState } of loads) {
+      const { copy, position, highWatermark = 0 } = fetchState;
       const topic = metadata.image.getTopicById(copy.topicId);
-      if (position >= highWatermark || topic === undefined || !topicRules.get(topic).isCompacted || ++seat.emptyAnswers < 3) continue;
+      if (position >= highWatermark || topic === undefined || !topicRules.get(topic).isCompacted || ++fetchState.emptyAnswers < 3) continue;
       if (this.remove(copy)) this.#owner.skip(copy, highWatermark);
     }
   }
@@ -291,8 +292,8 @@ export class FetchLane {
     const filled = loads.filter(({ records }) => records.length > 0);
     for (const load of loads) {
       if (this.kind.isBackfill && load.records.length > 0) await this.#pause();
-      if (!this.#has(load.seat)) continue;
-      const log = load.seat.copy.log!;
+      if (!this.#has(load.fetchState)) continue;
+      const log = load.fetchState.copy.log!;
       const endBefore = log.logEndOffset;
       try {
         await this.#append(load, filled.length === 1 && filled[0] === load);
@@ -300,20 +301,25 @@ export class FetchLane {
         if (log.logEndOffset > endBefore)
           storage
             .whenDurable()
-            .then(() => load.seat.copy.onDurable(), ignoreTrouble)
+            .then(() => load.fetchState.copy.onDurable(), ignoreTrouble)
             .catch(onBug);
       }
     }
   }
 
-  async #append({ seat, fromOffset, nextOffset, records, row }: Load, isAlone: boolean): Promise<void> {
-    const { copy } = seat;
+  async #append({ fetchState, fromOffset, nextOffset, records, row }: Load, isAlone: boolean): Promise<void> {
+    const { copy } = fetchState;
     const log = copy.log!;
-    assert(fromOffset === seat.appendedOffset, "a partition whose batches were not all appended has left the lane", copy.name, fromOffset);
+    assert(
+      fromOffset === fetchState.appendedOffset,
+      "a partition whose batches were not all appended has left the lane",
+      copy.name,
+      fromOffset,
+    );
     assert(nextOffset >= fromOffset, "a fetch moves no position back", copy.name, nextOffset);
-    if (log.logEndOffset !== fromOffset) return this.#retry(seat);
+    if (log.logEndOffset !== fromOffset) return this.#retry(fetchState);
     const turns: AppendTurns = {
-      isWanted: () => this.#has(seat),
+      isWanted: () => this.#has(fetchState),
       pause: () => this.#pause(),
       fetchAt: (offset) => this.#owner.fetchAt(copy, offset),
       countBytes: (bytes) => {
@@ -325,15 +331,15 @@ export class FetchLane {
       signal: this.#closing.signal,
     };
     const outcome = records.length === 0 ? "done" : await appendFetched(this.#options, copy, records, turns);
-    if (!this.#has(seat)) return;
+    if (!this.#has(fetchState)) return;
     if (typeof outcome === "object") {
       this.remove(copy);
       return this.#owner.refuse(copy, outcome);
     }
-    if (outcome === "not-owner" || log.logEndOffset !== nextOffset) return this.#retry(seat);
+    if (outcome === "not-owner" || log.logEndOffset !== nextOffset) return this.#retry(fetchState);
     // The first batch of an answer is whole, whatever its size (KIP-74).
-    if (isAlone && nextOffset === fromOffset) return this.#retry(seat, toProblem(invalidAnswer(`no new batch for ${copy.name}`)));
-    seat.appendedOffset = nextOffset;
+    if (isAlone && nextOffset === fromOffset) return this.#retry(fetchState, toProblem(invalidAnswer(`no new batch for ${copy.name}`)));
+    fetchState.appendedOffset = nextOffset;
     copy.problem = null;
     copy.failures = 0;
     const highWatermark = Number(row.highWatermark);
@@ -342,10 +348,10 @@ export class FetchLane {
       copy.sourceStartOffset = Math.max(logStartOffset, copy.sourceStartOffset ?? 0);
       log.noteSourceLogStart(logStartOffset);
     }
-    if (this.#belongsElsewhere(seat) && this.remove(copy)) this.#owner.seat(copy, !this.kind.isBackfill);
+    if (this.#belongsElsewhere(fetchState) && this.remove(copy)) this.#owner.fetchState(copy, !this.kind.isBackfill);
   }
 
-  #belongsElsewhere({ copy, position, highWatermark = 0, levelAtMs }: Seat): boolean {
+  #belongsElsewhere({ copy, position, highWatermark = 0, levelAtMs }: FetchState): boolean {
     if (this.kind.isBackfill) return position >= highWatermark || (copy.ownLagMs ?? FOLLOWING_LAG_MS) < FOLLOWING_LAG_MS / 2;
     return !copy.isFollowing && position < highWatermark && this.#options.clock.monotonicMs() - levelAtMs >= FOLLOWING_LAG_MS;
   }

@@ -5,8 +5,8 @@ import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/s
 import type { CopiedPartition } from "./copied-partition.ts";
 import type { StableEnds } from "./stable-ends.ts";
 
-/** A partition's place in a lane. One that comes back gets a new seat. */
-export interface Seat {
+/** A partition's place in a lane. One that comes back gets a new fetch state. */
+export interface FetchState {
   readonly copy: CopiedPartition;
   readonly stableEnds: StableEnds;
   /** The next fetch's offset. It is above the log's end while fetched batches wait for their append. */
@@ -15,7 +15,7 @@ export interface Seat {
   appendedOffset: number;
   /** The offset of the last request. -1: there was none. */
   askedOffset: number;
-  /** The source's, as it was last reported to this seat. */
+  /** The source's, as it was last reported to this fetch state. */
   highWatermark: number | undefined;
   /** When it was seated, or last at the source's end. */
   levelAtMs: number;
@@ -39,8 +39,8 @@ export class FetchSession {
     this.#isWanted = false;
   }
 
-  forget(seat: Seat): void {
-    if (this.#isWanted && seat.askedOffset >= 0) this.#forgotten.push(seat.copy);
+  forget(fetchState: FetchState): void {
+    if (this.#isWanted && fetchState.askedOffset >= 0) this.#forgotten.push(fetchState.copy);
   }
 
   /** The source has lost the session, or has refused one. */
@@ -53,24 +53,24 @@ export class FetchSession {
     this.#epoch = sessionId === 0 ? OPENING_EPOCH : nextSessionEpoch(this.#epoch);
   }
 
-  /** `seats` is by `CopiedPartition.name`. */
-  makeRequest(seats: ReadonlyMap<string, Seat>, { maxWaitMs, maxBytes, partitionMaxBytes }: FetchLimits): FetchRequest {
+  /** `fetchStates` is by `CopiedPartition.name`. */
+  makeRequest(fetchStates: ReadonlyMap<string, FetchState>, { maxWaitMs, maxBytes, partitionMaxBytes }: FetchLimits): FetchRequest {
     const isFull = this.#epoch === OPENING_EPOCH;
     const session = this.#isWanted ? { sessionId: this.#id, sessionEpoch: this.#epoch } : { sessionId: 0, sessionEpoch: CLOSING_EPOCH };
     const request = newFetchRequest({ replicaId: -1, minBytes: 1, isolationLevel: 0, maxWaitMs, maxBytes, ...session });
-    for (const seat of seats.values()) {
-      if (!isFull && seat.askedOffset === seat.position) continue;
+    for (const fetchState of fetchStates.values()) {
+      if (!isFull && fetchState.askedOffset === fetchState.position) continue;
       // A new partition's end is reported without a wait.
-      if (seat.askedOffset < 0) request.maxWaitMs = 0;
-      seat.askedOffset = seat.position;
-      const { topic, partition, leader, entry } = seat.copy;
+      if (fetchState.askedOffset < 0) request.maxWaitMs = 0;
+      fetchState.askedOffset = fetchState.position;
+      const { topic, partition, leader, entry } = fetchState.copy;
       // The source serves partitions in this order, so a topic may appear twice.
       if (request.topics.at(-1)?.topic !== topic) request.topics.push({ topic, topicId: entry.sourceTopicId ?? ZERO_UUID, partitions: [] });
-      const fields = { partition, currentLeaderEpoch: leader.epoch, fetchOffset: BigInt(seat.position), partitionMaxBytes };
+      const fields = { partition, currentLeaderEpoch: leader.epoch, fetchOffset: BigInt(fetchState.position), partitionMaxBytes };
       request.topics.at(-1)!.partitions.push(newFetchPartition(fields));
     }
     for (const { name, topic, partition, entry } of this.#forgotten.splice(0)) {
-      if (isFull || seats.has(name)) continue;
+      if (isFull || fetchStates.has(name)) continue;
       request.forgottenTopicsData.push({ topic, topicId: entry.sourceTopicId ?? ZERO_UUID, partitions: [partition] });
     }
     return request;

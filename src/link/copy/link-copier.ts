@@ -1,6 +1,6 @@
 /**
  * Copies this broker's partitions of one link. Before a partition is fetched, and after each failure, its leader is looked up and its log is
- * compared with the source's. It then gets a seat in a lane of that leader (`fetch-lane.ts`).
+ * compared with the source's. It then gets a fetch state in a lane of that leader (`fetch-lane.ts`).
  */
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
@@ -136,7 +136,7 @@ export class LinkCopier implements LaneOwner {
     copy.refusedAtOffset = logEndOffset;
   }
 
-  seat(copy: CopiedPartition, isBackfill: boolean): void {
+  fetchState(copy: CopiedPartition, isBackfill: boolean): void {
     const kind = { nodeId: copy.leader.nodeId, isBackfill, hasTopicIds: copy.entry.sourceTopicId !== null };
     try {
       const open = () => new FetchLane(kind, this.#options.sources.open(this.#link), this, this.#budget, this.#options);
@@ -291,7 +291,7 @@ export class LinkCopier implements LaneOwner {
     copy.sourceStartOffset = start;
     log.noteSourceLogStart(start);
     if (end >= logEndOffset) copy.noteSourceEnd(end, askedAtMs);
-    if (isChecking(copy)) this.seat(copy, copy.lagMs === undefined && end > log.logEndOffset);
+    if (isChecking(copy)) this.fetchState(copy, copy.lagMs === undefined && end > log.logEndOffset);
   }
 
   /** The source has removed the records of all open transactions. False: the partition is tried again, or has left. */
