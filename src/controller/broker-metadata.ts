@@ -115,7 +115,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     this.#poller = new LogPoller({
       ...dependencies,
       brokerEpoch: channel.brokerEpoch,
-      isReigning: () => controller.isReigning,
+      isActiveController: () => controller.isActiveController,
       onFenced: (reason) => this.#fail(reason),
       onPolled: (beganMs) => {
         for (const listener of this.#polledListeners) listener(beganMs);
@@ -140,7 +140,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   get isController(): boolean {
-    return this.#deps.controller.isReigning;
+    return this.#deps.controller.isActiveController;
   }
 
   onChange(listener: (topicIds: ReadonlySet<string>) => void): void {

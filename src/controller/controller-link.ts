@@ -1,7 +1,8 @@
 /**
- * A broker's way to the controller. Its changes go to the broker that reigns, which writes them into one slot with the changes of all others. When that one
- * cannot be reached, or does not answer in time, the broker writes the slot itself and reigns from then on. Sequence numbers make the repeated request harmless.
- * If that PUT is overdue and another broker writes the slot, the request goes to that broker.
+ * A broker's way to the controller. Its changes go to the active controller, which writes them into one slot with the changes of all
+ * others. When that one cannot be reached, or does not answer in time, the broker writes the slot itself and is the active controller from
+ * then on. Sequence numbers make the repeated request harmless. If that PUT is overdue and another broker writes the slot, the request goes
+ * to that broker.
  *
  * A broker writes its own registration, because others do not know its certificate before. An evacuator has no connections, so its
  * recovering broker relays its requests. It would otherwise compete with the controller for every slot.
@@ -71,8 +72,8 @@ export function linkToController({ log, controller, peers, nodeId, clock }: Cont
     return Promise.race([peers.request(controllerNodeId, call, request, ANSWER_WITHIN_MS), silence]).finally(() => timer?.cancel());
   };
 
-  /** undefined: nobody else reigns, or it does not answer. */
-  const askReigning = async (call: typeof CONTROLLER, request: Request): Promise<Answer | undefined> => {
+  /** undefined: nobody else is active, or it does not answer. */
+  const askActiveController = async (call: typeof CONTROLLER, request: Request): Promise<Answer | undefined> => {
     for (;;) {
       const { controllerNodeId, slot } = log.image;
       if (controllerNodeId === nodeId || !isAnswering(peers.getState(controllerNodeId))) return undefined;
@@ -100,7 +101,7 @@ export function linkToController({ log, controller, peers, nodeId, clock }: Cont
   const submit = async (call: typeof CONTROLLER, request: Request): Promise<Answer> => {
     for (;;) {
       try {
-        return (await askReigning(call, request)) ?? (await controller.submit(request, { mayReturn: true }));
+        return (await askActiveController(call, request)) ?? (await controller.submit(request, { mayReturn: true }));
       } catch (error) {
         if (!(error instanceof Trouble) || error.code !== NOT_CONTROLLER) throw error;
       }

@@ -69,8 +69,8 @@ export class Controller {
   readonly #incarnation: string;
   #pending: Pending[] = [];
   #isRunning = false;
-  /** Epoch of our reign; undefined when another broker reigns or none does. */
-  #reignEpoch: number | undefined;
+  /** Undefined unless this broker is the active controller. */
+  #controllerEpoch: number | undefined;
   #lossesInARow = 0;
   #failure: unknown;
   #getLoads: () => Loads | undefined = () => undefined;
@@ -89,7 +89,7 @@ export class Controller {
     this.#slotsLost = metrics.counter("weir_metadata_slots_total", "Slots of the metadata log that this broker tried to write.", {
       outcome: "lost",
     });
-    metrics.observedGauge("weir_controller_reigning", "1 while this broker is the controller.", () => (this.isReigning ? 1 : 0));
+    metrics.observedGauge("weir_controller_reigning", "1 while this broker is the controller.", () => (this.isActiveController ? 1 : 0));
     metrics.observedGauge("weir_metadata_slot", "Newest applied slot of the metadata log.", () => log.image.slot);
     metrics.observedGauge(
       "weir_metadata_snapshot_slot",
@@ -102,13 +102,13 @@ export class Controller {
       () => log.image.countRanges(),
     );
     log.onImage((image) => {
-      if (this.#reignEpoch !== undefined && image.controllerEpoch !== this.#reignEpoch) this.#stepDown();
+      if (this.#controllerEpoch !== undefined && image.controllerEpoch !== this.#controllerEpoch) this.#stepDown();
     });
   }
 
   /** True while nobody is known to have replaced us. */
-  get isReigning(): boolean {
-    return this.#reignEpoch !== undefined;
+  get isActiveController(): boolean {
+    return this.#controllerEpoch !== undefined;
   }
 
   /**
@@ -202,7 +202,7 @@ export class Controller {
   #evaluate(line: readonly Pending[], isAbsent: IsAbsent): { evaluation: Evaluation; verdicts: Verdict[] } {
     const { log, nodeId, allowSeveralBrokers = false } = this.#deps;
     const evaluation = new Evaluation(new ImageDraft(log.image), allowSeveralBrokers, isAbsent, this.#getLoads());
-    if (!this.isReigning) {
+    if (!this.isActiveController) {
       const epochBefore = log.image.controllerEpoch;
       const epoch = epochBefore + 1;
       evaluation.add({ type: "controller-elected", nodeId, epoch, incarnation: this.#incarnation });
@@ -243,8 +243,8 @@ export class Controller {
   }
 
   #ascend(epoch: number): void {
-    if (this.#reignEpoch === epoch) return;
-    this.#reignEpoch = epoch;
+    if (this.#controllerEpoch === epoch) return;
+    this.#controllerEpoch = epoch;
     this.#deps.logger.info("controller.elected", "this broker is now the controller", { nodeId: this.#deps.nodeId, epoch });
   }
 
@@ -252,10 +252,10 @@ export class Controller {
     const { log, logger, nodeId } = this.#deps;
     logger.info("controller.replaced", "another broker is now the controller", {
       nodeId,
-      epoch: this.#reignEpoch,
+      epoch: this.#controllerEpoch,
       by: log.image.controllerNodeId,
     });
-    this.#reignEpoch = undefined;
+    this.#controllerEpoch = undefined;
   }
 
   async #afterLoss(wasOverdue: boolean): Promise<void> {
@@ -263,8 +263,9 @@ export class Controller {
     this.#slotsLost.add(1);
     this.#lossesInARow++;
     await catchUp(this.#deps, this.#abort.signal);
-    // The slot was lost, so the reign ended, even if the image does not show another controller (our own process before this one, say).
-    if (this.#reignEpoch !== undefined) this.#stepDown();
+    // The slot was lost, so the leadership ended, even if the image does not show another controller (our own process before this one,
+    // say).
+    if (this.#controllerEpoch !== undefined) this.#stepDown();
     if (wasOverdue) this.#returnToAskers(({ mayReturn }) => mayReturn);
     await clock.sleep(drawPauseMs(BACKOFF, this.#lossesInARow, random), this.#abort.signal);
     // On a busy log the next slot is taken during a long pause, and every further proposal would lose too.
@@ -274,7 +275,7 @@ export class Controller {
   #fail(reason: unknown): void {
     this.#failure ??= reason;
     this.#abort.abort(this.#failure);
-    this.#reignEpoch = undefined;
+    this.#controllerEpoch = undefined;
     for (const { reject } of this.#pending.splice(0)) reject(this.#failure);
   }
 }

@@ -1,13 +1,14 @@
 /**
  * Keeps the log in view: polls while nothing else moves it, takes snapshots, and notices when it has been replaced.
  *
- * Whoever wrote a slot takes the snapshot that is due by then, unless another broker has taken one. So somebody does, however often the reign changes.
+ * Whoever wrote a slot takes the snapshot that is due by then, unless another broker has taken one. So somebody does, however often the
+ * leadership changes.
  *
  * With other brokers in the cluster, everybody asks for the next slot four times a second. Mostly another broker has sent it before (`accept`), or has said that
  * there is one, and the log is read at once (`reach`).
  *
- * Alone, a reigning controller asks once a minute (in turn for the next slot and for the floor), so that a replaced one notices; a broker that does not
- * reign asks every half second. An idle cluster of one therefore sends one small request a minute.
+ * Alone, an active controller asks once a minute (in turn for the next slot and for the floor), so that a replaced one notices; a broker
+ * that does not reign asks every half second. An idle cluster of one therefore sends one small request a minute.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -25,7 +26,7 @@ export interface LogPollerDependencies {
   readonly log: MetadataLog;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly isReigning: () => boolean;
+  readonly isActiveController: () => boolean;
   readonly nodeId: number;
   readonly brokerEpoch: number;
   readonly walId: string;
@@ -36,7 +37,7 @@ export interface LogPollerDependencies {
   readonly snapshotEverySlots: number;
 }
 
-const REIGNING_POLL_MS = 60_000;
+const ACTIVE_POLL_MS = 60_000;
 /** With a remote side. One poll may fail before the lease ends, or before a stranger that has suspected this broker takes it over. */
 const LEASED_POLL_MS = 4_000;
 const FOLLOWING_POLL_MS = 500;
@@ -124,14 +125,14 @@ export class LogPoller {
     this.#timer?.cancel();
     await this.#snapshot;
     const isLongEnough = (): boolean => this.#slotsSinceSnapshot >= MIN_SLOTS_FOR_LAST_SNAPSHOT;
-    if (this.#deps.isReigning() && isLongEnough()) await this.#takeSnapshot(isLongEnough);
+    if (this.#deps.isActiveController() && isLongEnough()) await this.#takeSnapshot(isLongEnough);
   }
 
   #schedule(afterMs = 0): void {
     this.#timer?.cancel();
     if (this.#isOver) return;
     const leasedMs = this.#hasPollFailed ? FOLLOWING_POLL_MS : LEASED_POLL_MS;
-    const aloneMs = this.#hasRemoteSide ? leasedMs : this.#deps.isReigning() ? REIGNING_POLL_MS : FOLLOWING_POLL_MS;
+    const aloneMs = this.#hasRemoteSide ? leasedMs : this.#deps.isActiveController() ? ACTIVE_POLL_MS : FOLLOWING_POLL_MS;
     this.#timer = this.#deps.clock.schedule(afterMs + (this.#isShared ? SHARED_POLL_MS : aloneMs), () => void this.#poll());
   }
 

@@ -253,7 +253,7 @@ export class OpenedCluster {
     }
     const graceMs = this.#options.garbageGraceMs ?? DEFAULT_GARBAGE_GRACE_MS;
     const snapshotEverySlots = this.#options.snapshotEverySlots ?? DEFAULT_SNAPSHOT_EVERY_SLOTS;
-    const isReigning = (): boolean => controller.isReigning;
+    const isActiveController = (): boolean => controller.isActiveController;
     const replacedRetentionMs = this.#options.replacedRetentionMs ?? DEFAULT_REPLACED_RETENTION_MS;
     const writer = { brokerEpoch: channel.brokerEpoch, walId };
     const keys = new KeyLedger({ log, channel, writer, clock, random, logger, metrics, onBug });
@@ -269,7 +269,7 @@ export class OpenedCluster {
       crc32c: this.#options.crc32c,
       pageWriter,
       pageWidth: this.#options.pageWidth,
-      isReigning,
+      isActiveController,
       isStandingIn: () => standsInForController(log.image, nodeId),
       openSideStore: this.#options.openSideStore,
       sideStores: this.#options.sideStores,

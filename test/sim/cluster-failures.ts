@@ -58,7 +58,7 @@ export const CLUSTER_FAILURES: readonly Failure[] = [
   },
   {
     failure: "Every broker elects itself for each change, and most of the slots are lost.",
-    closedBy: "Changes go to the broker that reigns.",
+    closedBy: "Changes go to the active controller.",
     bugs: ["controllers-fight", "everybody-reigns"],
   },
   {

@@ -54,7 +54,7 @@ export const REGRESSIONS: readonly Regression[] = [
     seed: 3,
     scenario: "cluster-cuts",
     minutes: 1,
-    found: "a broker that could not read who reigns, while the object store was away, never had a change committed again",
+    found: "a broker that could not read who is active, while the object store was away, never had a change committed again",
   },
   {
     seed: 16,
@@ -136,7 +136,7 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
   {
     seed: 3,
     scenario: "cluster-cuts",
-    bug: "A broker asked a former controller and could not read who reigns now, because the object store was unavailable to it. It went on serving, and none of its uploads, moves and topics were ever committed again",
+    bug: "A broker asked a former controller and could not read who is active now, because the object store was unavailable to it. It went on serving, and none of its uploads, moves and topics were ever committed again",
     fix: "It writes the change itself, and waits for the object store (`src/controller/controller-link.ts`)",
   },
   {

@@ -21,7 +21,7 @@ export interface DeadPagesDependencies {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;
-  readonly isReigning: () => boolean;
+  readonly isActiveController: () => boolean;
 }
 
 export interface PagedIn {
@@ -43,7 +43,7 @@ export class DeadPages {
     dependencies.metrics.observedGauge(
       "weir_undeletable_pages",
       "Pages without references that are missing or damaged, so that the objects which they list cannot be deleted. Only the controller reports them.",
-      () => (dependencies.isReigning() ? this.#countUnreadable() : 0),
+      () => (dependencies.isActiveController() ? this.#countUnreadable() : 0),
     );
   }
 

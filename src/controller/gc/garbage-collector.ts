@@ -46,7 +46,7 @@ export interface GarbageCollectorDependencies {
   /** As in `World`. */
   readonly pageWidth: number | undefined;
   /** Only the controller collects; another broker's run would be harmless but double. */
-  readonly isReigning: () => boolean;
+  readonly isActiveController: () => boolean;
   /** As `standsInForController`. It is true for a serving controller too. */
   readonly isStandingIn: () => boolean;
   readonly openSideStore: WalSweepDependencies["openSideStore"] | undefined;
@@ -107,8 +107,8 @@ export class GarbageCollector {
       () => this.#runPass(),
     );
     log.onImage(() => passes.wake());
-    const { isReigning, isStandingIn, openSideStore } = dependencies;
-    this.#orphans = new OrphanSweep({ ...dependencies, isInCharge: () => isReigning() || isStandingIn() });
+    const { isActiveController, isStandingIn, openSideStore } = dependencies;
+    this.#orphans = new OrphanSweep({ ...dependencies, isInCharge: () => isActiveController() || isStandingIn() });
     this.#wals = openSideStore && new WalSweep({ ...dependencies, openSideStore, isInCharge: isStandingIn });
     this.#parcels = openSideStore && new ParcelSweep({ ...dependencies, openSideStore, isInCharge: isStandingIn });
     this.#rescued = openSideStore && sweepRescued({ ...dependencies, isInCharge: isStandingIn });
@@ -155,11 +155,11 @@ export class GarbageCollector {
   async #runPass(): Promise<void> {
     const { garbage } = this.#seen!;
     this.#seen = this.#see();
-    if (this.#deps.isReigning()) await Promise.all([this.#deleteDue(garbage), this.#pageReplaced()]);
+    if (this.#deps.isActiveController()) await Promise.all([this.#deleteDue(garbage), this.#pageReplaced()]);
   }
 
   async #deleteDue(seen: CowMap<ObjectState>): Promise<void> {
-    const { log, store, channel, logger, clock, isReigning } = this.#deps;
+    const { log, store, channel, logger, clock, isActiveController } = this.#deps;
     const { signal } = this.#tasks;
     const keptAfterMs = this.#getKeptAfterMs();
     const endMs = clock.monotonicMs() + PAGE_IN_FOR_MS;
@@ -172,14 +172,14 @@ export class GarbageCollector {
         const state = log.image.garbage.get(key);
         return state === undefined || isKept(state, this.#getKeptAfterMs()) ? undefined : state;
       },
-      mayPageIn: () => !signal.aborted && isReigning() && clock.monotonicMs() < endMs,
+      mayPageIn: () => !signal.aborted && isActiveController() && clock.monotonicMs() < endMs,
     });
     const onDeleted = async (objectKeys: readonly string[]): Promise<void> => {
       due.noteDeleted(objectKeys.length);
       await channel.submit({ kind: "remove-objects", objectKeys });
     };
     const requestsPerSecond = this.#pace.choose(due.objectCount);
-    const deleted = await deletePaced(due.requests(), { store, clock, mayGoOn: isReigning, signal, requestsPerSecond, onDeleted });
+    const deleted = await deletePaced(due.requests(), { store, clock, mayGoOn: isActiveController, signal, requestsPerSecond, onDeleted });
     this.#pace.notePass(requestsPerSecond, deleted);
     this.#leftPageKeys = due.pageKeys;
     const result = { ...deleted, trouble: deleted.trouble ?? due.trouble };
@@ -199,7 +199,7 @@ export class GarbageCollector {
       pageWriter,
       pageWidth: width = REPLACED_PER_PAGE,
       replacedRetentionMs: retentionMs,
-      isReigning,
+      isActiveController,
     } = this.#deps;
     const { signal } = this.#tasks;
     const { image } = log;
@@ -207,7 +207,7 @@ export class GarbageCollector {
     const settled = image.garbage.values().filter(({ object, replacedAtMs }) => replacedAtMs !== undefined && isSettled(image, object.key));
     const chosen = [...chooseReplaced(settled, { width, retentionMs, nowMs: clock.latestWallMs() }).take(MAX_PAGE_WRITES_PER_PASS)];
     try {
-      while (chosen.length > 0 && isReigning()) {
+      while (chosen.length > 0 && isActiveController()) {
         await Promise.all(chosen.splice(0, PAGE_WRITES_AT_ONCE).map((states) => pageWriter.writeReplaced(states, signal)));
       }
     } catch (error) {

@@ -18,7 +18,7 @@ export interface HiddenExpiryDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly isReigning: () => boolean;
+  readonly isActiveController: () => boolean;
   /** Between two passes. */
   readonly graceMs: number;
   /** Undefined: this process does not know the cluster's setting, and removes nothing. */
@@ -83,10 +83,10 @@ export class HiddenExpiry {
   }
 
   async #pass(undeleteMs: number): Promise<void> {
-    const { log, clock, logger, isReigning } = this.#deps;
+    const { log, clock, logger, isActiveController } = this.#deps;
     const nowMs = clock.monotonicMs();
     this.#firstSeenMs = new Map(Array.from(log.image.hiddenTopics(), ({ topicId }) => [topicId, this.#firstSeenMs.get(topicId) ?? nowMs]));
-    if (!isReigning()) return;
+    if (!isActiveController()) return;
     const sinceMs = undeleteMs === 0 ? Number.POSITIVE_INFINITY : clock.earliestWallMs() - undeleteMs;
     const { expired = [], kept = [] } = Object.groupBy(log.image.hiddenTopics(), ({ topicId, hidden }) =>
       hidden.hiddenAtMs > sinceMs && nowMs - this.#firstSeenMs.get(topicId)! < undeleteMs ? "kept" : "expired",
@@ -103,10 +103,10 @@ export class HiddenExpiry {
 
   /** True: there were some, and all are removed. */
   async #remove(topics: readonly HiddenTopic[]): Promise<boolean> {
-    const { channel, isReigning } = this.#deps;
+    const { channel, isActiveController } = this.#deps;
     const topicIds = topics.map(({ topicId }) => topicId);
     try {
-      while (topicIds.length > 0 && isReigning() && !this.#tasks.isClosed) {
+      while (topicIds.length > 0 && isActiveController() && !this.#tasks.isClosed) {
         await channel.submit({ kind: "remove-hidden", topicIds: topicIds.splice(0, REMOVALS_PER_CHANGE) });
       }
       return topics.length > 0 && topicIds.length === 0;

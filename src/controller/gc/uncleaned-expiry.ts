@@ -18,7 +18,7 @@ export interface UncleanedExpiryDependencies {
   readonly channel: BrokerChannel;
   readonly clock: Clock;
   readonly metrics: Metrics;
-  readonly isReigning: () => boolean;
+  readonly isActiveController: () => boolean;
   /** Between two passes. */
   readonly graceMs: number;
   readonly replacedRetentionMs: number;
@@ -77,11 +77,11 @@ export class UncleanedExpiry {
   }
 
   async #pass(): Promise<void> {
-    const { channel, isReigning } = this.#deps;
+    const { channel, isActiveController } = this.#deps;
     this.#hasChanged = false;
     const releases = await this.#listExpired();
     try {
-      while (releases.length > 0 && isReigning() && !this.#tasks.isClosed) {
+      while (releases.length > 0 && isActiveController() && !this.#tasks.isClosed) {
         await channel.submit({ kind: "release-uncleaned", releases: releases.splice(0, RELEASES_PER_CHANGE) });
       }
     } catch (error) {

@@ -1,4 +1,4 @@
-/** Who writes the changes of a broker: the one that reigns, or the broker itself when that one cannot be asked. */
+/** Who writes the changes of a broker: the one that is active, or the broker itself when that one cannot be asked. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
@@ -86,7 +86,7 @@ test("a broker whose change another one writes gets the slot with the answer, an
   expect(asker.image.getTopic("t")).toBeDefined();
 });
 
-test("brokers that write in turn leave the reign where it is, until its holder cannot be reached", async () => {
+test("brokers that write in turn leave the leadership where it is, until its holder cannot be reached", async () => {
   const clock = new ManualClock();
   const store = new MemoryStore(clock);
   const handlers: Handlers = new Map();
@@ -115,7 +115,7 @@ test("brokers that write in turn leave the reign where it is, until its holder c
   expect(await writeInTurn("two", [...left, ...left])).toEqual([1, 4]);
 });
 
-/** Broker 2 reigns and has lost the object store, as broker 1 has. Broker 3 reaches the store and no other broker. */
+/** Broker 2 is active and has lost the object store, as broker 1 has. Broker 3 reaches the store and no other broker. */
 async function startOutage() {
   const clock = new ManualClock();
   const store = new MemoryStore(clock);

@@ -1,5 +1,5 @@
 // Slow: `npm test` leaves this file to CI.
-/** Brokers that fight for the reign over a faulty store: each change is answered once and applied once, and all see one image. */
+/** Brokers that fight for the leadership over a faulty store: each change is answered once and applied once, and all see one image. */
 import { describe, expect, test } from "bun:test";
 import { decodeOutcomes, encodeOutcomes, type Request } from "../../../src/controller/changes.ts";
 import { Controller } from "../../../src/controller/controller.ts";

@@ -279,7 +279,7 @@ describe("image = snapshot + log (M8)", () => {
 });
 
 describe("snapshots of several brokers", () => {
-  test("never lack a chunk that the other has removed, whoever reigns in turn", async () => {
+  test("never lack a chunk that the other has removed, whoever is active in turn", async () => {
     const { clock, store } = newWorld();
     const logs = [await openLog(store, clock, 1), await openLog(store, clock, 2)];
     await fill(logs[0]!, 2);
