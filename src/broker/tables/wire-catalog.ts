@@ -27,9 +27,9 @@ export function wireCatalog({ config, world, metadata }: Pick<RegisteredParts, "
   const stores = new TableStores({ store, clusterId: metadata.image.clusterId, slots, openTableStore });
   const { openFiles } = stores;
   const home = new TableHome(config.objectStore, store);
-  const lend: ReaderAccessOptions["lend"] =
-    role === undefined || store.lend === undefined ? undefined : (request) => slots.run(() => store.lend!({ ...request, role }, world));
-  const readerAccess = new ReaderAccess({ clock, access: store.access, lend });
+  const vend: ReaderAccessOptions["vend"] =
+    role === undefined || store.vend === undefined ? undefined : (request) => slots.run(() => store.vend!({ ...request, role }, world));
+  const readerAccess = new ReaderAccess({ clock, access: store.access, vend });
   const builtIn = new BuiltInCatalog({ metadata, home, openFiles, readerAccess, clock, random, logger });
   const sweep = new FolderSweep({ metadata, catalog: builtIn, stores, home, clock, logger, onBug });
   const isBuiltIn = (location: string): boolean => builtIn.hasFolderOf(location);

@@ -45,7 +45,7 @@ async function checkTableStore(place: StorePlace, { openTableStore, random }: Ta
 
 async function checkRole(store: StorePlace, role: string, world: TableWorld): Promise<Check> {
   try {
-    await store.lend?.({ role, folder: PROBE_NAME, principal: PROBE_NAME }, world);
+    await store.vend?.({ role, folder: PROBE_NAME, principal: PROBE_NAME }, world);
     return ok("table role", `readers can be given credentials with ${role}`);
   } catch (error) {
     return failedBy("table role", error, "allow sts:AssumeRole on that role, and let the role trust the brokers");

@@ -31,9 +31,9 @@ export function readTableConfig(config: Settings): TableConfig {
     if (catalog !== undefined)
       throw fail("table.credentials.role", "empty with table.catalog.uri, because that catalog serves the readers");
     if (store.keptIn !== "region") throw fail("table.credentials.role", `empty while the tables are in ${store.name}, which is no bucket`);
-    if (store.loanTerms === undefined)
-      throw fail("table.credentials.role", `empty while the tables are in ${store.vendor.service}, for which Weir lends no credentials`);
-    if (!store.loanTerms.roles.test(credentialsRole)) throw fail("table.credentials.role", store.loanTerms.roleForm);
+    if (store.vendingSettings === undefined)
+      throw fail("table.credentials.role", `empty while the tables are in ${store.vendor.service}, for which Weir vends no credentials`);
+    if (!store.vendingSettings.roles.test(credentialsRole)) throw fail("table.credentials.role", store.vendingSettings.roleForm);
   }
   return {
     store,

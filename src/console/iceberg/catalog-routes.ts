@@ -138,9 +138,9 @@ async function loadCredentials(call: Call): Promise<Response> {
 /** Java's client renews the credentials at the path that they name. */
 async function vend({ services, who, table }: Call, { location }: TablePointer) {
   const { credentialsRole, namespace, store } = services.config.table;
-  if (credentialsRole === undefined || store.loanTerms === undefined) return [];
+  if (credentialsRole === undefined || store.vendingSettings === undefined) return [];
   const access = await (await services.loadCatalog()).vendAccess(location, who.principal).catch(blameStore);
-  const renewal = { [store.loanTerms.renewalProperty]: `v1/namespaces/${namespace}/tables/${table}/credentials` };
+  const renewal = { [store.vendingSettings.renewalProperty]: `v1/namespaces/${namespace}/tables/${table}/credentials` };
   return [{ prefix: location, config: { ...access, ...renewal } }];
 }
 

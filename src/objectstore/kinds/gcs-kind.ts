@@ -47,15 +47,15 @@ export function toGcsPlace(named: GcsBucket, token?: string): StorePlace {
       const { GcsStore } = await import("../gcs/gcs-store.ts");
       return new GcsStore(named, { ...parts, environment: readProcessEnvironment(), token });
     },
-    loanTerms: {
+    vendingSettings: {
       // Any other role might let readers write.
       roles: /^roles\/storage\.objectViewer$/,
       roleForm: "roles/storage.objectViewer or empty, because the tables are in Cloud Storage",
       renewalProperty: "gcs.oauth2.refresh-credentials-endpoint",
     },
-    async lend(request, { clock, s3Access }) {
-      const { lendGcsFolder } = await import("../gcs/gcs-loan.ts");
-      return lendGcsFolder(named, request, { clock, environment: readProcessEnvironment(), s3Access });
+    async vend(request, { clock, s3Access }) {
+      const { vendGcsCredentials } = await import("../gcs/gcs-vending.ts");
+      return vendGcsCredentials(named, request, { clock, environment: readProcessEnvironment(), s3Access });
     },
   };
 }

@@ -79,14 +79,14 @@ export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlac
         isDirect: isForSides || isForCopies || transferJobs !== undefined,
       });
     },
-    loanTerms: {
+    vendingSettings: {
       roles: /^arn:[\w-]+:iam:[\w-]*:\w*:role\/\S+$/,
       roleForm: "the ARN of a role, such as arn:aws:iam::123456789012:role/weir-table-readers",
       renewalProperty: "client.refresh-credentials-endpoint",
     },
-    async lend(request, { clock, s3Access }) {
-      const { lendS3Folder } = await import("../s3/s3-loan.ts");
-      return lendS3Folder({ ...named, access: s3Access }, request, clock);
+    async vend(request, { clock, s3Access }) {
+      const { vendS3Credentials } = await import("../s3/s3-vending.ts");
+      return vendS3Credentials({ ...named, access: s3Access }, request, clock);
     },
   };
 }

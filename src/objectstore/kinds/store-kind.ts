@@ -60,9 +60,9 @@ export interface StorePlace {
   /** Returns the body, without decorators. It makes no request. Rejects with a Trouble that names the setting. */
   open(parts: BodyParts): Promise<ObjectStore>;
   /** Returns credentials that only read one folder. Rejects with a Trouble. Absent: the vendor has none. */
-  lend?(request: LoanRequest, parts: Pick<BodyParts, "clock" | "s3Access">): Promise<Loan>;
-  /** Present with `lend`. */
-  readonly loanTerms?: LoanTerms;
+  vend?(request: VendRequest, parts: Pick<BodyParts, "clock" | "s3Access">): Promise<VendedCredentials>;
+  /** Present with `vend`. */
+  readonly vendingSettings?: VendingSettings;
 }
 
 /** What a cluster asks of one bucket. */
@@ -84,7 +84,7 @@ export interface StoreFinding {
   readonly remedy: string | null;
 }
 
-export interface LoanTerms {
+export interface VendingSettings {
   /** Matches the values of `table.credentials.role`. */
   readonly roles: RegExp;
   /** Their syntax, for messages. */
@@ -93,7 +93,7 @@ export interface LoanTerms {
   readonly renewalProperty: string;
 }
 
-export interface LoanRequest {
+export interface VendRequest {
   readonly role: string;
   /** A folder of keys, without a slash at its end. */
   readonly folder: string;
@@ -101,7 +101,7 @@ export interface LoanRequest {
   readonly principal: string;
 }
 
-export interface Loan {
+export interface VendedCredentials {
   readonly access: StorageAccess;
   /** Counted from the request. */
   readonly lifetimeMs: number;

@@ -2,14 +2,14 @@
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { keepTrouble } from "../../base/trouble.ts";
-import type { Loan, LoanRequest, StorageAccess } from "../../objectstore/kinds/store-kind.ts";
+import type { StorageAccess, VendedCredentials, VendRequest } from "../../objectstore/kinds/store-kind.ts";
 
 export interface ReaderAccessOptions {
   readonly clock: Clock;
   /** That of `table.store`. */
   readonly access: StorageAccess;
   /** Undefined: readers bring their own credentials. */
-  readonly lend: ((request: Omit<LoanRequest, "role">) => Promise<Loan>) | undefined;
+  readonly vend: ((request: Omit<VendRequest, "role">) => Promise<VendedCredentials>) | undefined;
 }
 
 /** Times are by the monotonic clock. */
@@ -20,7 +20,7 @@ interface Held {
   usableUntilMs: number;
 }
 
-const MAX_LOANS = 2_000;
+const MAX_VENDED = 2_000;
 /** Iceberg's Java library asks for new credentials five minutes before their end. */
 export const RENEW_BEFORE_MS = 600_000;
 const USABLE_BEFORE_MS = 60_000;
@@ -30,15 +30,15 @@ export const RETRY_AFTER_MS = 5_000;
 export class ReaderAccess {
   readonly #options: ReaderAccessOptions;
   /** Each principal has its own, so that the vendor's audit log names who has read. */
-  readonly #held = new BoundedMap<string, Held>(MAX_LOANS);
+  readonly #held = new BoundedMap<string, Held>(MAX_VENDED);
 
   constructor(options: ReaderAccessOptions) {
     this.#options = options;
   }
 
   async vend(folder: string, principal: string): Promise<StorageAccess> {
-    const { clock, access, lend } = this.#options;
-    if (lend === undefined) return access;
+    const { clock, access, vend } = this.#options;
+    if (vend === undefined) return access;
     const key = `${folder}/${principal}`;
     const askedMs = clock.monotonicMs();
     const before = this.#held.get(key);
@@ -46,7 +46,7 @@ export class ReaderAccess {
     const held: Held = {
       renewAtMs: Number.POSITIVE_INFINITY,
       usableUntilMs: before?.usableUntilMs ?? askedMs,
-      access: lend({ folder, principal }).then(
+      access: vend({ folder, principal }).then(
         ({ access: lent, lifetimeMs }) => {
           held.renewAtMs = askedMs + Math.max(lifetimeMs - RENEW_BEFORE_MS, lifetimeMs / 2, RETRY_AFTER_MS);
           held.usableUntilMs = askedMs + lifetimeMs - USABLE_BEFORE_MS;

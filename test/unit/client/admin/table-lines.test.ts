@@ -77,6 +77,6 @@ test("in OSS, Spark reads through the S3 API, and DuckDB gets no lines that woul
   expect(duckdb).toMatch(/^-- [^\n]+$/);
   expect(spark).toContain("weir.io-impl=org.apache.iceberg.aws.s3.S3FileIO");
   expect(() => write("table.store=oss://lake/t?region=cn-hangzhou table.credentials.role=acs:ram::1:role/r")).toThrow(
-    expect.objectContaining({ remedy: expect.stringContaining("lends no credentials") }),
+    expect.objectContaining({ remedy: expect.stringContaining("vends no credentials") }),
   );
 });

@@ -326,8 +326,8 @@ test.each([...ROUTES.keys()])("%s answers a member of a tenant as if nobody else
       const pointer = { topicId: metadata.addTopic(topic).topicId, location: `s3://lake/t/${name}`, metadataFile: "1.json" };
       await metadata.alterConfigs([TABLE_POINTERS.change(metadata.image, name, [[name, pointer]])]);
     }
-    const lending = new Scene(`${LOGIN} ${BUCKET} table.credentials.role=arn:aws:iam::1:role/r`).services;
-    const services = { ...lending, metadata, authorizer: api.services.authorizer } as unknown as ConsoleServices;
+    const vending = new Scene(`${LOGIN} ${BUCKET} table.credentials.role=arn:aws:iam::1:role/r`).services;
+    const services = { ...vending, metadata, authorizer: api.services.authorizer } as unknown as ConsoleServices;
     const answers: string[] = [];
     for (const table of ["shop_orders", "bank_orders", "orders"]) {
       const path = pattern.replace("{table}", table);

@@ -2,8 +2,8 @@ import { afterEach, beforeEach, expect, test } from "bun:test";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
-import { lendGcsFolder } from "../../../../src/objectstore/gcs/gcs-loan.ts";
 import { askToken, findTokenSource } from "../../../../src/objectstore/gcs/gcs-tokens.ts";
+import { vendGcsCredentials } from "../../../../src/objectstore/gcs/gcs-vending.ts";
 import type { TokenError } from "../../../../src/objectstore/gcs/token-requests.ts";
 import { GoogleTokens } from "../../../support/clouds/google-tokens.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
@@ -87,8 +87,8 @@ test("a file that cannot be used is named with the cause, and nothing is sent", 
 test("a reader's token is limited to one folder, and is not the broker's", async () => {
   const named = { bucket: "lake", prefix: "tables", endpoint: tokens.url, userProject: undefined };
   const request = { role: "roles/storage.objectViewer", folder: 'a"b', principal: "User:vera" };
-  const lend = () => lendGcsFolder(named, request, { clock, environment: { GCE_METADATA_HOST: tokens.host } });
-  expect(await lend()).toMatchObject({ access: { "gcs.oauth2.token": "ya29.token-2" }, lifetimeMs: 3_600_000 });
+  const vend = () => vendGcsCredentials(named, request, { clock, environment: { GCE_METADATA_HOST: tokens.host } });
+  expect(await vend()).toMatchObject({ access: { "gcs.oauth2.token": "ya29.token-2" }, lifetimeMs: 3_600_000 });
   const expression = [
     String.raw`resource.name.startsWith("projects/_/buckets/lake/objects/tables/a\"b/")`,
     String.raw`api.getAttribute("storage.googleapis.com/objectListPrefix", "").startsWith("tables/a\"b/")`,
@@ -100,5 +100,5 @@ test("a reader's token is limited to one folder, and is not the broker's", async
   };
   expect(tokens.boundaries).toEqual([{ accessBoundary: { accessBoundaryRules: [rule] } }]);
   tokens.intercept = () => void tokens.issued.clear();
-  await expect(lend()).rejects.toMatchObject({ code: "table-credentials-unavailable", message: expect.not.stringContaining("ya29") });
+  await expect(vend()).rejects.toMatchObject({ code: "table-credentials-unavailable", message: expect.not.stringContaining("ya29") });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { printReadPolicy } from "../../../../src/objectstore/s3/s3-loan.ts";
+import { printReadPolicy } from "../../../../src/objectstore/s3/s3-vending.ts";
 import { RENEW_BEFORE_MS, RETRY_AFTER_MS } from "../../../../src/table/catalog/reader-access.ts";
 import { xml } from "../../../support/fake-s3.ts";
 import { AWS_KEYS, useAwsKeys } from "../../support/aws-environment.ts";

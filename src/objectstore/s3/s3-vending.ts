@@ -9,7 +9,7 @@ import { readProcessEnvironment } from "../../base/system/process-environment.ts
 import { escapeControls, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { endingWith } from "../http/store-calls.ts";
-import type { Loan, LoanRequest } from "../kinds/store-kind.ts";
+import type { VendedCredentials, VendRequest } from "../kinds/store-kind.ts";
 import { describeError } from "../troubles.ts";
 import type { S3Bucket } from "./s3-bucket.ts";
 import { askChain, type S3Place } from "./s3-client.ts";
@@ -21,7 +21,11 @@ const LIFETIME_SECONDS = 3_600;
 const DEADLINE_MS = 10_000;
 const MAX_SESSION_NAME = 64;
 
-export async function lendS3Folder(place: S3Bucket & S3Place, { role, folder, principal }: LoanRequest, clock: Clock): Promise<Loan> {
+export async function vendS3Credentials(
+  place: S3Bucket & S3Place,
+  { role, folder, principal }: VendRequest,
+  clock: Clock,
+): Promise<VendedCredentials> {
   const { bucket, prefix, access = {} } = place;
   const isAtAws = place.endpoint === undefined || /\.amazonaws\.com(?:\.cn)?$/.test(URL.parse(place.endpoint)?.hostname ?? "");
   const endpoint = readProcessEnvironment().AWS_ENDPOINT_URL_STS || (isAtAws ? undefined : place.endpoint);

@@ -6,13 +6,13 @@ import type { Clock } from "../../base/clock.ts";
 import type { Environment } from "../../base/system/process-environment.ts";
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
-import type { Loan, LoanRequest } from "../kinds/store-kind.ts";
+import type { VendedCredentials, VendRequest } from "../kinds/store-kind.ts";
 import type { S3Access } from "../s3/s3-access.ts";
 import { type GcsBucket, isPlainHttp } from "./gcs-bucket.ts";
 import { askToken, findTokenSource } from "./gcs-tokens.ts";
 import { isToken, quoteService, sendForToken, TokenError } from "./token-requests.ts";
 
-interface LoanParts {
+interface VendingParts {
   readonly clock: Clock;
   readonly environment: Environment;
   readonly s3Access?: S3Access | undefined;
@@ -23,7 +23,7 @@ const ACCESS_TOKEN = "urn:ietf:params:oauth:token-type:access_token";
 const REMEDY =
   "Turn on uniform bucket-level access, and give the machine the access scope cloud-platform. Or leave table.credentials.role empty.";
 
-export async function lendGcsFolder(named: GcsBucket, { role, folder }: LoanRequest, parts: LoanParts): Promise<Loan> {
+export async function vendGcsCredentials(named: GcsBucket, { role, folder }: VendRequest, parts: VendingParts): Promise<VendedCredentials> {
   const { clock, environment, s3Access } = parts;
   try {
     const source = findTokenSource(named, environment);
