@@ -1,6 +1,6 @@
 /** What the handlers ask about tables. `broker/tables/wire-tables.ts` has the body, which loads the rest of this room only if a table exists. */
 import type { TopicView } from "../metadata/cluster-metadata.ts";
-import type { CatalogDoor } from "../protocol/tables/table-calls.ts";
+import type { CatalogEndpoint } from "../protocol/tables/table-calls.ts";
 import type { TableFields } from "../protocol/tables/table-report.ts";
 
 export interface StoredTable {
@@ -18,5 +18,5 @@ export interface TableCommands {
   drop(topic: TopicView, isDryRun: boolean): Promise<StoredTable | undefined>;
   /** For a table that has stopped with one of `RESUMABLE_CODES`. Rejects with a Trouble. */
   resume(topic: TopicView): Promise<void>;
-  describeDoor(): CatalogDoor | null;
+  describeEndpoint(): CatalogEndpoint | null;
 }

@@ -45,7 +45,7 @@ export const TABLES_SERVICE: OwnService<TablesQuestion, TablesAnswer> = {
     return {
       tables: shown.sort((left, right) => (left.topic < right.topic ? -1 : 1)),
       obstacle: allows(image, "tables") ? null : describeFormatNeed("tables", "A table"),
-      door: tables.describeDoor(),
+      door: tables.describeEndpoint(),
       reading:
         hasDetail && shown.length > 0 ? describeReading(services.config, services.metadata.image, context.connection.principal) : null,
     };

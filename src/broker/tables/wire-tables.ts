@@ -10,7 +10,7 @@ import type { ResyncedTable } from "../../link/resync/table-plan.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import type { RecordHold } from "../../partition/record-hold.ts";
-import type { CatalogDoor } from "../../protocol/tables/table-calls.ts";
+import type { CatalogEndpoint } from "../../protocol/tables/table-calls.ts";
 import type { RegistryPort } from "../../registry/registry.ts";
 import type { BuiltInCatalog } from "../../table/catalog/built-in-catalog.ts";
 import { TABLE_STATUS } from "../../table/commit/status-call.ts";
@@ -83,7 +83,7 @@ export function wireTables(inputs: TableInputs, getRegistry: () => RegistryPort,
       list: async (topics, isVisible, hasDetail) => running?.list(topics, isVisible, hasDetail) ?? [],
       drop: async (topic, isDryRun) => running?.drop(topic, isDryRun),
       resume: async ({ topicId }) => load().committers.resume(topicId),
-      describeDoor: () => describeDoor(inputs),
+      describeEndpoint: () => describeEndpoint(inputs),
     },
     hold: {
       covers: (topic) => config.table.holdMs > 0 && hasTable(topic),
@@ -101,7 +101,7 @@ export function wireTables(inputs: TableInputs, getRegistry: () => RegistryPort,
   };
 }
 
-function describeDoor({ config, http }: TableInputs): CatalogDoor | null {
+function describeEndpoint({ config, http }: TableInputs): CatalogEndpoint | null {
   const [listener, port] = [config.httpListener, http?.servers.get("http")?.port];
   if (listener === undefined || port === undefined || readConsoleAccess(config).mode === "off") return null;
   const url = readConsoleUrl(config);

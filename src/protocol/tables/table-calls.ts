@@ -11,7 +11,7 @@ export interface TablesQuestion {
 }
 
 /** How readers reach the built-in catalog at the broker that answers. */
-export interface CatalogDoor {
+export interface CatalogEndpoint {
   /** The host is empty if the broker listens on all interfaces. */
   readonly listener: { readonly host: string; readonly port: number; readonly hasTls: boolean };
   /** `console.url`, without a slash at its end. */
@@ -42,7 +42,7 @@ export interface TablesAnswer {
   /** Why no table can be turned on, as a sentence with its remedy. */
   readonly obstacle: string | null;
   /** Null: it is not served there. */
-  readonly door: CatalogDoor | null;
+  readonly door: CatalogEndpoint | null;
   /** Only with the detail of a table. */
   readonly reading: TableReading | null;
 }

@@ -5,12 +5,12 @@ import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls } from "../../../base/trouble.ts";
 import { writeReaderLines } from "../../../client/admin/table-lines.ts";
 import { describeDrop, describeTable, dropTable, listTables, losesRows, resumeTable } from "../../../client/admin/tables.ts";
-import type { CatalogDoor } from "../../../protocol/tables/table-calls.ts";
+import type { CatalogEndpoint } from "../../../protocol/tables/table-calls.ts";
 import type { TableFields } from "../../../protocol/tables/table-report.ts";
 import { type Cell, escapeHighControls, lossNotAccepted, renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 
-const NO_DOOR = "This broker does not serve the catalog, because http.listener is empty or console.access is off.\n";
+const NO_ENDPOINT = "This broker does not serve the catalog, because http.listener is empty or console.access is off.\n";
 const IN_MEMORY = "No reader can open this table's files, because they are in the broker's memory. Start the broker without --memory.";
 
 const showName = ({ namespace, name }: TableFields): string => `${namespace}.${name}`;
@@ -46,14 +46,14 @@ export async function showTable({ client, output, print, warn }: BrokerSession, 
   const consoleUrl = door === null ? undefined : findConsoleUrl(door, (await client.any()).place.host);
   const isReachable = reading !== null && (reading.outside !== null || consoleUrl !== undefined);
   const readers = isReachable ? writeReaderLines(table, reading, consoleUrl ?? "") : null;
-  const query = readers === null ? NO_DOOR : `In DuckDB:\n${readers.duckdb.split("\n").map(escapeControls).join("\n")}\n`;
+  const query = readers === null ? NO_ENDPOINT : `In DuckDB:\n${readers.duckdb.split("\n").map(escapeControls).join("\n")}\n`;
   await print(output === "json" ? toJson({ ...table, readers }) : `${renderDescription(table)}\n${query}`);
   if (table.detail?.location?.startsWith("memory:")) warn(IN_MEMORY);
   return 0;
 }
 
 /** `brokerHost`: where this client has reached the broker that has answered. */
-export function findConsoleUrl({ consoleUrl, listener: { host, port, hasTls } }: CatalogDoor, brokerHost: string): string {
+export function findConsoleUrl({ consoleUrl, listener: { host, port, hasTls } }: CatalogEndpoint, brokerHost: string): string {
   return consoleUrl ?? `${hasTls ? "https" : "http"}://${formatHostAndPort(host || brokerHost, port)}`;
 }
 

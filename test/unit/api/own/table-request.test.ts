@@ -23,7 +23,7 @@ async function setUp() {
       return name === "plain" ? undefined : { name, mode: "append", isOutside: false };
     },
     resume: async ({ name }) => void resumed.push(name),
-    describeDoor: () => null,
+    describeEndpoint: () => null,
   };
   Object.assign(api.services, { tables });
   const { topicId } = api.metadata.addTopic("read", 2, { "weir.table": "append" });

@@ -153,6 +153,6 @@ function addReports({ services, clock, metadata, partitions }: ApiHarness): void
       listRequestedMoves: () => [],
     },
     links: { commands: { findReserved: () => undefined, answer: () => expect.unreachable("a member has reached the links") } },
-    tables: { list, describeDoor: () => null, drop: async () => undefined },
+    tables: { list, describeEndpoint: () => null, drop: async () => undefined },
   });
 }
