@@ -12,7 +12,7 @@ import { VERSION } from "../../broker/version.ts";
 import { KafkaClient } from "../../client/kafka-client.ts";
 import type { HttpRegistry } from "../../client/registry/over-http.ts";
 import { type ClientSettings, readClientSettings } from "../../client/settings/client-settings.ts";
-import type { RegistryWish } from "../../client/settings/registry-settings.ts";
+import type { RegistryRequest } from "../../client/settings/registry-settings.ts";
 import { SYSTEM_FILES } from "../../config/sources/config-files.ts";
 import { BunTransport } from "../../server/bun-transport.ts";
 import { type OutputForm, parseOutput } from "../output.ts";
@@ -49,7 +49,7 @@ export interface BrokerSession {
 }
 
 /** `option` has named the file. Throws a Trouble. */
-export function readSettingsOf(flags: Omit<BrokerFlags, "output">, option: string, registry?: RegistryWish): ClientSettings {
+export function readSettingsOf(flags: Omit<BrokerFlags, "output">, option: string, registry?: RegistryRequest): ClientSettings {
   const settings = readClientSettings({
     bootstrapServer: flags.bootstrapServer,
     properties: flags.commandProperty,
@@ -63,9 +63,9 @@ export function readSettingsOf(flags: Omit<BrokerFlags, "output">, option: strin
 }
 
 function readVerbSettings(flags: BrokerFlags, use: RegistryUse | undefined): ClientSettings {
-  const wish = use && { option: "--schema-registry", url: flags.schemaRegistry, acceptsFileUrl: use !== "by-option" };
+  const request = use && { option: "--schema-registry", url: flags.schemaRegistry, acceptsFileUrl: use !== "by-option" };
   try {
-    return readSettingsOf(flags, "--command-config", wish);
+    return readSettingsOf(flags, "--command-config", request);
   } catch (error) {
     if (use !== "optional" || !(error instanceof Trouble)) throw error;
     const settings = readSettingsOf(flags, "--command-config");

@@ -226,7 +226,7 @@ function addConfigVerbs(program: Command, finish: Finish): void {
     );
   const dryRun = "check the change and count the records that it deletes, without making it";
   const acceptLoss = "do not ask before a change that deletes records; a shorter retention of a table needs it";
-  const toWish = (kind: string, name: string, flags: ChangeFlags) => ({
+  const toRequest = (kind: string, name: string, flags: ChangeFlags) => ({
     kind,
     name,
     isDryRun: flags.dryRun,
@@ -238,13 +238,13 @@ function addConfigVerbs(program: Command, finish: Finish): void {
     .option("--dry-run", dryRun, false)
     .option("--accept-data-loss", acceptLoss, false)
     .action((kind: string, name: string, settings: readonly string[], flags: ChangeFlags) =>
-      run(flags, async (session) => (await import("./config-command.ts")).setConfigs(session, toWish(kind, name, flags), settings)),
+      run(flags, async (session) => (await import("./config-command.ts")).setConfigs(session, toRequest(kind, name, flags), settings)),
     );
   withBrokerOptions(config.command("unset <kind> <name> <keys...>").description("return settings to their defaults"))
     .option("--dry-run", dryRun, false)
     .option("--accept-data-loss", acceptLoss, false)
     .action((kind: string, name: string, keys: readonly string[], flags: ChangeFlags) =>
-      run(flags, async (session) => (await import("./config-command.ts")).unsetConfigs(session, toWish(kind, name, flags), keys)),
+      run(flags, async (session) => (await import("./config-command.ts")).unsetConfigs(session, toRequest(kind, name, flags), keys)),
     );
 }
 

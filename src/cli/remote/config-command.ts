@@ -29,7 +29,7 @@ interface Resource extends ConfigResource {
   readonly name: string;
 }
 
-export interface ChangeWish {
+export interface ChangeRequest {
   readonly kind: string;
   readonly name: string;
   readonly isDryRun: boolean;
@@ -53,7 +53,7 @@ export async function describeConfig(session: BrokerSession, kind: string, name:
   return 0;
 }
 
-export async function setConfigs(session: BrokerSession, wish: ChangeWish, settings: readonly string[]): Promise<number> {
+export async function setConfigs(session: BrokerSession, request: ChangeRequest, settings: readonly string[]): Promise<number> {
   const changes = settings.map((setting) => {
     const equals = setting.indexOf("=");
     if (equals <= 0) throw usage(`invalid setting: "${hideSecrets(setting)}"`, "write KEY=VALUE");
@@ -63,21 +63,21 @@ export async function setConfigs(session: BrokerSession, wish: ChangeWish, setti
     if (doubt !== undefined) session.warn(doubt);
     return [key, toKafkaValue(key, value)] as const;
   });
-  return alter(session, wish, changes);
+  return alter(session, request, changes);
 }
 
 /** Back to the default. */
-export function unsetConfigs(session: BrokerSession, wish: ChangeWish, keys: readonly string[]): Promise<number> {
+export function unsetConfigs(session: BrokerSession, request: ChangeRequest, keys: readonly string[]): Promise<number> {
   return alter(
     session,
-    wish,
+    request,
     keys.map((key) => [key, null]),
   );
 }
 
 async function alter(
   session: BrokerSession,
-  { kind, name, isDryRun, isLossAccepted }: ChangeWish,
+  { kind, name, isDryRun, isLossAccepted }: ChangeRequest,
   changes: SettingChanges,
 ): Promise<number> {
   const { client, output, print, warn } = session;

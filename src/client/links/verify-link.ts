@@ -17,7 +17,7 @@ import { findOwnTopics, isLinked, isSwitched, type LinkSides, noTopicMatches, re
 import { matchReturned } from "./match-returned.ts";
 import { readPromoted } from "./return-link.ts";
 
-export interface VerifyWish {
+export interface VerifyRequest {
   /** Patterns. */
   readonly topics: readonly string[];
   /** Records before the first one of this time are left out. */
@@ -63,20 +63,20 @@ const PARTITIONS_AT_ONCE = 6;
 const MAX_MISSING_KEYS = 500_000;
 
 /** Rejects with a Trouble if it cannot begin. */
-export function verifyLink(sides: LinkSides, wish: VerifyWish): Promise<Verification> {
-  return new Verifier(sides, wish).run();
+export function verifyLink(sides: LinkSides, request: VerifyRequest): Promise<Verification> {
+  return new Verifier(sides, request).run();
 }
 
 class Verifier {
   readonly #sides: LinkSides;
-  readonly #wish: VerifyWish;
+  readonly #request: VerifyRequest;
   readonly #findings = new Findings();
   /** The topics whose `max.message.bytes` is as high as it can be here. */
   #lowered: ReadonlySet<string | undefined> = new Set();
 
-  constructor(sides: LinkSides, wish: VerifyWish) {
+  constructor(sides: LinkSides, request: VerifyRequest) {
     this.#sides = sides;
-    this.#wish = wish;
+    this.#request = request;
   }
 
   async run(): Promise<Verification> {
@@ -98,7 +98,7 @@ class Verifier {
   async #chooseTopics(): Promise<{ readonly status: LinkStatus; readonly topics: readonly LinkedTopicStatus[] }> {
     const { views, clock, readStatus } = this.#sides;
     const { name, topicPatterns, excludePatterns } = await readCheckedStatus(this.#sides);
-    const isWanted = (topic: string): boolean => matchesAny(this.#wish.topics, topic);
+    const isWanted = (topic: string): boolean => matchesAny(this.#request.topics, topic);
     const choice = { topics: topicPatterns, excludes: excludePatterns };
     const wanted = (await views.source.listTopics()).filter((topic) => isWanted(topic) && isChosen(choice, topic));
     const listWaiting = ({ topics }: LinkStatus): readonly string[] => {
@@ -107,8 +107,8 @@ class Verifier {
     };
     const status = await settle(clock, clock.monotonicMs(), readStatus, (each) => listWaiting(each).length === 0);
     const topics = status.topics.filter(({ topic }) => isWanted(topic));
-    const own = await findOwnTopics(this.#sides, status, this.#wish.topics);
-    if (topics.length === 0 && wanted.length === 0 && own.length === 0) throw noTopicMatches(name, this.#wish.topics);
+    const own = await findOwnTopics(this.#sides, status, this.#request.topics);
+    if (topics.length === 0 && wanted.length === 0 && own.length === 0) throw noTopicMatches(name, this.#request.topics);
     const { differences, notes } = this.#findings;
     // Until its last switch, a link that forwards promises that the source has every record. The registry's schemas are not forwarded.
     const isPromised = status.forwards && !(status.topics.some(isSwitched) && status.topics.filter(isLinked).every(isSwitched));
@@ -153,7 +153,7 @@ class Verifier {
       this.#findings[hasGrownHere ? "notes" : "differences"].push({ code: "partition-count-differs", topic, message });
     }
     const compaction = await this.#compareSettings(topic, state === "linked", sinceMs);
-    const firsts = this.#wish.sinceMs === undefined ? undefined : await views.source.findTime(topic, this.#wish.sinceMs);
+    const firsts = this.#request.sinceMs === undefined ? undefined : await views.source.findTime(topic, this.#request.sinceMs);
     const count = Math.min(target.length, source.length, copy.length, status.endOffsets?.length ?? Number.POSITIVE_INFINITY);
     const ranges: Range[] = [];
     for (let partition = 0; partition < count; partition++) {
@@ -264,7 +264,7 @@ class Verifier {
         progress.doneOffsets += offset - reached;
         progress.bytes += stepBytes;
         [reached, bytes] = [offset, bytes + stepBytes];
-        this.#wish.onProgress?.(progress);
+        this.#request.onProgress?.(progress);
       };
       const compared = await this.#findings.reading({ topic, partition }, () => compareLogs({ ...range, views, codecs, onProgress }));
       progress.donePartitions++;

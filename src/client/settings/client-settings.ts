@@ -18,7 +18,7 @@ import type { Place } from "../client-connection.ts";
 import type { HttpRegistry } from "../registry/over-http.ts";
 import { type Take, withDialects } from "./client-dialects.ts";
 import { type ClientSecurity, readClientSecurity } from "./client-security.ts";
-import { type RegistryWish, readRegistrySettings } from "./registry-settings.ts";
+import { type RegistryRequest, readRegistrySettings } from "./registry-settings.ts";
 import type { TokenWorld } from "./token-source.ts";
 
 export const DEFAULT_BOOTSTRAP = "127.0.0.1:9092";
@@ -54,7 +54,7 @@ export interface ClientSettingsInput {
   /** With these, the settings must name the brokers. */
   readonly defaults?: Pick<ClientSettings, "clientId" | "connectTimeoutMs" | "requestTimeoutMs">;
   /** For a verb that uses a schema registry. */
-  readonly registry?: RegistryWish | undefined;
+  readonly registry?: RegistryRequest | undefined;
 }
 
 /** "HOST[:PORT][,...]", "[::1]:9092". As in Kafka, a listener's name before "://" has no meaning. Throws Trouble "usage". */
@@ -123,7 +123,7 @@ function readClientFile(file: PropertiesFile | undefined): readonly GivenValue[]
 }
 
 function takeSettings(take: Take, input: ClientSettingsInput): Omit<ClientSettings, "warning"> {
-  const { bootstrapServer, readFile, registry: wish, defaults, tokenWorld } = input;
+  const { bootstrapServer, readFile, registry: request, defaults, tokenWorld } = input;
   const takeNumber = (key: keyof typeof NUMBERS, given = take(key), fallback: number = NUMBERS[key]): number => {
     const text = given ?? String(fallback);
     const parsed = parseSettingValue(key, text);
@@ -140,8 +140,8 @@ function takeSettings(take: Take, input: ClientSettingsInput): Omit<ClientSettin
       ? parseBootstrap(named, "bootstrap.servers")
       : parseBootstrap(bootstrapServer ?? DEFAULT_BOOTSTRAP);
   const context = { askWeb, clock: new SystemClock(), ...tokenWorld, readFile, bootstrap, environment: input.world?.environment ?? {} };
-  const security: ClientSecurity = wish?.ownsFile === true ? {} : readClientSecurity(take, context);
-  const registry = wish && readRegistrySettings(take, wish, security.login, readFile);
+  const security: ClientSecurity = request?.ownsFile === true ? {} : readClientSecurity(take, context);
+  const registry = request && readRegistrySettings(take, request, security.login, readFile);
   return {
     ...security,
     ...(registry === undefined ? {} : { registry }),

@@ -7,7 +7,7 @@ import type { HttpRegistry } from "../registry/over-http.ts";
 import type { Take } from "./client-dialects.ts";
 import { readClientTls } from "./client-tls.ts";
 
-export interface RegistryWish {
+export interface RegistryRequest {
   /** The option that gives `url`. */
   readonly option: string;
   readonly url: string | undefined;
@@ -40,20 +40,25 @@ function checkHeader(key: string, value: string): string {
 }
 
 /** Undefined: no URL is named, so the brokers are asked. `login` is the one for them. Throws Trouble "usage" or "tls-bad-certificate". */
-export function readRegistrySettings(take: Take, wish: RegistryWish, login?: ClientLogin, readFile?: ReadFile): HttpRegistry | undefined {
-  const ofFile = wish.acceptsFileUrl ? take(`${PREFIX}url`) || undefined : undefined;
-  const named = wish.url ?? ofFile;
+export function readRegistrySettings(
+  take: Take,
+  request: RegistryRequest,
+  login?: ClientLogin,
+  readFile?: ReadFile,
+): HttpRegistry | undefined {
+  const ofFile = request.acceptsFileUrl ? take(`${PREFIX}url`) || undefined : undefined;
+  const named = request.url ?? ofFile;
   if (named === undefined) return undefined;
   const urls = named
     .split(/,\s*(?=https?:\/\/)/i)
-    .map((each) => parseUrl(wish.url === undefined ? `${PREFIX}url` : wish.option, each.trim()));
+    .map((each) => parseUrl(request.url === undefined ? `${PREFIX}url` : request.option, each.trim()));
   const takeEither: Take = (key) => [take(PREFIX + key), take(key)].find(Boolean);
   const readAuthorization = chooseAuthorization(takeEither, urls.map(readUserInfo).find(Boolean), login);
   const headers = Object.entries(HEADERS).flatMap(([key, name]) => {
     const value = takeEither(key);
     return value === undefined ? [] : [[name, checkHeader(key, value)]];
   });
-  const takeTls: Take = (key) => take(PREFIX + key) ?? (wish.ownsFile === true ? take(key) : undefined);
+  const takeTls: Take = (key) => take(PREFIX + key) ?? (request.ownsFile === true ? take(key) : undefined);
   return {
     urls: urls.map(({ origin, pathname }) => origin + pathname.replace(/\/+$/, "")),
     readHeaders: async () => ({ ...Object.fromEntries(headers), ...(readAuthorization && { Authorization: await readAuthorization() }) }),

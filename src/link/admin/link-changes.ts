@@ -6,7 +6,7 @@ import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { LinkSettings } from "../../metadata/links/link-edits.ts";
 import { isCopy, LINKS, type Link } from "../../metadata/links/link-tables.ts";
 import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
-import type { LinkAnswer, LinkWish, TopicResult } from "../../protocol/links/link-call.ts";
+import type { LinkAnswer, LinkDefinition, TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { POLL_WAIT_MS } from "../controller/kept-link.ts";
@@ -48,7 +48,7 @@ function isSame(left: PlannedLink, right: PlannedLink): boolean {
   return describe(left) === describe(right);
 }
 
-function toSettings({ from, ...others }: LinkWish): Partial<LinkSettings> {
+function toSettings({ from, ...others }: LinkDefinition): Partial<LinkSettings> {
   return from === undefined ? others : { ...others, from: from || null };
 }
 
@@ -56,7 +56,7 @@ function linkExists(name: string) {
   return refusal("link-exists", `the link ${name} exists already, with other options`, `\`weir link update ${name}\` changes it`);
 }
 
-export async function createLink(parts: AdminParts, name: string, wish: LinkWish, isDryRun: boolean): Promise<LinkAnswer> {
+export async function createLink(parts: AdminParts, name: string, wish: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { metadata, clock, random, logger } = parts;
   if (!allows(metadata.image, "links")) throw refusal("cluster-format-old", describeFormatNeed("links", "A link"));
   const wanted = { ...DEFAULTS, ...toSettings(wish), name };
@@ -82,7 +82,7 @@ export async function createLink(parts: AdminParts, name: string, wish: LinkWish
   return { kind: "plan", plan, isApplied: true };
 }
 
-export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, isDryRun: boolean): Promise<LinkAnswer> {
+export async function updateLink(parts: AdminParts, link: Link, wish: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { name } = link;
   const wanted = { ...link, ...toSettings(wish) };
   // An address without a cluster id is refused if the link has a file.

@@ -66,8 +66,8 @@ const checkAcls: Check = (value) => {
   if (value !== "once" && value !== "follow" && value !== "none") throw invalid(`acls must be once, follow or none, not ${show(value)}`);
 };
 
-const WISH = { from: checkAddress, topics: checkPatterns, excludes: checkPatterns, forwards: checkFlag, acls: checkAcls };
-const CHANGE = { name: checkName, wish: (value: unknown) => checkFields(value, "wish", WISH, false), isDryRun: checkFlag };
+const DEFINITION = { from: checkAddress, topics: checkPatterns, excludes: checkPatterns, forwards: checkFlag, acls: checkAcls };
+const CHANGE = { name: checkName, wish: (value: unknown) => checkFields(value, "wish", DEFINITION, false), isDryRun: checkFlag };
 
 const VERBS: Readonly<Record<LinkQuestion["verb"], Readonly<Record<string, Check>>>> = {
   create: CHANGE,

@@ -38,7 +38,7 @@ import { moveGroups } from "./failover.ts";
 import { pollNow } from "./link-changes.ts";
 import { findCopyProblem } from "./link-status.ts";
 
-export interface PromotionWish {
+export interface PromotionRequest {
   readonly topics: readonly string[];
   readonly isDryRun: boolean;
   readonly isForced: boolean;
@@ -57,13 +57,13 @@ const REPEAT = "repeat the command when `weir link status` shows the topic as fo
 export class Promotion {
   readonly #parts: AdminParts;
   readonly #link: Link;
-  readonly #wish: PromotionWish;
+  readonly #request: PromotionRequest;
   readonly #results = new Map<string, TopicResult>();
 
-  constructor(parts: AdminParts, link: Link, wish: PromotionWish) {
+  constructor(parts: AdminParts, link: Link, request: PromotionRequest) {
     this.#parts = parts;
     this.#link = link;
-    this.#wish = wish;
+    this.#request = request;
   }
 
   async run(): Promise<TopicResult[]> {
@@ -73,7 +73,7 @@ export class Promotion {
     const source = parts.ports.sources.open(link);
     try {
       const ready = await this.#prepare(source, chosen);
-      if (this.#wish.isDryRun) for (const { name } of ready) this.#results.set(name, { topic: name, outcome: "planned" });
+      if (this.#request.isDryRun) for (const { name } of ready) this.#results.set(name, { topic: name, outcome: "planned" });
       else {
         for (let first = 0; first < ready.length; first += PROMOTED_TOGETHER)
           await this.#switch(ready.slice(first, first + PROMOTED_TOGETHER));
@@ -91,14 +91,14 @@ export class Promotion {
   async #choose(): Promise<NamedTopic[]> {
     const { metadata } = this.#parts;
     const link = this.#link;
-    const names = listTopics(metadata.image, link).flatMap(({ name }) => (matchesAny(this.#wish.topics, name) ? name : []));
+    const names = listTopics(metadata.image, link).flatMap(({ name }) => (matchesAny(this.#request.topics, name) ? name : []));
     const report = await pollNow(this.#parts, link.name, names);
     if (report === undefined) throw refusal("link-controller-silent", "the controller has not reported on the link", "repeat the command");
     const linked = listTopics(metadata.image, link);
     // A topic may have been linked since the report.
     const linkedNames = new Set(linked.map(({ name }) => name));
     const unlinked = report.unlinked.flatMap(({ topic, problem }) => (linkedNames.has(topic) ? [] : { name: topic, problem }));
-    return chooseTopics(link, [...unlinked, ...linked], this.#wish.topics).flatMap((topic) => {
+    return chooseTopics(link, [...unlinked, ...linked], this.#request.topics).flatMap((topic) => {
       const { name } = topic;
       if (!("entry" in topic))
         this.#refuse(name, topic.problem ?? { code: "link-not-following", message: "it is not linked yet", remedy: REPEAT });
@@ -147,7 +147,7 @@ export class Promotion {
   /** An owner that has just begun to follow cannot tell yet that the source is quiet. */
   #isTooEarly(topics: readonly NamedTopic[], all: ReadonlyMap<string, readonly PartitionCopy[]>): boolean {
     const copies = topics.flatMap(({ topicId }) => all.get(topicId) ?? []);
-    return findDoubt(copies) !== undefined || (!this.#wish.isForced && copies.some(({ watchedMs }) => watchedMs < QUIET_MS));
+    return findDoubt(copies) !== undefined || (!this.#request.isForced && copies.some(({ watchedMs }) => watchedMs < QUIET_MS));
   }
 
   async #askSource(source: KafkaClient, topics: readonly NamedTopic[]): Promise<NamedTopic[]> {
@@ -155,7 +155,7 @@ export class Promotion {
     const names = topics.map(({ name }) => name);
     const asking = Promise.all([
       listSourceTopics(source, names),
-      this.#wish.isForced ? undefined : ports.switchedGroups.findReaders(source, names),
+      this.#request.isForced ? undefined : ports.switchedGroups.findReaders(source, names),
     ]);
     const late = () => refusal("source-slow", "the source has not answered in time", "if it is lost, use `weir link failover`");
     const answer = await withDeadline(clock, PREPARE_MS, asking.catch(keepTrouble), late);
@@ -195,7 +195,7 @@ export class Promotion {
       const remedy = "stop its transactional producers, and wait until the transaction has ended";
       return { code: "link-transaction-open", message: "a transaction is open at the source", remedy };
     }
-    if (this.#wish.isForced || copies.every(({ directWriteAgeMs }) => (directWriteAgeMs ?? QUIET_MS) >= QUIET_MS)) return undefined;
+    if (this.#request.isForced || copies.every(({ directWriteAgeMs }) => (directWriteAgeMs ?? QUIET_MS) >= QUIET_MS)) return undefined;
     const remedy = "stop that producer or restart it with this cluster's address, and wait 10 s; or use --force";
     return { code: "link-source-written", message: "a producer has written to it at the source in the last 10 s", remedy };
   }

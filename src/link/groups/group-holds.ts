@@ -26,14 +26,14 @@ const ORDERS_AT_ONCE = 64;
 const UNDECIDED = new Trouble({ code: "link-group-undecided", message: "its move is not complete", retryable: true });
 
 /** What a client or the link controller wants of a group. */
-interface Wish {
+interface Request {
   readonly groupId: string;
   readonly use: GroupUse;
   readonly topics: UsedTopics;
 }
 
 interface Outcome {
-  readonly wish: Wish;
+  readonly request: Request;
   readonly link: string;
   readonly atMs: number;
   /** The token of the linked topics when the attempt began. */
@@ -65,18 +65,18 @@ export class GroupHolds implements GroupGate {
     if (use === "member" && !isNoted) return undefined;
     const topics = listTopics();
     const isAny = topics === "any" || (isNoted && use === "join" && topics.length === 0);
-    const wish: Wish = { groupId, use, topics: isAny ? "any" : [...new Set(topics)].sort() };
-    return this.#listConcerned(wish).length > 0 ? this.#hold(wish) : undefined;
+    const request: Request = { groupId, use, topics: isAny ? "any" : [...new Set(topics)].sort() };
+    return this.#listConcerned(request).length > 0 ? this.#hold(request) : undefined;
   }
 
-  async #hold(wish: Wish): Promise<GroupError | undefined> {
+  async #hold(request: Request): Promise<GroupError | undefined> {
     const { clock, groups } = this.#options;
-    const { groupId, use } = wish;
+    const { groupId, use } = request;
     const isPaced = use !== "commit" && use !== "administration";
     const endMs = clock.monotonicMs() + (isPaced ? HELD_JOIN_MS : CHANGE_WAIT_MS);
     const local = await groups.withShard(groupId, (shard) => new LocalGroup(shard, groupId));
     if (typeof local === "string") return local;
-    const hold = await withDeadline(clock, endMs - clock.monotonicMs(), this.#admit(wish, local), () => UNDECIDED);
+    const hold = await withDeadline(clock, endMs - clock.monotonicMs(), this.#admit(request, local), () => UNDECIDED);
     if (hold === undefined) return undefined;
     if (isPaced) await clock.sleep(Math.max(0, endMs - clock.monotonicMs()));
     // Some libraries pass COORDINATOR_LOAD_IN_PROGRESS of a JoinGroup on to the application.
@@ -86,21 +86,21 @@ export class GroupHolds implements GroupGate {
   }
 
   /** Gives the reason why the group must still wait. */
-  async #admit(wish: Wish, local: LocalGroup): Promise<Trouble | undefined> {
-    await this.#writer.tryAwaitChanges(wish.groupId);
-    for (const link of this.#listConcerned(wish, local)) {
-      const hold = await this.#attempt(link, wish);
+  async #admit(request: Request, local: LocalGroup): Promise<Trouble | undefined> {
+    await this.#writer.tryAwaitChanges(request.groupId);
+    for (const link of this.#listConcerned(request, local)) {
+      const hold = await this.#attempt(link, request);
       if (hold !== undefined) return hold;
     }
     // A group that the source lacks gets no state, and neither does a topic that is not linked yet.
-    return this.#listConcerned(wish, local, false).length > 0 ? UNDECIDED : undefined;
+    return this.#listConcerned(request, local, false).length > 0 ? UNDECIDED : undefined;
   }
 
   /**
-   * The links whose source may have offsets or members that the wish depends on. Without `local` there may be too many.
+   * The links whose source may have offsets or members that the request depends on. Without `local` there may be too many.
    * `countsUnknown`: also for topics in which the group has no state.
    */
-  #listConcerned({ groupId, use, topics }: Wish, local?: LocalGroup, countsUnknown = true): readonly Link[] {
+  #listConcerned({ groupId, use, topics }: Request, local?: LocalGroup, countsUnknown = true): readonly Link[] {
     const { image } = this.#options.metadata;
     const entry = findLinkedGroup(image, groupId);
     const isOwn = entry === undefined && local?.isUsed === true;
@@ -125,23 +125,23 @@ export class GroupHolds implements GroupGate {
     });
   }
 
-  #attempt(link: Link, wish: Wish): Promise<Trouble | undefined> {
+  #attempt(link: Link, request: Request): Promise<Trouble | undefined> {
     const { clock, metadata } = this.#options;
-    const key = JSON.stringify([link.name, wish.groupId, wish.topics]);
+    const key = JSON.stringify([link.name, request.groupId, request.topics]);
     const last = this.#outcomes.get(key);
     const ageMs = clock.monotonicMs() - (last?.atMs ?? Number.NEGATIVE_INFINITY);
     // After a switch nobody waits for an earlier attempt, whose source may never answer.
     const token = LINKED_TOPICS.getToken(metadata.image);
     const running = this.#attempts.get(key);
     if (last?.hold !== undefined && last.token === token && ageMs < HELD_REUSE_MS) return Promise.resolve(last.hold);
-    const isAbsent = last?.hold === undefined && ageMs < REMEMBER_MS && findLinkedGroup(metadata.image, wish.groupId) === undefined;
+    const isAbsent = last?.hold === undefined && ageMs < REMEMBER_MS && findLinkedGroup(metadata.image, request.groupId) === undefined;
     if (isAbsent) return Promise.resolve(undefined);
     if (running?.token === token) return running.outcome;
     const outcome = this.#mover
-      .move(link, wish.groupId, wish.topics)
+      .move(link, request.groupId, request.topics)
       .then(
-        (isKnown) => (isKnown ? void this.#outcomes.delete(key) : this.#note(key, { wish, link: link.name, token, hold: undefined })),
-        (error) => this.#note(key, { wish, link: link.name, token, hold: keepTrouble(error) }),
+        (isKnown) => (isKnown ? void this.#outcomes.delete(key) : this.#note(key, { request, link: link.name, token, hold: undefined })),
+        (error) => this.#note(key, { request, link: link.name, token, hold: keepTrouble(error) }),
       )
       .finally(() => {
         if (this.#attempts.get(key)?.outcome === outcome) this.#attempts.delete(key);
@@ -152,10 +152,10 @@ export class GroupHolds implements GroupGate {
 
   #note(key: string, outcome: Omit<Outcome, "atMs">): Trouble | undefined {
     const { clock, logger } = this.#options;
-    const { wish, link, hold } = outcome;
+    const { request, link, hold } = outcome;
     const atMs = clock.monotonicMs();
     if (hold !== undefined && this.#outcomes.get(key)?.hold?.code !== hold.code) {
-      const fields = { link, group: wish.groupId, code: hold.code };
+      const fields = { link, group: request.groupId, code: hold.code };
       if (hold.code === MEMBERS_AT_SOURCE) logger.info("link.group-held", `the group waits: ${hold.message}`, fields);
       else logger.warn("link.group-held", `the group waits: ${hold.message}`, fields);
     }
@@ -175,10 +175,10 @@ export class GroupHolds implements GroupGate {
     });
     const nowMs = this.#options.clock.monotonicMs();
     const holds = new Map<string, LinkProblem>();
-    for (const { wish, link: ofLink, atMs, hold } of this.#outcomes.values()) {
+    for (const { request, link: ofLink, atMs, hold } of this.#outcomes.values()) {
       if (ofLink !== link || hold === undefined || hold.code === MEMBERS_AT_SOURCE || nowMs - atMs >= REMEMBER_MS) continue;
-      if (holds.size === MAX_REPORTED_HOLDS || this.#listConcerned(wish).length === 0) continue;
-      const { groupId: group } = wish;
+      if (holds.size === MAX_REPORTED_HOLDS || this.#listConcerned(request).length === 0) continue;
+      const { groupId: group } = request;
       const remedy = hold.remedy === undefined ? {} : { remedy: hold.remedy };
       holds.set(group, {
         code: "link-group-held",

@@ -67,9 +67,9 @@ export class SourceClient extends KafkaClient {
     return super.coordinator(groupId).catch(this.#fail);
   }
 
-  override async metadata(...wishes: Parameters<KafkaClient["metadata"]>): Promise<MetadataResponse> {
+  override async metadata(...requests: Parameters<KafkaClient["metadata"]>): Promise<MetadataResponse> {
     const allowed = this.#allowed;
-    const answer = await super.metadata(...wishes);
+    const answer = await super.metadata(...requests);
     for (const broker of answer.brokers) allowed?.add(formatPlace(broker));
     return answer;
   }

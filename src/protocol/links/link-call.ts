@@ -3,7 +3,7 @@ import { json, ownCall, type TagCodec } from "../own-tags.ts";
 import type { LinkPlan, LinkProblem, LinkStatus } from "./link-reports.ts";
 
 /** In an update, an absent field stays as it is. A pattern is a topic's name, in which `*` stands for any characters and `?` for one. */
-export interface LinkWish {
+export interface LinkDefinition {
   /** Empty: the link's file has the address. */
   readonly from?: string;
   readonly topics?: readonly string[];
@@ -14,7 +14,7 @@ export interface LinkWish {
 
 /** `topics` are patterns. `--all` is `["*"]`. An optional field is left out unless it is true, because earlier brokers refuse it. */
 export type LinkQuestion =
-  | { readonly verb: "create" | "update"; readonly name: string; readonly wish: LinkWish; readonly isDryRun: boolean }
+  | { readonly verb: "create" | "update"; readonly name: string; readonly wish: LinkDefinition; readonly isDryRun: boolean }
   | { readonly verb: "status"; readonly name: string | null }
   | {
       readonly verb: "promote";

@@ -132,7 +132,7 @@ export class TableCommitter {
     this.#advance({ type: "reexamined" });
     this.#scanAtMs = 0;
     this.#run?.timer.changeInterval(settings.intervalMs);
-    this.#run?.wishes.forgetFailures();
+    this.#run?.requests.forgetFailures();
     this.#run?.conversions.retryNow();
     this.#wakeAfter(0);
   }
@@ -224,7 +224,7 @@ export class TableCommitter {
     const run = this.#run;
     if (this.#requests.version === "stale") return true;
     if (run === undefined) return false;
-    return this.#isRetired || run.wishes.find(run.table.version) !== undefined || JOB_KINDS.some((kind) => run.isCommitDue(kind));
+    return this.#isRetired || run.requests.find(run.table.version) !== undefined || JOB_KINDS.some((kind) => run.isCommitDue(kind));
   }
 
   async #makeRequests(): Promise<void> {
@@ -250,11 +250,11 @@ export class TableCommitter {
       await this.#open(marked, run.table.binding);
       return "done";
     }
-    const wanted = this.#isRetired ? undefined : run.wishes.find(run.table.version);
+    const wanted = this.#isRetired ? undefined : run.requests.find(run.table.version);
     if (wanted !== undefined) {
       const evolved = await this.#ports.tables.evolve(run.table.version, wanted);
       if (evolved === "conflict") return evolved;
-      run.wishes.noteGranted();
+      run.requests.noteGranted();
       this.#journal.noteSchema(evolved.schema);
       await this.#open(evolved, run.table.binding);
       // The jobs that wait for the schema begin before the next commit is considered.

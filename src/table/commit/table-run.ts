@@ -16,7 +16,7 @@ import type { EndedJob } from "./draft.ts";
 import { Merges } from "./merges.ts";
 import { OpenTable } from "./open-table.ts";
 import { isPeerTrouble, RunningJobs } from "./running-jobs.ts";
-import { SchemaWishes } from "./schema-wishes.ts";
+import { SchemaRequests } from "./schema-requests.ts";
 import type { SharedSlots } from "./shared-slots.ts";
 import type { TableJournal } from "./table-journal.ts";
 
@@ -41,7 +41,7 @@ export class TableRun {
   readonly timer: CommitTimer;
   readonly jobs: RunningJobs;
   readonly conversions: Conversions;
-  readonly wishes = new SchemaWishes();
+  readonly requests = new SchemaRequests();
   readonly #merges: Merges;
   #table: OpenTable;
   /** Of the newest error row. */
@@ -128,7 +128,7 @@ export class TableRun {
   startJobs(): void {
     const table = this.#table;
     const hasRoom = (kind: TableJob["kind"]) => table.drafts[kind].accepted.length < 2 * FULL_DRAFT;
-    if (this.wishes.find(table.version) !== undefined) return;
+    if (this.requests.find(table.version) !== undefined) return;
     if (hasRoom("merge") && !this.conversions.isStopped) {
       this.#merges.start(table, this.#owner.getSettings(), (partition) => this.conversions.isBusy(partition));
     } else this.#merges.releaseReserved();
@@ -151,7 +151,7 @@ export class TableRun {
       this.lastError = ended.result.lastError ?? this.lastError;
       this.#merges.noteDeadRows(ended);
     }
-    return this.wishes.note(ended, this.#table.version);
+    return this.requests.note(ended, this.#table.version);
   }
 
   #accept(ended: EndedJob): boolean {

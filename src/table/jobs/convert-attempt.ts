@@ -41,7 +41,7 @@ export class ConvertAttempt {
   readonly #files: JobFiles;
   readonly #startMs: number;
   #inputBytes = 0;
-  #wish: { readonly wantedSchema: TableSchema; readonly wantedBy: number } | undefined;
+  #request: { readonly wantedSchema: TableSchema; readonly wantedBy: number } | undefined;
 
   /** With `ends`, only those partitions are read, and only so far. */
   constructor(job: ConvertJob, context: JobContext, topic: TopicView, findSchema: FindSchema, ends?: ReadonlyMap<number, number>) {
@@ -158,8 +158,8 @@ export class ConvertAttempt {
       const { schema } = this.#job.table;
       const error = findEvolutionError(schema, wantedSchema);
       expectThat(error === undefined, `a schema that does not evolve from the table's: ${error}`);
-      this.#wish = { wantedSchema: wantedSchema as TableSchema, wantedBy: reader.partition };
-      expectThat(!Bun.deepEquals(this.#wish.wantedSchema.fields, schema.fields), "the schema that it had");
+      this.#request = { wantedSchema: wantedSchema as TableSchema, wantedBy: reader.partition };
+      expectThat(!Bun.deepEquals(this.#request.wantedSchema.fields, schema.fields), "the schema that it had");
     }
     if (damage !== undefined) reader.endAtDamage(to, damage);
     this.recordCount += recordCount;
@@ -208,11 +208,11 @@ export class ConvertAttempt {
   #conclude(converted: Converted): JobResult {
     const readers = this.#readers;
     const failures = readers.flatMap(({ failure }) => failure ?? []);
-    const isUseful = this.#wish !== undefined || readers.some(({ hasAdvanced }) => hasAdvanced);
+    const isUseful = this.#request !== undefined || readers.some(({ hasAdvanced }) => hasAdvanced);
     const failure = failures.find(({ retryable }) => !retryable) ?? (isUseful ? undefined : failures[0]);
     if (failure !== undefined) throw failure;
     const partitions = readers.flatMap(({ progress }) => progress ?? []);
     const gaps = readers.flatMap(({ gaps }) => gaps);
-    return { ...converted, partitions, gaps, ...this.#wish };
+    return { ...converted, partitions, gaps, ...this.#request };
   }
 }

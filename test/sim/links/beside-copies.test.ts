@@ -6,7 +6,7 @@ import { deleteRecords, deleteTopic } from "../../../src/client/admin/topic-chan
 import { ShareConsumer } from "../../../src/client/share-consumer.ts";
 import { AcknowledgeType } from "../../../src/client/share-session.ts";
 import { ConfigResourceType } from "../../../src/protocol/config-resource.ts";
-import type { LinkWish } from "../../../src/protocol/links/link-call.ts";
+import type { LinkDefinition } from "../../../src/protocol/links/link-call.ts";
 import { blockCodecs } from "../../unit/protocol/block-codecs.ts";
 import { SCRIPTED_SIZES } from "../scripted-world.ts";
 import { type Region, TwoRegions } from "./two-regions.ts";
@@ -14,7 +14,7 @@ import { type Region, TwoRegions } from "./two-regions.ts";
 const PROMOTE = { verb: "promote", name: "east", topics: ["*"], isDryRun: false, isForced: true } as const;
 const FAIL_OVER = { verb: "failover", name: "east", topics: ["*"], acceptsLoss: true } as const;
 
-function start(wish: LinkWish = {}, undeleteMs = 600_000): TwoRegions {
+function start(wish: LinkDefinition = {}, undeleteMs = 600_000): TwoRegions {
   const settings = [`deleted.topic.retention.ms=${undeleteMs}`, "share.coordinator.state.topic.num.partitions=1"];
   const regions = new TwoRegions({ sizes: { ...SCRIPTED_SIZES, uploadIntervalMs: 10_000, settings } });
   const { east, west } = regions;

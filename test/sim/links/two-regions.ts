@@ -1,7 +1,7 @@
 /** Two clusters with a bucket each, in one network and under one clock. Nothing breaks unless the test says so. */
 import { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { type AnswerTo, askLinks } from "../../../src/client/links/ask-links.ts";
-import type { LinkQuestion, LinkWish } from "../../../src/protocol/links/link-call.ts";
+import type { LinkDefinition, LinkQuestion } from "../../../src/protocol/links/link-call.ts";
 import type { LinkStatus } from "../../../src/protocol/links/link-reports.ts";
 import { ScriptedCluster, type ScriptedOptions } from "../scripted-cluster.ts";
 import { makeSurroundings, NEVER_MS, SCRIPTED_SEED, SCRIPTED_SIZES, type Surroundings } from "../scripted-world.ts";
@@ -78,7 +78,7 @@ export class Region extends ScriptedCluster {
   }
 
   /** The link has the name of its source. */
-  linkFrom(source: Region, wish: LinkWish = {}): void {
+  linkFrom(source: Region, wish: LinkDefinition = {}): void {
     this.command({ verb: "create", name: source.name, wish: { from: source.address, ...wish }, isDryRun: false });
   }
 

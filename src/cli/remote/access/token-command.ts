@@ -23,7 +23,7 @@ import type { BrokerSession } from "../broker-session.ts";
 const DEFAULT_PERIOD = -1n;
 const AT_ONCE = -1n;
 
-export interface TokenWish {
+export interface TokenRequest {
   readonly ownerPrincipal: readonly string[];
   readonly renewerPrincipal: readonly string[];
   readonly maxLifeTimePeriod?: number;
@@ -31,7 +31,7 @@ export interface TokenWish {
 
 export async function createToken(
   session: BrokerSession,
-  { ownerPrincipal, renewerPrincipal, maxLifeTimePeriod }: TokenWish,
+  { ownerPrincipal, renewerPrincipal, maxLifeTimePeriod }: TokenRequest,
 ): Promise<number> {
   if (ownerPrincipal.length > 1) throw usage("a token has one owner", "name --owner-principal once");
   const [owner] = ownerPrincipal.map(parsePrincipal);

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
 import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../verb-options.ts";
-import type { TokenWish } from "./token-command.ts";
+import type { TokenRequest } from "./token-command.ts";
 
 const TOKEN_EXAMPLES = `
 Examples:
@@ -27,12 +27,12 @@ export function addTokenVerbs(program: Command, finish: Finish): void {
       "its maximum lifetime, including renewals (default: that of the broker)",
       parsePeriod("--max-life-time-period"),
     )
-    .action((flags: BrokerFlags & TokenWish) =>
+    .action((flags: BrokerFlags & TokenRequest) =>
       run(flags, async (session) => (await import("./token-command.ts")).createToken(session, flags)),
     );
   withBrokerOptions(token.command("list").description("list tokens that you own, have requested, can renew, or may describe"))
     .option("--owner-principal <principal>", "only those of this user; can be repeated", collect, [])
-    .action((flags: BrokerFlags & TokenWish) =>
+    .action((flags: BrokerFlags & TokenRequest) =>
       run(flags, async (session) => (await import("./token-command.ts")).listTokens(session, flags.ownerPrincipal)),
     );
   withBrokerOptions(token.command("renew <id>").description("set a new expiry time for a token"))

@@ -13,13 +13,13 @@ import type { BrokerSession } from "../broker-session.ts";
 import { reportDeletions } from "../outcomes.ts";
 import { readNewPassword } from "./password-input.ts";
 
-export interface PasswordWish {
+export interface PasswordRequest {
   readonly passwordFile?: string;
   readonly generate: boolean;
   readonly mechanism: readonly string[];
   readonly iterations?: number;
 }
-export interface Creation extends PasswordWish {
+export interface Creation extends PasswordRequest {
   readonly ifNotExists: boolean;
 }
 export interface Removal {
@@ -47,28 +47,34 @@ export async function listUsers({ client, output, print }: BrokerSession): Promi
   return 0;
 }
 
-export async function createUser(session: BrokerSession, given: string, wish: Creation): Promise<number> {
+export async function createUser(session: BrokerSession, given: string, request: Creation): Promise<number> {
   const { client, output, print, warn } = session;
   const name = parseName(given);
-  const credentials = chooseCredentials(wish, []);
+  const credentials = chooseCredentials(request, []);
   const word = toShellWord(name);
   if ((await readUsers(client, name)).length > 0) {
     const message = `user ${escapeControls(name)} exists already`;
     const remedy = `\`weir user set-password ${word}\` changes its password`;
-    if (!wish.ifNotExists) throw new Trouble({ code: "user-already-exists", message, remedy, retryable: false });
+    if (!request.ifNotExists) throw new Trouble({ code: "user-already-exists", message, remedy, retryable: false });
     await print(output === "json" ? renderJson({ user: name, created: false }) : `${message}\n`);
     return 0;
   }
-  await store(session, { name, credentials }, wish, { created: true }, "created user");
+  await store(session, { name, credentials }, request, { created: true }, "created user");
   const acls = await tryReadAcls(client, `User:${name}`);
   if (acls !== undefined && acls.length > 0) warn(`the new user has ACLs already; \`weir acl roles --user ${word}\` shows them`);
   else if (acls !== undefined && output === "table") writeLine(2, `next: weir acl grant ROLE --user ${word} --topic TOPIC`);
   return 0;
 }
 
-export async function changePassword(session: BrokerSession, given: string, wish: PasswordWish): Promise<number> {
+export async function changePassword(session: BrokerSession, given: string, request: PasswordRequest): Promise<number> {
   const user = await readUser(session.client, parseName(given));
-  await store(session, { name: user.name, credentials: chooseCredentials(wish, user.credentials) }, wish, {}, "set the password of user");
+  await store(
+    session,
+    { name: user.name, credentials: chooseCredentials(request, user.credentials) },
+    request,
+    {},
+    "set the password of user",
+  );
   return 0;
 }
 
@@ -96,18 +102,24 @@ export async function deleteUsers(session: BrokerSession, given: readonly string
   return reportDeletions(session, "user", deleted, failures);
 }
 
-async function store({ client, output, print, warn }: BrokerSession, user: ScramUser, wish: PasswordWish, fields: object, done: string) {
-  const password = wish.generate ? randomText(client.options.random) : await readNewPassword(wish.passwordFile);
+async function store(
+  { client, output, print, warn }: BrokerSession,
+  user: ScramUser,
+  request: PasswordRequest,
+  fields: object,
+  done: string,
+) {
+  const password = request.generate ? randomText(client.options.random) : await readNewPassword(request.passwordFile);
   if (password !== password.trim()) warn("the password begins or ends with a space, which is part of it");
   await setPassword(client, new PasswordHasher(), user, password);
   const { name, credentials } = user;
-  const shown = wish.generate ? password : undefined;
+  const shown = request.generate ? password : undefined;
   const text = `${done} ${escapeControls(name)}\n${shown === undefined ? "" : `password: ${shown}\n`}`;
   await print(output === "json" ? renderJson({ user: name, ...fields, credentials, password: shown }) : text);
 }
 
 /** A mechanism that is left out would go on accepting the old password, so those of `present` are always among them. */
-function chooseCredentials({ mechanism, iterations }: PasswordWish, present: ScramUser["credentials"]): ScramUser["credentials"] {
+function chooseCredentials({ mechanism, iterations }: PasswordRequest, present: ScramUser["credentials"]): ScramUser["credentials"] {
   if (iterations !== undefined && (iterations < MIN_ITERATIONS || iterations > MAX_ITERATIONS))
     throw invalidValue("--iterations", String(iterations), `use ${MIN_ITERATIONS} to ${MAX_ITERATIONS}`);
   const before = new Map(present.map((each) => [each.mechanism, each.iterations]));

@@ -3,7 +3,7 @@ import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { collect, type Finish, makeRunner, parseCount, withBrokerOptions } from "../verb-options.ts";
-import type { Creation, PasswordWish, Removal } from "./user-command.ts";
+import type { Creation, PasswordRequest, Removal } from "./user-command.ts";
 
 const USER_EXAMPLES = `
 Examples:
@@ -57,7 +57,8 @@ export function addUserVerbs(program: Command, finish: Finish): void {
       run(flags, async (session) => (await load()).createUser(session, name, flags)),
     );
   withPasswordOptions(user.command("set-password <name>").description("change a password; open connections stay")).action(
-    (name: string, flags: BrokerFlags & PasswordWish) => run(flags, async (session) => (await load()).changePassword(session, name, flags)),
+    (name: string, flags: BrokerFlags & PasswordRequest) =>
+      run(flags, async (session) => (await load()).changePassword(session, name, flags)),
   );
   withBrokerOptions(user.command("delete <names...>").description("delete users, and end their connections and tokens; ACLs stay"))
     .option("--if-exists", "do not fail if a user does not exist", false)

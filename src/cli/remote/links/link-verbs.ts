@@ -1,7 +1,7 @@
 /** `weir link`: its options and help. What the verbs do is loaded when one is run. */
 import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
-import type { LinkWish } from "../../../protocol/links/link-call.ts";
+import type { LinkDefinition } from "../../../protocol/links/link-call.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../verb-options.ts";
 
@@ -67,12 +67,12 @@ Examples:
 
 Stop the clients first. An interrupted command can be repeated, and writes no record twice.`;
 
-interface WishFlags extends BrokerFlags {
+interface DefinitionFlags extends BrokerFlags {
   readonly from?: string;
   readonly topic: readonly string[];
   readonly exclude: readonly string[];
   readonly forward?: boolean;
-  readonly acls?: NonNullable<LinkWish["acls"]>;
+  readonly acls?: NonNullable<LinkDefinition["acls"]>;
   readonly dryRun: boolean;
 }
 
@@ -93,7 +93,7 @@ const readLoss = ({ acceptDataLoss }: LossFlags) => (acceptDataLoss ? ({ accepts
 
 type Runner = ReturnType<typeof makeRunner>;
 
-function readWish({ from, topic, exclude, forward, acls }: WishFlags): LinkWish {
+function readDefinition({ from, topic, exclude, forward, acls }: DefinitionFlags): LinkDefinition {
   return {
     ...(from !== undefined && { from }),
     ...(topic.length > 0 && { topics: topic }),
@@ -116,7 +116,7 @@ function readChoice({ topic, all }: ChoiceFlags): readonly string[] {
   return all ? ["*"] : topic;
 }
 
-function addWishVerb(command: Command, verb: "create" | "update", run: Runner): void {
+function addDefiningVerb(command: Command, verb: "create" | "update", run: Runner): void {
   const orDefault = (text: string): string => (verb === "create" ? ` (default: ${text})` : "");
   withBrokerOptions(command)
     .option("--from <host:port,...>", `brokers of a source that needs no login${orDefault("NAME.properties in link.dir")}`)
@@ -126,8 +126,8 @@ function addWishVerb(command: Command, verb: "create" | "update", run: Runner): 
     .option("--no-forward", `refuse writes to linked topics${verb === "create" ? " (default)" : ""}`)
     .addOption(new Option("--acls <mode>", `how ACLs and quotas are copied${orDefault("once")}`).choices(["once", "follow", "none"]))
     .option("--dry-run", "show what would move and what would not, without a change", false)
-    .action((name: string, flags: WishFlags) => {
-      const wish = readWish(flags);
+    .action((name: string, flags: DefinitionFlags) => {
+      const wish = readDefinition(flags);
       if (verb === "update" && Object.keys(wish).length === 0 && !flags.dryRun)
         throw usage("nothing to change", "use --from, --topic, --exclude, --forward, --no-forward or --acls");
       return run(flags, async (session) =>
@@ -218,12 +218,12 @@ export function addLinkVerbs(program: Command, finish: Finish): void {
     .command("link")
     .description("copy topics from another cluster with their offsets, and switch to the copies")
     .addHelpText("after", LINK_EXAMPLES);
-  addWishVerb(
+  addDefiningVerb(
     link.command("create <name>").description("begin to copy from a source").addHelpText("after", CREATE_EXAMPLES),
     "create",
     run,
   );
-  addWishVerb(link.command("update <name>").description("change a link").addHelpText("after", UPDATE_EXAMPLES), "update", run);
+  addDefiningVerb(link.command("update <name>").description("change a link").addHelpText("after", UPDATE_EXAMPLES), "update", run);
   addStatusVerb(link, run);
   addVerifyVerb(link, run);
   addSwitchVerbs(link, run);

@@ -9,7 +9,7 @@ import { LOG_EVERY_MS, makeProgress } from "../../progress.ts";
 import { readPropertiesFile } from "../../properties-file.ts";
 import { type BrokerSession, makeClient, readSettingsOf } from "../broker-session.ts";
 
-export interface SourceWish {
+export interface SourceRequest {
   readonly name: string;
   /** A client's properties for the source. */
   readonly fromConfig: string | undefined;
@@ -19,10 +19,10 @@ const OPTION = "--from-config";
 
 export async function withSides<Value>(
   { client }: BrokerSession,
-  wish: SourceWish,
+  request: SourceRequest,
   body: (sides: LinkSides) => Promise<Value>,
 ): Promise<Value> {
-  const { name, fromConfig } = wish;
+  const { name, fromConfig } = request;
   const readStatus = async (): Promise<LinkStatus> => {
     const [status] = (await client.retrying(() => askLinks(client, { verb: "status", name }))).links;
     if (status === undefined) throw refusal("link-unknown", `there is no link ${name}`, "`weir link status` shows the links");

@@ -3,10 +3,10 @@ import { type Return, returnGroup, returnTopics } from "../../../client/links/re
 import { renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { counted, renderFindings, renderLinkJson, renderNext } from "./link-words.ts";
-import { type SourceWish, showProgress, withSides } from "./open-sides.ts";
+import { type SourceRequest, showProgress, withSides } from "./open-sides.ts";
 
 /** `topics` are patterns. */
-export type ReturnArguments = SourceWish & ({ readonly group: string } | { readonly topics: readonly string[] });
+export type ReturnArguments = SourceRequest & ({ readonly group: string } | { readonly topics: readonly string[] });
 
 export async function returnToSource(session: BrokerSession, args: ReturnArguments): Promise<number> {
   const result = await withSides(session, args, (sides) => {

@@ -7,9 +7,9 @@ import { renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { parseTime } from "../records/places.ts";
 import { counted, describeSubject, renderFindings, renderLinkJson, renderNext, renderShare } from "./link-words.ts";
-import { type SourceWish, showProgress, withSides } from "./open-sides.ts";
+import { type SourceRequest, showProgress, withSides } from "./open-sides.ts";
 
-export interface VerifyArguments extends SourceWish {
+export interface VerifyArguments extends SourceRequest {
   readonly topics: readonly string[];
   readonly since: string | undefined;
 }

@@ -59,12 +59,12 @@ export async function registerSchema(session: BrokerSession, subject: string, fi
   return 0;
 }
 
-export interface DeleteWish {
+export interface DeleteRequest {
   readonly permanent: boolean;
   readonly acceptDataLoss: boolean;
 }
 
-export async function deleteSchema(session: BrokerSession, name: string, { permanent, acceptDataLoss }: DeleteWish): Promise<number> {
+export async function deleteSchema(session: BrokerSession, name: string, { permanent, acceptDataLoss }: DeleteRequest): Promise<number> {
   if (acceptDataLoss && !permanent) throw usage("--accept-data-loss is for a permanent deletion", "add --permanent, or leave it out");
   const { output, print } = session;
   const registry = openRegistry(session);

@@ -8,7 +8,7 @@ import { onStopSignal } from "../../stop-signals.ts";
 import { type BrokerSession, readSettingsOf } from "../broker-session.ts";
 import { openRegistry } from "./open-registry.ts";
 
-export interface ImportWish {
+export interface ImportRequest {
   readonly from: string;
   readonly fromConfig?: string;
   readonly dryRun: boolean;
@@ -44,12 +44,12 @@ function renderReport({ output }: BrokerSession, { source, plan }: PreparedImpor
   );
 }
 
-export async function importRegistry(session: BrokerSession, wish: ImportWish): Promise<number> {
+export async function importRegistry(session: BrokerSession, request: ImportRequest): Promise<number> {
   const { clock } = session.client.options;
   // The login of --command-config is the target's, and the source must never receive it.
-  const from = readSettingsOf({ commandConfig: wish.fromConfig, commandProperty: [] }, "--from-config", {
+  const from = readSettingsOf({ commandConfig: request.fromConfig, commandProperty: [] }, "--from-config", {
     option: "--from",
-    url: wish.from,
+    url: request.from,
     acceptsFileUrl: true,
     ownsFile: true,
   });
@@ -57,14 +57,14 @@ export async function importRegistry(session: BrokerSession, wish: ImportWish): 
   if (source.name === target.name) throw usage("--from and --schema-registry name the same registry", "leave --schema-registry out");
   const show = makeProgress(clock, PROGRESS_EVERY_MS);
   const progress: Progress = (step, done, total) => show(`weir: ${step}: ${done} of ${total}`);
-  const options = { source, target, staysInImport: wish.keepImportMode, progress };
+  const options = { source, target, staysInImport: request.keepImportMode, progress };
   const prepared = await prepareImport(options);
   const { conflicts, warnings } = prepared.plan;
   for (const warning of warnings) session.warn(escapeControls(warning));
   if (prepared.source.versions.length === 0)
     session.warn(`${source.name} shows no subjects. Check the URL, and the permissions of its user`);
-  const isRefused = conflicts.length > 0 && !wish.skipConflicts;
-  if (!wish.dryRun && !isRefused) {
+  const isRefused = conflicts.length > 0 && !request.skipConflicts;
+  if (!request.dryRun && !isRefused) {
     let isStopped = false;
     onStopSignal(clock, () => {
       if (isStopped) process.exit(1);
@@ -72,7 +72,7 @@ export async function importRegistry(session: BrokerSession, wish: ImportWish): 
     });
     await runImport(options, prepared, () => isStopped);
   }
-  await session.print(renderReport(session, prepared, wish.dryRun ? "dry run" : isRefused ? "refused" : "verified"));
+  await session.print(renderReport(session, prepared, request.dryRun ? "dry run" : isRefused ? "refused" : "verified"));
   if (!isRefused) return 0;
   throw new Trouble({
     code: "import-conflict",

@@ -2,11 +2,11 @@
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
 import { type Finish, makeRunner, withBrokerOptions } from "../verb-options.ts";
-import type { DeleteWish } from "./change-commands.ts";
-import type { ImportWish } from "./import-command.ts";
+import type { DeleteRequest } from "./change-commands.ts";
+import type { ImportRequest } from "./import-command.ts";
 import { type FileFlags, toSchemaFile, withFileOptions, withRegistryOption } from "./schema-options.ts";
-import type { ConfigWish, ModeWish } from "./setting-commands.ts";
-import type { ShowWish } from "./show-commands.ts";
+import type { ConfigRequest, ModeRequest } from "./setting-commands.ts";
+import type { ShowRequest } from "./show-commands.ts";
 
 const SCHEMA_EXAMPLES = `
 Examples:
@@ -41,7 +41,7 @@ function addShowVerbs(schema: Command, finish: Finish): void {
     .option("--id <id>", "the number or the GUID of a schema; a subject then only chooses the context")
     .option("--deleted", "also if the version is soft-deleted", false)
     .option("--schema-only", "print only the schema, as for a file", false)
-    .action((name: string | undefined, flags: BrokerFlags & ShowWish) =>
+    .action((name: string | undefined, flags: BrokerFlags & ShowRequest) =>
       run(flags, async (session) => (await import("./show-commands.ts")).showSchema(session, name, flags), "needed"),
     );
   withFileOptions(
@@ -71,7 +71,7 @@ function addChangeVerbs(schema: Command, finish: Finish): void {
   withOptions(schema.command("delete <subject>").description("soft-delete a subject, or SUBJECT:VERSION; records can still be decoded"))
     .option("--permanent", "also remove the schemas, so that records with their ids may become unreadable", false)
     .option("--accept-data-loss", "accept that; without this, --permanent only shows what is lost", false)
-    .action((name: string, flags: BrokerFlags & DeleteWish) =>
+    .action((name: string, flags: BrokerFlags & DeleteRequest) =>
       run(flags, async (session) => (await import("./change-commands.ts")).deleteSchema(session, name, flags), "needed"),
     );
   withOptions(schema.command("config [subject]").description("show or change the settings of a subject (default: of the whole registry)"))
@@ -80,14 +80,14 @@ function addChangeVerbs(schema: Command, finish: Finish): void {
     .option("--normalize <true|false>", "normalize every schema that is registered or looked up")
     .option("--alias <subject>", "make it another name of that subject")
     .option("--reset", "remove its own settings", false)
-    .action((subject: string | undefined, flags: BrokerFlags & ConfigWish) =>
+    .action((subject: string | undefined, flags: BrokerFlags & ConfigRequest) =>
       run(flags, async (session) => (await import("./setting-commands.ts")).configure(session, subject, flags), "needed"),
     );
   withOptions(schema.command("mode [subject]").description("show or change the mode of a subject (default: of the whole registry)"))
     .option("--set <mode>", "READWRITE, READONLY, READONLY_OVERRIDE or IMPORT")
     .option("--force", "set IMPORT although there are schemas", false)
     .option("--reset", "remove its own mode", false)
-    .action((subject: string | undefined, flags: BrokerFlags & ModeWish) =>
+    .action((subject: string | undefined, flags: BrokerFlags & ModeRequest) =>
       run(flags, async (session) => (await import("./setting-commands.ts")).changeMode(session, subject, flags), "needed"),
     );
 }
@@ -109,7 +109,7 @@ export function addSchemaVerbs(program: Command, finish: Finish): void {
     .option("--dry-run", "only show the changes and the conflicts", false)
     .option("--skip-conflicts", "leave out versions that conflict with the target's, instead of changing nothing", false)
     .option("--keep-import-mode", "let the target assign no ids afterwards, because the source still does", false)
-    .action((flags: BrokerFlags & ImportWish) =>
+    .action((flags: BrokerFlags & ImportRequest) =>
       run(flags, async (session) => (await import("./import-command.ts")).importRegistry(session, flags), "by-option"),
     );
   withBrokerOptions(

@@ -10,7 +10,7 @@ import { renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { openRegistry } from "./open-registry.ts";
 
-export interface ConfigWish {
+export interface ConfigRequest {
   readonly compatibility?: string;
   readonly policy?: string;
   readonly normalize?: string;
@@ -18,7 +18,7 @@ export interface ConfigWish {
   readonly reset: boolean;
 }
 
-export interface ModeWish {
+export interface ModeRequest {
   readonly set?: string;
   readonly force: boolean;
   readonly reset: boolean;
@@ -43,10 +43,10 @@ async function printSettings({ output, print }: BrokerSession, inForce: object, 
   return 0;
 }
 
-export async function configure(session: BrokerSession, subject: string | undefined, wish: ConfigWish): Promise<number> {
+export async function configure(session: BrokerSession, subject: string | undefined, request: ConfigRequest): Promise<number> {
   const scope = toScope(subject);
   const registry = openRegistry(session);
-  const { compatibility, policy, normalize, alias, reset } = wish;
+  const { compatibility, policy, normalize, alias, reset } = request;
   const changes = {
     compatibilityLevel: compatibility === undefined ? undefined : choose("--compatibility", compatibility, LEVELS),
     compatibilityPolicy: policy === undefined ? undefined : choose("--policy", policy, POLICIES),
@@ -61,7 +61,7 @@ export async function configure(session: BrokerSession, subject: string | undefi
   return printSettings(session, (await registry.readConfig(scope, true)) ?? (await registry.readConfig("")) ?? {}, own ?? {});
 }
 
-export async function changeMode(session: BrokerSession, subject: string | undefined, { set, force, reset }: ModeWish): Promise<number> {
+export async function changeMode(session: BrokerSession, subject: string | undefined, { set, force, reset }: ModeRequest): Promise<number> {
   const scope = toScope(subject);
   const registry = openRegistry(session);
   if (reset && set !== undefined) throw usage("--reset cannot be combined with --set", "use one of them");

@@ -52,13 +52,13 @@ function printRows(session: BrokerSession, rows: readonly Record<string, Cell>[]
   return session.print(session.output === "json" ? renderJson(rows) : renderTable(columns, cells));
 }
 
-export interface ShowWish {
+export interface ShowRequest {
   readonly id?: string;
   readonly deleted: boolean;
   readonly schemaOnly: boolean;
 }
 
-async function readShown(registry: RegistryClient, name: string | undefined, { id, deleted }: ShowWish) {
+async function readShown(registry: RegistryClient, name: string | undefined, { id, deleted }: ShowRequest) {
   if (id === undefined) {
     if (name === undefined) throw usage("no schema is named", "name a subject, or use --id");
     const { subject, version = "latest" } = parseVersionName("<subject>", name);
@@ -70,15 +70,15 @@ async function readShown(registry: RegistryClient, name: string | undefined, { i
   return { ...schema, id: Number(id), usedBy: await unlessRefused(registry.listUses(Number(id), name), 403, 404) };
 }
 
-export async function showSchema(session: BrokerSession, name: string | undefined, wish: ShowWish): Promise<number> {
+export async function showSchema(session: BrokerSession, name: string | undefined, request: ShowRequest): Promise<number> {
   const shown: Schema & Partial<SubjectVersion> & { readonly usedBy?: readonly Omit<Reference, "name">[] | undefined } = await readShown(
     openRegistry(session),
     name,
-    wish,
+    request,
   );
   const { subject, version, id, guid, schemaType: type, references, metadata, ruleSet, usedBy, schema } = shown;
   const text = `${prettySchema(shown)}\n`;
-  if (wish.schemaOnly) await session.print(process.stdout.isTTY ? text : Buffer.from(text));
+  if (request.schemaOnly) await session.print(process.stdout.isTTY ? text : Buffer.from(text));
   else if (session.output === "json")
     await session.print(renderJson({ subject, version, id, guid, type, references, metadata, ruleSet, usedBy, schema }));
   else {

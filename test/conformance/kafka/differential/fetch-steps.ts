@@ -15,7 +15,7 @@ interface PartitionRead {
   readonly maxBytes: number;
 }
 
-interface FetchWish {
+interface FetchPlan {
   readonly version: number;
   readonly reads: readonly PartitionRead[];
   readonly forgotten: readonly PartitionRead[];
@@ -82,16 +82,16 @@ function byTopic(reads: readonly PartitionRead[]): Map<string, PartitionRead[]> 
   return topics;
 }
 
-function buildFetch(wish: FetchWish, bindings: Bindings): fetch.FetchRequest {
-  const name = (topic: string) => (wish.version >= 13 ? { topicId: bindings.topicId(topic) } : { topic });
+function buildFetch(plan: FetchPlan, bindings: Bindings): fetch.FetchRequest {
+  const name = (topic: string) => (plan.version >= 13 ? { topicId: bindings.topicId(topic) } : { topic });
   return fetch.newFetchRequest({
-    maxWaitMs: wish.maxWaitMs,
-    minBytes: wish.minBytes,
-    maxBytes: wish.maxBytes,
-    isolationLevel: wish.isolationLevel,
-    sessionId: wish.session === undefined ? 0 : bindings.number(wish.session, 123_456),
-    sessionEpoch: wish.sessionEpoch,
-    topics: [...byTopic(wish.reads)].map(([topic, reads]) =>
+    maxWaitMs: plan.maxWaitMs,
+    minBytes: plan.minBytes,
+    maxBytes: plan.maxBytes,
+    isolationLevel: plan.isolationLevel,
+    sessionId: plan.session === undefined ? 0 : bindings.number(plan.session, 123_456),
+    sessionEpoch: plan.sessionEpoch,
+    topics: [...byTopic(plan.reads)].map(([topic, reads]) =>
       fetch.newFetchTopic({
         ...name(topic),
         partitions: reads.map((read) =>
@@ -105,16 +105,16 @@ function buildFetch(wish: FetchWish, bindings: Bindings): fetch.FetchRequest {
         ),
       }),
     ),
-    forgottenTopicsData: [...byTopic(wish.forgotten)].map(([topic, reads]) =>
+    forgottenTopicsData: [...byTopic(plan.forgotten)].map(([topic, reads]) =>
       fetch.newForgottenTopic({ ...name(topic), partitions: reads.map((read) => read.partition) }),
     ),
   });
 }
 
-function fetchStep(wish: FetchWish): Step {
-  return newStep(fetch, fetch.fetchApi, wish.version, (bindings) => buildFetch(wish, bindings), {
+function fetchStep(plan: FetchPlan): Step {
+  return newStep(fetch, fetch.fetchApi, plan.version, (bindings) => buildFetch(plan, bindings), {
     bind: (answer, bindings) => {
-      if (wish.session !== undefined && answer.errorCode === 0) bindings.set(wish.session, answer.sessionId);
+      if (plan.session !== undefined && answer.errorCode === 0) bindings.set(plan.session, answer.sessionId);
     },
   });
 }

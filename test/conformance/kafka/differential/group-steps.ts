@@ -57,7 +57,7 @@ export function speak(
   return { memberId: id, generationId, groupInstanceId: speaker.instance };
 }
 
-interface JoinWish {
+interface JoinPlan {
   readonly version: number;
   readonly group: GroupModel;
   /** Binding of the member's id; its stand-in is the empty id. */
@@ -70,26 +70,26 @@ interface JoinWish {
   readonly isStranger: boolean;
 }
 
-function joinStep(wish: JoinWish, options: { readonly hold?: string; readonly settleState?: string } = {}): Step {
-  const { group } = wish;
+function joinStep(plan: JoinPlan, options: { readonly hold?: string; readonly settleState?: string } = {}): Step {
+  const { group } = plan;
   return newStep(
     joinGroup,
     joinGroup.joinGroupApi,
-    wish.version,
+    plan.version,
     (bindings) =>
       joinGroup.newJoinGroupRequest({
         groupId: group.name,
-        sessionTimeoutMs: wish.sessionTimeoutMs,
+        sessionTimeoutMs: plan.sessionTimeoutMs,
         rebalanceTimeoutMs: 60_000,
-        memberId: wish.isStranger ? strangerId : bindings.string(wish.member, ""),
-        groupInstanceId: wish.version >= 5 ? wish.instance : null,
-        protocolType: wish.protocolType,
-        protocols: wish.protocols.map((name) => joinGroup.newJoinGroupRequestProtocol({ name, metadata: Buffer.from(wish.metadata) })),
+        memberId: plan.isStranger ? strangerId : bindings.string(plan.member, ""),
+        groupInstanceId: plan.version >= 5 ? plan.instance : null,
+        protocolType: plan.protocolType,
+        protocols: plan.protocols.map((name) => joinGroup.newJoinGroupRequestProtocol({ name, metadata: Buffer.from(plan.metadata) })),
         reason: "a test joins",
       }),
     {
       bind: (answer, bindings) => {
-        if (answer.memberId !== "" && !wish.isStranger) bindings.set(wish.member, answer.memberId);
+        if (answer.memberId !== "" && !plan.isStranger) bindings.set(plan.member, answer.memberId);
         if (answer.errorCode === 0) bindings.set(generationOf(group.name), answer.generationId);
       },
       ...(options.hold === undefined ? {} : { hold: options.hold }),
@@ -112,7 +112,7 @@ export function joinSteps(model: Model, choice: Choice): Step[] {
     group.protocolType = choice.mostly("consumer", ["connect", "custom"], 0.8);
   }
   group.isSynced = false;
-  const wish: JoinWish = {
+  const plan: JoinPlan = {
     version,
     group,
     member: group.member ?? "",
@@ -131,11 +131,11 @@ export function joinSteps(model: Model, choice: Choice): Step[] {
     isStranger: false,
   };
   // A dynamic member of version 4 and above is told its id first and joins with it; a static one joins at once.
-  return isNew && version >= 4 && group.instance === null ? [joinStep(wish), joinStep(wish)] : [joinStep(wish)];
+  return isNew && version >= 4 && group.instance === null ? [joinStep(plan), joinStep(plan)] : [joinStep(plan)];
 }
 
 function badJoinSteps(model: Model, choice: Choice, group: GroupModel): Step[] {
-  const base: JoinWish = {
+  const base: JoinPlan = {
     version: model.version(11, choice),
     group,
     member: model.reference("member"),
@@ -148,7 +148,7 @@ function badJoinSteps(model: Model, choice: Choice, group: GroupModel): Step[] {
   };
   const nameless: GroupModel = { ...group, name: "" };
   // In an empty group a wrong protocol would make a member; strangers and bounds never do.
-  const wishes: JoinWish[] = [
+  const plans: JoinPlan[] = [
     { ...base, sessionTimeoutMs: 5999 },
     { ...base, sessionTimeoutMs: 0 },
     { ...base, sessionTimeoutMs: 2_000_000_000 },
@@ -159,14 +159,14 @@ function badJoinSteps(model: Model, choice: Choice, group: GroupModel): Step[] {
     { ...base, version: model.version(11, choice, 5), isStranger: true, instance: "bad instance" },
   ];
   if (group.member !== undefined) {
-    wishes.push(
+    plans.push(
       { ...base, protocolType: "other" },
       { ...base, protocols: ["no-common-protocol"] },
       { ...base, protocols: [] },
       { ...base, protocolType: "" },
     );
   }
-  return [joinStep(choice.pick(wishes))];
+  return [joinStep(choice.pick(plans))];
 }
 
 export function syncSteps(model: Model, choice: Choice): Step[] {
@@ -253,7 +253,7 @@ export function pairSteps(model: Model, choice: Choice): Step[] {
   const name = model.next("pair");
   const first: GroupModel = { name, member: model.reference("member"), instance: null, protocolType: "consumer", isSynced: false };
   const second: GroupModel = { ...first, member: model.reference("member") };
-  const wish = (group: GroupModel): JoinWish => ({
+  const plan = (group: GroupModel): JoinPlan => ({
     version: model.version(11, choice, 4),
     group,
     member: group.member ?? "",
@@ -283,19 +283,19 @@ export function pairSteps(model: Model, choice: Choice): Step[] {
             ),
       }),
     );
-  const firstWish = wish(first);
-  const secondWish = wish(second);
+  const firstPlan = plan(first);
+  const secondPlan = plan(second);
   const held = model.reference("hold");
   return [
-    joinStep(firstWish),
-    joinStep(firstWish),
+    joinStep(firstPlan),
+    joinStep(firstPlan),
     sync(first, true),
-    joinStep(secondWish),
-    joinStep(secondWish, { hold: held, settleState: "PreparingRebalance" }),
+    joinStep(secondPlan),
+    joinStep(secondPlan, { hold: held, settleState: "PreparingRebalance" }),
     beat(first),
     describeStep(5, [name]),
-    joinStep(firstWish),
-    { ...joinStep(secondWish), collect: held },
+    joinStep(firstPlan),
+    { ...joinStep(secondPlan), collect: held },
     sync(first, true),
     sync(second, false),
     beat(second),

@@ -68,7 +68,7 @@ const configNames = [
   "no.such.setting",
 ];
 
-interface TopicWish {
+interface TopicPlan {
   readonly name: string;
   readonly partitions: number;
   readonly replicationFactor: number;
@@ -89,7 +89,7 @@ function badName(model: Model, choice: Choice): string {
   ]);
 }
 
-function assignmentsOf(choice: Choice): TopicWish["assignments"] {
+function assignmentsOf(choice: Choice): TopicPlan["assignments"] {
   if (choice.chance(0.93)) return [];
   return choice.pick([
     [{ partitionIndex: 0, brokerIds: [1] }],
@@ -108,7 +108,7 @@ function assignmentsOf(choice: Choice): TopicWish["assignments"] {
   ]);
 }
 
-function wish(model: Model, choice: Choice): TopicWish {
+function plan(model: Model, choice: Choice): TopicPlan {
   let name = model.next("t");
   if (choice.chance(0.1)) name = badName(model, choice);
   else if (choice.chance(0.08)) name = model.topicName(choice);
@@ -129,7 +129,7 @@ function wish(model: Model, choice: Choice): TopicWish {
   };
 }
 
-function toCreatable(topic: TopicWish) {
+function toCreatable(topic: TopicPlan) {
   return createTopics.newCreatableTopic({
     name: topic.name,
     numPartitions: topic.partitions,
@@ -139,8 +139,8 @@ function toCreatable(topic: TopicWish) {
   });
 }
 
-function createStep(version: number, wishes: readonly TopicWish[], validateOnly: boolean): Step {
-  const request = () => createTopics.newCreateTopicsRequest({ topics: wishes.map(toCreatable), timeoutMs, validateOnly });
+function createStep(version: number, plans: readonly TopicPlan[], validateOnly: boolean): Step {
+  const request = () => createTopics.newCreateTopicsRequest({ topics: plans.map(toCreatable), timeoutMs, validateOnly });
   return newStep(createTopics, createTopics.createTopicsApi, version, request, {
     bind: (answer, bindings) => {
       if (!validateOnly) for (const topic of answer.topics) if (topic.errorCode === 0) bindings.bindTopic(topic.name, topic.topicId);
@@ -149,21 +149,21 @@ function createStep(version: number, wishes: readonly TopicWish[], validateOnly:
       answer.topics
         .filter((topic) => topic.errorCode === 0 && !validateOnly)
         .map((topic): Settle => {
-          const made = wishes.find((one) => one.name === topic.name);
+          const made = plans.find((one) => one.name === topic.name);
           const partitions = made === undefined ? 1 : made.assignments.length || Math.max(made.partitions, 1);
           return { kind: "topic", name: topic.name, partitions };
         }),
   });
 }
 
-function isSound(topic: TopicWish): boolean {
+function isSound(topic: TopicPlan): boolean {
   const isNamed = /^[\w.-]{1,249}$/.test(topic.name) && topic.name !== "." && topic.name !== ".." && !topic.name.startsWith("__");
   return (
     isNamed && !badConfigs.includes(topic.configs) && topic.partitions !== 0 && topic.partitions !== -2 && topic.replicationFactor >= -1
   );
 }
 
-function remember(model: Model, topic: TopicWish): void {
+function remember(model: Model, topic: TopicPlan): void {
   if (!isSound(topic) || topic.replicationFactor === 0 || model.topicOf(topic.name) !== undefined) return;
   const partitions = topic.assignments.length || Math.max(topic.partitions, 1);
   const configs = Object.fromEntries(Object.entries(topic.configs).filter((entry): entry is [string, string] => entry[1] !== null));
@@ -173,7 +173,7 @@ function remember(model: Model, topic: TopicWish): void {
 /** A topic that a sequence begins with. */
 export function firstTopic(model: Model, choice: Choice): Step[] {
   const configs = choice.chance(0.6) ? {} : choice.pick(goodConfigs);
-  const topic: TopicWish = { name: model.next("t"), partitions: choice.between(1, 3), replicationFactor: 1, assignments: [], configs };
+  const topic: TopicPlan = { name: model.next("t"), partitions: choice.between(1, 3), replicationFactor: 1, assignments: [], configs };
   remember(model, topic);
   return [createStep(7, [topic], false)];
 }
@@ -182,18 +182,18 @@ export function firstTopic(model: Model, choice: Choice): Step[] {
 export function topicAgainSteps(model: Model, choice: Choice): Step[] {
   const gone = model.topics.find(({ name, isDeleted }) => isDeleted && model.topicOf(name) === undefined);
   if (gone === undefined) return firstTopic(model, choice);
-  const topic: TopicWish = { name: gone.name, partitions: choice.between(1, 4), replicationFactor: 1, assignments: [], configs: {} };
+  const topic: TopicPlan = { name: gone.name, partitions: choice.between(1, 4), replicationFactor: 1, assignments: [], configs: {} };
   remember(model, topic);
   return [createStep(7, [topic], false)];
 }
 
 export function createTopicSteps(model: Model, choice: Choice): Step[] {
-  const wishes = [wish(model, choice)];
-  if (choice.chance(0.15)) wishes.push(choice.chance(0.3) ? { ...wish(model, choice), name: wishes[0]?.name ?? "" } : wish(model, choice));
+  const plans = [plan(model, choice)];
+  if (choice.chance(0.15)) plans.push(choice.chance(0.3) ? { ...plan(model, choice), name: plans[0]?.name ?? "" } : plan(model, choice));
   const validateOnly = choice.chance(0.2);
-  const isAmbiguous = new Set(wishes.map((one) => one.name)).size < wishes.length;
-  if (!validateOnly && !isAmbiguous) for (const one of wishes) remember(model, one);
-  return [createStep(model.version(19, choice), wishes, validateOnly)];
+  const isAmbiguous = new Set(plans.map((one) => one.name)).size < plans.length;
+  if (!validateOnly && !isAmbiguous) for (const one of plans) remember(model, one);
+  return [createStep(model.version(19, choice), plans, validateOnly)];
 }
 
 export function deleteTopicSteps(model: Model, choice: Choice): Step[] {

@@ -51,7 +51,7 @@ interface Reading {
 }
 
 /** What a Fetch says of one partition. */
-interface Wish {
+interface Request {
   readonly reading: Reading;
   readonly topicId: string;
   readonly offset: number;
@@ -62,10 +62,10 @@ interface Wish {
 interface Session {
   readonly id: number;
   readonly epoch: number;
-  readonly wishes: readonly Wish[];
+  readonly requests: readonly Request[];
 }
 
-const NO_SESSION: Session = { id: 0, epoch: 0, wishes: [] };
+const NO_SESSION: Session = { id: 0, epoch: 0, requests: [] };
 
 export class ZoneConsumer {
   readonly #place: ClientPlace;
@@ -120,7 +120,7 @@ export class ZoneConsumer {
 
   /** False: nothing could be sent. */
   #fetchAll(): boolean {
-    const byNode = new Map<number, Wish[]>();
+    const byNode = new Map<number, Request[]>();
     for (const reading of this.#readings) {
       const leader = reading.isAsked ? undefined : this.#view.tryGetLeader(reading.log);
       if (leader === undefined) continue;
@@ -142,54 +142,54 @@ export class ZoneConsumer {
     for (const [nodeId, all] of byNode) {
       const connection = this.#busyNodes.has(nodeId) ? undefined : this.#view.tryGetConnection(nodeId);
       if (connection === undefined) continue;
-      const wishes = all.length > 1 && this.#place.process.random.chance(SKIP_PERCENT) ? all.slice(1) : all;
-      this.#fetch(nodeId, connection, wishes).catch((error) => this.#place.process.bug(error));
+      const requests = all.length > 1 && this.#place.process.random.chance(SKIP_PERCENT) ? all.slice(1) : all;
+      this.#fetch(nodeId, connection, requests).catch((error) => this.#place.process.bug(error));
       hasSent = true;
     }
     return hasSent;
   }
 
-  async #fetch(nodeId: number, connection: SimConnection, wishes: readonly Wish[]): Promise<void> {
+  async #fetch(nodeId: number, connection: SimConnection, requests: readonly Request[]): Promise<void> {
     const session = this.#sessions.get(nodeId) ?? NO_SESSION;
     this.#sessions.delete(nodeId);
     this.#busyNodes.add(nodeId);
-    for (const { reading } of wishes) reading.isAsked = true;
-    const answer = await connection.request(fetchApi, this.#version, this.#makeRequest(session, wishes)).catch(skipLoss);
+    for (const { reading } of requests) reading.isAsked = true;
+    const answer = await connection.request(fetchApi, this.#version, this.#makeRequest(session, requests)).catch(skipLoss);
     let isRefused = answer?.errorCode !== 0;
     if (answer === undefined) {
-      for (const { reading } of wishes) reading.preferred = undefined;
+      for (const { reading } of requests) reading.preferred = undefined;
       this.#view.refresh();
     } else if (answer.errorCode === 0) {
       this.#place.done("poll");
-      if (answer.sessionId !== 0) this.#sessions.set(nodeId, { id: answer.sessionId, epoch: session.epoch + 1, wishes });
+      if (answer.sessionId !== 0) this.#sessions.set(nodeId, { id: answer.sessionId, epoch: session.epoch + 1, requests });
       for (const { topic, topicId, partitions } of answer.responses) {
         for (const part of partitions) {
-          const isOfTopic = (wish: Wish): boolean => wish.reading.log.topic === topic || wish.topicId === topicId;
-          const wish = wishes.find((each) => isOfTopic(each) && each.reading.log.partition === part.partitionIndex);
-          if (wish === undefined)
+          const isOfTopic = (request: Request): boolean => request.reading.log.topic === topic || request.topicId === topicId;
+          const request = requests.find((each) => isOfTopic(each) && each.reading.log.partition === part.partitionIndex);
+          if (request === undefined)
             this.#place.history.find("unexpected-error", `${connection.host} answers a partition that nobody asked for`);
-          else this.#take(wish, part, connection.host);
+          else this.#take(request, part, connection.host);
           isRefused ||= part.errorCode !== 0;
         }
       }
     } else if (!SESSION_LOST.has(answer.errorCode))
       this.#place.history.find("unexpected-error", `${connection.host} has answered a Fetch with error ${answer.errorCode}`);
     if (isRefused) await this.#place.process.clock.sleep(RETRY_MS);
-    for (const wish of wishes) this.#checkWakeup(wish);
-    for (const { reading } of wishes) reading.isAsked = false;
+    for (const request of requests) this.#checkWakeup(request);
+    for (const { reading } of requests) reading.isAsked = false;
     this.#busyNodes.delete(nodeId);
     this.#wake();
   }
 
-  #makeRequest(session: Session, wishes: readonly Wish[]): FetchRequest {
+  #makeRequest(session: Session, requests: readonly Request[]): FetchRequest {
     const { pace, process } = this.#place;
-    const isKnown = ({ reading, offset, leaderEpoch }: Wish): boolean =>
-      session.wishes.some((known) => known.reading === reading && known.offset === offset && known.leaderEpoch === leaderEpoch);
+    const isKnown = ({ reading, offset, leaderEpoch }: Request): boolean =>
+      session.requests.some((known) => known.reading === reading && known.offset === offset && known.leaderEpoch === leaderEpoch);
     const changed = Map.groupBy(
-      wishes.filter((wish) => !isKnown(wish)),
+      requests.filter((request) => !isKnown(request)),
       ({ reading }) => reading.log.topic,
     );
-    const describe = ({ reading, offset, leaderEpoch, lastEpoch }: Wish) =>
+    const describe = ({ reading, offset, leaderEpoch, lastEpoch }: Request) =>
       newFetchPartition({
         partition: reading.log.partition,
         fetchOffset: BigInt(offset),
@@ -197,7 +197,7 @@ export class ZoneConsumer {
         lastFetchedEpoch: this.#version >= LAST_EPOCH_VERSION ? lastEpoch : -1,
         partitionMaxBytes: this.#partitionMaxBytes,
       });
-    const forgotten = session.wishes.filter((known) => wishes.every(({ reading }) => reading !== known.reading));
+    const forgotten = session.requests.filter((known) => requests.every(({ reading }) => reading !== known.reading));
     return newFetchRequest({
       replicaId: -1,
       maxWaitMs: pace.isBehind && !this.#isCatchingUp ? process.random.pick([0, 500]) : process.random.pick([100, 500, 500, 2_000]),
@@ -218,7 +218,7 @@ export class ZoneConsumer {
     });
   }
 
-  #take({ reading, offset, leaderEpoch }: Wish, part: PartitionData, host: string): void {
+  #take({ reading, offset, leaderEpoch }: Request, part: PartitionData, host: string): void {
     const { log } = reading;
     const { errorCode, preferredReadReplica, records, highWatermark } = part;
     const name = `${this.#place.process.name} at ${host}`;
@@ -257,7 +257,7 @@ export class ZoneConsumer {
   }
 
   /** Polls are counted as well as time, because a slow consumer pauses for seconds between them. */
-  #checkWakeup({ reading, offset }: Wish): void {
+  #checkWakeup({ reading, offset }: Request): void {
     const { history, process } = this.#place;
     // An owner gives a batch above the limit from the bucket only while no other partition has records in memory.
     if (!history.isCalm || this.#partitionMaxBytes < WIDE_LIMIT_BYTES) return;

@@ -9,12 +9,12 @@ import type { EndedJob } from "./draft.ts";
 /** One record needs one new schema, unless the registry changes meanwhile. */
 const MAX_FRUITLESS = 4;
 
-export class SchemaWishes {
-  #wish: EndedJob | undefined;
+export class SchemaRequests {
+  #request: EndedJob | undefined;
   /** By partition: the schemas that were committed for it since it has advanced. */
   readonly #fruitless = new Map<number, number>();
 
-  /** A wish that derives from an earlier schema is ignored. Its job is repeated with the current one. */
+  /** A request that derives from an earlier schema is ignored. Its job is repeated with the current one. */
   note(ended: EndedJob, version: TableVersion): Trouble | undefined {
     const { partitions, wantedSchema } = ended.result;
     if (hasAdvanced(ended.result)) for (const { partition } of partitions) this.#fruitless.delete(partition);
@@ -22,7 +22,7 @@ export class SchemaWishes {
     const isFruitless = listAskers(ended).every((partition) => (this.#fruitless.get(partition) ?? 0) >= MAX_FRUITLESS);
     const problem = isFruitless ? "The catalog does not keep them as they are." : findEvolutionError(version.schema, wantedSchema);
     if (problem === undefined) {
-      if (this.find(version) === undefined) this.#wish = ended;
+      if (this.find(version) === undefined) this.#request = ended;
       return undefined;
     }
     return new Trouble({
@@ -34,14 +34,14 @@ export class SchemaWishes {
   }
 
   find(version: TableVersion): TableSchema | undefined {
-    return this.#wish !== undefined && derivesFrom(this.#wish, version) ? this.#wish.result.wantedSchema : undefined;
+    return this.#request !== undefined && derivesFrom(this.#request, version) ? this.#request.result.wantedSchema : undefined;
   }
 
   /** The catalog has taken the schema of `find`. */
   noteGranted(): void {
-    for (const partition of this.#wish === undefined ? [] : listAskers(this.#wish))
+    for (const partition of this.#request === undefined ? [] : listAskers(this.#request))
       this.#fruitless.set(partition, (this.#fruitless.get(partition) ?? 0) + 1);
-    this.#wish = undefined;
+    this.#request = undefined;
   }
 
   forgetFailures(): void {
