@@ -2,7 +2,7 @@
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { WorkerExhausted } from "../worker/worker-process.ts";
 import { ConvertAttempt } from "./convert-attempt.ts";
-import { findCulprits, keepExhaustion } from "./find-culprits.ts";
+import { findPoisonRecords, keepExhaustion } from "./find-poison-records.ts";
 import type { JobContext } from "./job-context.ts";
 import type { ConvertJob, JobResult } from "./table-job.ts";
 
@@ -25,11 +25,11 @@ export async function runConvertJob(job: ConvertJob, context: JobContext): Promi
     meters.failures.add(1);
     logger.warn("table.worker-failed", result.message, { topic: topic.name, stack: result.bugStack });
     const { task, chunk } = attempt;
-    const finding = chunk && (await findCulprits({ topicName: topic.name, task, chunk, findSchema }, context));
+    const finding = chunk && (await findPoisonRecords({ topicName: topic.name, task, chunk, findSchema }, context));
     if (finding?.isAnyGuilty !== true) history.shrink(clock.monotonicMs());
     if (attempt.sentEnds.size > 0) ends = attempt.sentEnds;
     if (chunk === undefined || finding === undefined) continue;
-    // Without a culprit, the earlier chunks may have used up the memory.
+    // Without a poison record, the earlier chunks may have used up the memory.
     const isLeftOut = !finding.isAnyGuilty && attempt.recordCount > 0;
     attempt.sentEnds.set(chunk.reader.partition, isLeftOut ? chunk.from : finding.safeEnd);
   }

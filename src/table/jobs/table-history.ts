@@ -17,7 +17,7 @@ const SHRINKING = 4;
 const MIN_SCALE = 1 / 64;
 const SHRUNK_MS = 3_600_000;
 
-export interface Culprit {
+export interface PoisonRecord {
   readonly offset: number;
   readonly label: string;
   readonly problem: string;
@@ -25,7 +25,7 @@ export interface Culprit {
 
 interface PartitionHistory {
   /** The newest last. */
-  culprits: Culprit[];
+  poisonRecords: PoisonRecord[];
   stretches: (Exclusions["stretches"][number] & { readonly length: number })[];
 }
 
@@ -51,23 +51,25 @@ export class TableHistory {
   findExclusions(partition: number, from: number, to: number): Exclusions | undefined {
     const history = this.#partitions.get(partition);
     if (history === undefined) return undefined;
-    const records = history.culprits.flatMap(({ offset, problem }) => (offset >= from && offset < to ? [[offset, problem] as const] : []));
+    const records = history.poisonRecords.flatMap(({ offset, problem }) =>
+      offset >= from && offset < to ? [[offset, problem] as const] : [],
+    );
     const stretches = history.stretches.filter((stretch) => stretch.from < to && stretch.to > from);
     return records.length + stretches.length === 0 ? undefined : { records, stretches };
   }
 
   /** No stretch passes `endOffset`, so records that are written later are always decoded. */
-  addCulprit(partition: number, culprit: Culprit, endOffset: number): void {
-    const history = this.#partitions.getOrInsertComputed(partition, () => ({ culprits: [], stretches: [] }));
-    history.culprits = [...history.culprits.slice(1 - MAX_RECORDS), culprit];
-    const from = culprit.offset + 1;
-    const recent = history.culprits.slice(-DENSE.records);
+  addPoisonRecord(partition: number, poisonRecord: PoisonRecord, endOffset: number): void {
+    const history = this.#partitions.getOrInsertComputed(partition, () => ({ poisonRecords: [], stretches: [] }));
+    history.poisonRecords = [...history.poisonRecords.slice(1 - MAX_RECORDS), poisonRecord];
+    const from = poisonRecord.offset + 1;
+    const recent = history.poisonRecords.slice(-DENSE.records);
     const distance = from - recent[0]!.offset;
     const last = history.stretches.at(-1);
     const follows = last !== undefined && from > last.from && from <= last.to + Math.min(last.length, DENSE.offsets);
     if (!follows && (recent.length < DENSE.records || distance <= 0 || distance > DENSE.offsets)) return;
     const length = follows ? 2 * last.length : distance;
-    const labels = [...new Set([...(follows ? last.labels : recent.map(({ label }) => label)), culprit.label])].slice(-MAX_LABELS);
+    const labels = [...new Set([...(follows ? last.labels : recent.map(({ label }) => label)), poisonRecord.label])].slice(-MAX_LABELS);
     const to = Math.min(from + length, endOffset);
     history.stretches = [...history.stretches.slice(1 - MAX_STRETCHES), { from, to, length: Math.max(to - from, DENSE.records), labels }];
   }

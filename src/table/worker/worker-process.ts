@@ -58,7 +58,7 @@ const SEND_BYTES = 192 * 1024;
 const MAX_TEXT_BYTES = 4096;
 
 export class WorkerExhausted extends Trouble {
-  /** It continues a sentence about the culprit, such as "needs more than 5000 ms of processor time". */
+  /** It continues a sentence about the poison record, such as "needs more than 5000 ms of processor time". */
   readonly excess: string;
   /** Earlier records cannot have caused it. */
   readonly isOwnFault: boolean;

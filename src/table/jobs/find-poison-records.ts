@@ -1,8 +1,8 @@
 /**
  * After a worker was exhausted, new workers run the same batches record by record, and their rows are discarded.
  *
- * A record is guilty if it exceeds the time limit, or ends a process in which it is the first. So each culprit has ended two processes,
- * and no memory of earlier records counts against it.
+ * A record is guilty if it exceeds the time limit, or ends a process in which it is the first. So each poison record has ended two
+ * processes, and no memory of earlier records counts against it.
  */
 import { NOTHING, PROGRESS } from "../worker/answers.ts";
 import type { BatchesOrder, ConvertTask, Step } from "../worker/messages.ts";
@@ -38,7 +38,7 @@ interface Trace {
 }
 
 /** Rejects with a Trouble. */
-export async function findCulprits(search: Search, context: JobContext): Promise<Finding> {
+export async function findPoisonRecords(search: Search, context: JobContext): Promise<Finding> {
   const { clock, history, logger, schemas, signal, workers } = context;
   const { chunk, topicName: topic } = search;
   const { partition, endOffset } = chunk.reader;
@@ -66,7 +66,7 @@ export async function findCulprits(search: Search, context: JobContext): Promise
     if (exclusions?.records.some(([offset]) => offset === from)) break;
     const problem = `${schema === undefined ? "Decoding the record" : "Preparing the record's schema"} ${end.excess}.`;
     logger.warn("table.record-too-costly", problem, { topic, partition, offset: from, stack: end.bugStack });
-    if (schema === undefined) history.addCulprit(partition, { offset: from, label: step.label, problem }, endOffset);
+    if (schema === undefined) history.addPoisonRecord(partition, { offset: from, label: step.label, problem }, endOffset);
     else schemas.condemn(schema, problem);
     isAnyGuilty = true;
     if (safeEnd === from) safeEnd = chunk.to;
