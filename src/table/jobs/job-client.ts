@@ -2,10 +2,10 @@
 import type { Random } from "../../base/random.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
+import { FairSemaphore } from "./fair-semaphore.ts";
 import { type JobCall, type JobReply, TABLE_JOB } from "./job-call.ts";
 import { ANSWER_WITHIN_MS } from "./job-server.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
-import { Turnstile } from "./turnstile.ts";
 
 /** A peer serves 256 calls at once, and transactions need most of them. */
 export const MAX_OPEN_CALLS = 16;
@@ -23,7 +23,7 @@ export interface JobClientParts {
 export class JobClient {
   readonly #parts: JobClientParts;
   /** By node id. */
-  readonly #lanes = new Map<number, { readonly calls: Turnstile; readonly large: Turnstile }>();
+  readonly #lanes = new Map<number, { readonly calls: FairSemaphore; readonly large: FairSemaphore }>();
 
   constructor(parts: JobClientParts) {
     this.#parts = parts;
@@ -36,8 +36,8 @@ export class JobClient {
   /** After an abort, it settles when its open call has ended. */
   run(nodeId: number, job: TableJob, signal: AbortSignal): Promise<JobResult> {
     const { calls, large } = this.#lanes.getOrInsertComputed(nodeId, () => ({
-      calls: new Turnstile(MAX_OPEN_CALLS, MAX_CALLS_OF_TABLE),
-      large: new Turnstile(1),
+      calls: new FairSemaphore(MAX_OPEN_CALLS, MAX_CALLS_OF_TABLE),
+      large: new FairSemaphore(1),
     }));
     const { uuid } = job.table;
     const run = (): Promise<JobResult> => calls.pass(uuid, signal, () => this.#follow(nodeId, job, signal));

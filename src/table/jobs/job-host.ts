@@ -8,12 +8,12 @@ import type { OpenTableFiles } from "../files/table-files.ts";
 import { WorkerPool } from "../worker/worker-pool.ts";
 import { WorkerExhausted, type WorkerParts, workerFailed } from "../worker/worker-process.ts";
 import { runConvertJob } from "./convert-job.ts";
+import { FairSemaphore } from "./fair-semaphore.ts";
 import type { JobContext } from "./job-context.ts";
 import { runMergeJob } from "./merge-job.ts";
 import { TableHistory } from "./table-history.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 import { TableSchemas, type TableSchemasParts } from "./table-schemas.ts";
-import { Turnstile } from "./turnstile.ts";
 
 /** With the scan, the search for costly records and the upload, on a busy machine. */
 const MAX_JOB_MS = 15 * 60_000;
@@ -30,7 +30,7 @@ export interface JobHostParts
 
 export class JobHost {
   readonly workers: WorkerPool;
-  readonly places: Turnstile;
+  readonly places: FairSemaphore;
   readonly #parts: JobHostParts;
   readonly #schemas: TableSchemas;
   readonly #buffers: BufferPool;
@@ -39,7 +39,7 @@ export class JobHost {
   constructor(parts: JobHostParts) {
     this.#parts = parts;
     this.workers = new WorkerPool({ ...parts, starts: parts.meters.starts });
-    this.places = new Turnstile(parts.workerCount);
+    this.places = new FairSemaphore(parts.workerCount);
     this.#schemas = new TableSchemas(parts);
     this.#buffers = new BufferPool({ clock: parts.clock, ...BUFFERS });
   }

@@ -1,7 +1,7 @@
 /** A number of places that tables share. A free place goes to the waiting table that has fewest, and among equals to the one whose turn is oldest. */
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 
-export class Turnstile {
+export class FairSemaphore {
   readonly #places: number;
   readonly #placesOfOne: number;
   /** By table, the oldest turn first. No set is empty. */
