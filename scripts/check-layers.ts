@@ -1,6 +1,6 @@
 /**
- * Checks that a room (a folder of src/) imports only rooms below it, and that no two files import each other in a circle.
- * The order of the rooms is the one of src/README.md; `allowedImports` below is where it is stated for the machine.
+ * Checks that a module (a folder of src/) imports only modules below it, and that no two files import each other in a circle.
+ * The order of the modules is the one of src/README.md; `allowedImports` below is where it is stated for the machine.
  */
 import { dirname, join, normalize } from "node:path/posix";
 import { runMain } from "./lib/process.ts";
@@ -11,8 +11,9 @@ const storageAndBelow = ["objectstore", "native"];
 const metadataAndStorage = ["metadata", "storage"];
 
 /**
- * Room -> rooms it may import, itself excepted. `main` is src/main.ts, which only dispatches; `broker/wire-up.ts` is the one place that constructs
- * the big parts. `protocol` and `security` serve partition and above; `telemetry` serves all, and `config` all above `objectstore`; `base` imports nothing.
+ * Module -> modules it may import, itself excepted. `main` is src/main.ts, which only dispatches; `broker/wire-up.ts` is the one place that
+ * constructs the big parts. `protocol` and `security` serve partition and above; `telemetry` serves all, and `config` all above
+ * `objectstore`; `base` imports nothing.
  */
 export const allowedImports: Readonly<Record<string, readonly string[]>> = (() => {
   const controller = ["peer", ...metadataAndStorage, ...storageAndBelow, ...serving];
@@ -85,10 +86,10 @@ function importsOf(file: SourceFile): Import[] {
 }
 
 /** "src/storage/wal/x.ts" -> "storage"; src/main.ts -> "main"; undefined outside src/. */
-export function roomOf(path: string): string | undefined {
-  const [top, room] = path.split("/");
-  if (top !== "src" || room === undefined) return undefined;
-  return room.endsWith(".ts") ? room.slice(0, -3) : room;
+export function moduleOf(path: string): string | undefined {
+  const [top, module] = path.split("/");
+  if (top !== "src" || module === undefined) return undefined;
+  return module.endsWith(".ts") ? module.slice(0, -3) : module;
 }
 
 /** The console's pages run in a browser. */
@@ -107,23 +108,23 @@ const SHARED_WITH_PAGES = [
 export function checkLayers(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
   for (const file of files) {
-    const room = roomOf(file.path);
-    if (room === undefined) continue;
-    const allowed = allowedImports[room];
+    const module = moduleOf(file.path);
+    if (module === undefined) continue;
+    const allowed = allowedImports[module];
     if (allowed === undefined) {
-      findings.push({ path: file.path, message: `"${room}" is not a room that scripts/check-layers.ts knows` });
+      findings.push({ path: file.path, message: `"${module}" is not a module that scripts/check-layers.ts knows` });
       continue;
     }
     for (const { target, line, isTypeOnly } of importsOf(file)) {
       if (isPage(file.path) !== isPage(target) && !isTypeOnly && !SHARED_WITH_PAGES.includes(target)) {
         findings.push({ path: file.path, line, message: `the pages and the broker share only types, so this must not import ${target}` });
       }
-      const targetRoom = roomOf(target);
-      if (targetRoom === undefined) {
+      const targetModule = moduleOf(target);
+      if (targetModule === undefined) {
         const isAsset = /^build\/(?:native|console)\//.test(target) || target === "package.json";
         if (!isAsset) findings.push({ path: file.path, line, message: `src/ must not import ${target}` });
-      } else if (targetRoom !== room && !allowed.includes(targetRoom)) {
-        findings.push({ path: file.path, line, message: `${room} must not import ${targetRoom} (${target}): it is not below it` });
+      } else if (targetModule !== module && !allowed.includes(targetModule)) {
+        findings.push({ path: file.path, line, message: `${module} must not import ${targetModule} (${target}): it is not below it` });
       }
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each room
- * has a short README, that no path of somebody's machine is written down, and that the console's pages work under a path prefix.
+ * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each
+ * module has a short README, that no path of somebody's machine is written down, and that the console's pages work under a path prefix.
  */
 import { dirname } from "node:path/posix";
 import { runMain } from "./lib/process.ts";
@@ -65,7 +65,7 @@ export function checkTidy(files: readonly SourceFile[], exceptions = longFiles):
     if (isGenerated(file.path)) continue;
     if (isCode(file.path)) findings.push(...checkCode(file, exceptions));
     if (/^src\/.+\/README\.md$/.test(file.path) && lineCount(file.text) > readmeLineLimit) {
-      findings.push({ path: file.path, message: `${lineCount(file.text)} lines; a room's README has at most ${readmeLineLimit}` });
+      findings.push({ path: file.path, message: `${lineCount(file.text)} lines; a module's README has at most ${readmeLineLimit}` });
     }
     file.text.split("\n").forEach((text, index) => {
       if (machinePath.test(text)) findings.push({ path: file.path, line: index + 1, message: "names a path of one machine" });
@@ -78,9 +78,9 @@ export function checkTidy(files: readonly SourceFile[], exceptions = longFiles):
       }
     });
   }
-  const rooms = new Set([...paths].map((path) => /^src\/([^/]+)\//.exec(path)?.[1]).filter((room) => room !== undefined));
-  for (const room of rooms) {
-    if (!paths.has(`src/${room}/README.md`)) findings.push({ path: `src/${room}`, message: "the room has no README.md" });
+  const modules = new Set([...paths].map((path) => /^src\/([^/]+)\//.exec(path)?.[1]).filter((module) => module !== undefined));
+  for (const module of modules) {
+    if (!paths.has(`src/${module}/README.md`)) findings.push({ path: `src/${module}`, message: "the module has no README.md" });
   }
   return [...findings, ...checkFolders(files)];
 }

@@ -1,4 +1,4 @@
-/** What every handler is given: the rooms below, as interfaces or small classes, made once by the wire-up. */
+/** What every handler is given: the modules below, as interfaces or small classes, made once by the wire-up. */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Bandwidth } from "../base/network/bandwidth.ts";

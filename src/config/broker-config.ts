@@ -1,4 +1,7 @@
-/** What a broker starts with: all settings with defaults, and the typed view of those that the rooms act on. Immutable; `live-config.ts` lies above it. */
+/**
+ * What a broker starts with: all settings with defaults, and the typed view of those that the modules act on. Immutable; `live-config.ts`
+ * lies above it.
+ */
 
 import { assert } from "../base/assert.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";

@@ -1,4 +1,4 @@
-/** The frozen configuration as the rooms see it. Settings are declared once in `settings.ts`; this is their typed view. */
+/** The frozen configuration as the modules see it. Settings are declared once in `settings.ts`; this is their typed view. */
 
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import type { SizeLimits } from "./limits.ts";

@@ -1,5 +1,6 @@
 /**
- * The cluster's metadata as one registered broker uses it: the current image for the rooms above, changes to the metadata log, and the commit port of storage.
+ * The cluster's metadata as one registered broker uses it: the current image for the modules above, changes to the metadata log, and the
+ * commit port of storage.
  *
  * It follows the metadata log while the broker is idle, takes snapshots while this broker is the controller, and reports once when the broker has been replaced.
  */

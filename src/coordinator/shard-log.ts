@@ -1,6 +1,6 @@
 /**
  * A coordinator's partition of __consumer_offsets as it uses it: batches go in, in order, and each append tells when it is durable; everything is read
- * once, at the load. The only file of the room that knows storage.
+ * once, at the load. The only file of the module that knows storage.
  *
  * Invariants
  * - Batches are appended in the order given, also when some had to wait for room.

@@ -1,4 +1,4 @@
-/** What the parts of this room ask of each other. `broker/links/` connects them. */
+/** What the parts of this module ask of each other. `broker/links/` connects them. */
 import type { KafkaClient } from "../client/kafka-client.ts";
 import type { Link } from "../metadata/links/link-tables.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../protocol/links/link-reports.ts";

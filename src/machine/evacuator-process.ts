@@ -21,7 +21,7 @@ export interface Evacuators {
 /** What a running broker does for its evacuator. */
 export interface EvacuationParent {
   onNews(news: EvacuationNews): void;
-  /** Passes a request to the controller, and resolves with the answer. This room only carries both. */
+  /** Passes a request to the controller, and resolves with the answer. This module only carries both. */
   relay(request: never): Promise<unknown>;
 }
 

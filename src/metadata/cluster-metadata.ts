@@ -1,6 +1,6 @@
 /**
- * The cluster's truth as the rooms above see it. `image` is a consistent, immutable-by-contract view that is replaced as a whole when the log
- * moves; a reader that awaits takes it again. Every change goes through the controller into the metadata log, and is answered only when
+ * The cluster's truth as the modules above see it. `image` is a consistent, immutable-by-contract view that is replaced as a whole when the
+ * log moves; a reader that awaits takes it again. Every change goes through the controller into the metadata log, and is answered only when
  * its slot is certain.
  */
 export interface TopicView {

@@ -87,7 +87,7 @@ export function emptyParts(clusterId: string): ImageParts {
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 
 export class ClusterImage implements ImageView {
-  /** For this room, which makes, hashes and stores images. Other rooms use the queries below. */
+  /** For this module, which makes, hashes and stores images. Other modules use the queries below. */
   readonly parts: ImageParts;
   #kafkaFeatures: ReadonlyMap<string, number> | undefined;
 

@@ -35,7 +35,7 @@ export function joinAddon(name: string): Addon {
   return loadAddon();
 }
 
-/** For this room only. */
+/** For this module only. */
 export function loadRawAddon(): RawAddon {
   loadedRaw ??= loadLibrary("weir.bin", findPath) as RawAddon;
   return loadedRaw;

@@ -1,4 +1,4 @@
-/** The addon's exports as they are (native/src/bindings.rs). Only this room sees them; everybody else has `addon.ts`. */
+/** The addon's exports as they are (native/src/bindings.rs). Only this module sees them; everybody else has `addon.ts`. */
 import type { GssContext } from "../base/gssapi.ts";
 import type { BlockJobs, UnpackedBlock } from "../base/jobs.ts";
 import type { Certificate, DeviceInspection, KeyTables, OpenDeviceOptions } from "./addon.ts";

@@ -1,4 +1,7 @@
-/** What the handlers ask about tables. `broker/tables/wire-tables.ts` has the body, which loads the rest of this room only if a table exists. */
+/**
+ * What the handlers ask about tables. `broker/tables/wire-tables.ts` has the body, which loads the rest of this module only if a table
+ * exists.
+ */
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { CatalogEndpoint } from "../protocol/tables/table-calls.ts";
 import type { TableFields } from "../protocol/tables/table-report.ts";

@@ -1,4 +1,4 @@
-/** Structured log and metrics as the rooms see them. A metric is declared beside the code it measures. */
+/** Structured log and metrics as the modules see them. A metric is declared beside the code it measures. */
 import type { Turns } from "../base/turns.ts";
 import type { EventName } from "./events.ts";
 

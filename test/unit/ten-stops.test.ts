@@ -56,7 +56,7 @@ test("every file that the README names exists", () => {
   expect(missing).toEqual([]);
 });
 
-test("every file in the table of a room's README exists in that room", () => {
+test("every file in the table of a room's README exists in that module", () => {
   const missing = [...new Bun.Glob("*/**/README.md").scanSync(SOURCE)].flatMap((readme) => {
     const firstCells = readFileSync(join(SOURCE, readme), "utf8").match(/^\|[^|]*\|/gm) ?? [];
     const named = [...firstCells.join("").matchAll(/`([\w/-]+(?:\.ts|\/))`/g)].map(([, path = ""]) => join(dirname(readme), path));

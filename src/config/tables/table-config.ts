@@ -1,4 +1,4 @@
-/** The settings of tables, as the rooms above read them. */
+/** The settings of tables, as the modules above read them. */
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 
 export const TABLE_MODES = ["append", "upsert", "debezium"] as const;

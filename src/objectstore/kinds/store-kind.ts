@@ -1,5 +1,5 @@
 /**
- * What a kind of store supplies. The rooms above ask a `StorePlace`, and never test for a vendor. A kind's file is loaded by every start,
+ * What a kind of store supplies. The modules above ask a `StorePlace`, and never test for a vendor. A kind's file is loaded by every start,
  * so it loads its vendor's libraries only inside `open`.
  */
 import type { Clock } from "../../base/clock.ts";

@@ -1,4 +1,4 @@
-/** The batches that wait for the checker. Each topic has its own line and its own room, and the lines take turns. */
+/** The batches that wait for the checker. Each topic has its own line and its own module, and the lines take turns. */
 import type { Job } from "./job.ts";
 import { MAX_WAITING_BYTES, MAX_WAITING_JOBS, type WaitingJobs } from "./job-queue.ts";
 

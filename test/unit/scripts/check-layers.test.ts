@@ -1,10 +1,10 @@
 /** The layer check finds what it is for, and is quiet about what is allowed. */
 import { expect, test } from "bun:test";
-import { allowedImports, checkLayers, findCycles, roomOf } from "../../../scripts/check-layers.ts";
+import { allowedImports, checkLayers, findCycles, moduleOf } from "../../../scripts/check-layers.ts";
 
 const file = (path: string, text: string) => ({ path, text });
 
-test("an import of a room above is found, with its line", () => {
+test("an import of a module above is found, with its line", () => {
   const findings = checkLayers([file("src/storage/a.ts", '// one\nimport { x } from "../api/handler.ts";\n')]);
   expect(findings).toHaveLength(1);
   expect(findings[0]).toMatchObject({ path: "src/storage/a.ts", line: 2 });
@@ -17,7 +17,7 @@ test("exports from, dynamic imports and type imports count too", () => {
   expect(checkLayers([file("src/base/a.ts", 'import type { X } from "../config/config.ts";')])).toHaveLength(1);
 });
 
-test("imports of rooms below, of the same room and of packages are allowed", () => {
+test("imports of modules below, of the same module and of packages are allowed", () => {
   const text =
     'import { a } from "../storage/storage.ts";\nimport { b } from "./b.ts";\nimport fs from "node:fs";\nimport c from "prom-client";';
   expect(checkLayers([file("src/partition/a.ts", text)])).toEqual([]);
@@ -27,7 +27,7 @@ test("an import in a comment is no import", () => {
   expect(checkLayers([file("src/base/a.ts", '// import { x } from "../api/handler.ts";\n/* from "../cli/x.ts" */')])).toEqual([]);
 });
 
-test("an unknown room, and an import that leaves src, are found", () => {
+test("an unknown module, and an import that leaves src, are found", () => {
   expect(checkLayers([file("src/misc/a.ts", "")])).toHaveLength(1);
   expect(checkLayers([file("src/base/a.ts", 'import x from "../../test/x.ts";')])).toHaveLength(1);
 });
@@ -45,16 +45,16 @@ test("a circle between files is found, also one of types alone", () => {
 
 test("no room may import itself through another: what is allowed points one way", () => {
   const mutual: string[] = [];
-  for (const [room, allowed] of Object.entries(allowedImports)) {
-    for (const other of allowed) if (allowedImports[other]?.includes(room)) mutual.push([room, other].sort().join("-"));
+  for (const [module, allowed] of Object.entries(allowedImports)) {
+    for (const other of allowed) if (allowedImports[other]?.includes(module)) mutual.push([module, other].sort().join("-"));
   }
   expect([...new Set(mutual)].sort()).toEqual([]);
 });
 
-test("rooms by path", () => {
-  expect(roomOf("src/main.ts")).toBe("main");
-  expect(roomOf("src/storage/wal/x.ts")).toBe("storage");
-  expect(roomOf("test/unit/x.ts")).toBeUndefined();
+test("modules by path", () => {
+  expect(moduleOf("src/main.ts")).toBe("main");
+  expect(moduleOf("src/storage/wal/x.ts")).toBe("storage");
+  expect(moduleOf("test/unit/x.ts")).toBeUndefined();
 });
 
 test("the console's pages and the broker share only types", () => {

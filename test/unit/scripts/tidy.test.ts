@@ -6,7 +6,7 @@ const readme = { path: "src/base/README.md", text: "# base\n" };
 const messages = (files: { path: string; text: string }[], exceptions = {}) =>
   checkTidy(files, exceptions).map((finding) => finding.message);
 
-test("a clean room gives nothing", () => {
+test("a clean module gives nothing", () => {
   expect(messages([readme, { path: "src/base/a.ts", text: "/** Header. */\nexport const a = 1;\n" }])).toEqual([]);
 });
 
@@ -31,8 +31,8 @@ test("a missing header comment is found", () => {
   expect(messages([{ path: "test/x/A.java", text: "import b.C;\n\nclass A {}\n" }])[0]).toContain("header comment");
 });
 
-test("a room without a README, and one with a long README, are found", () => {
-  expect(messages([{ path: "src/base/a.ts", text: "/** H. */\n" }])).toEqual(["the room has no README.md"]);
+test("a module without a README, and one with a long README, are found", () => {
+  expect(messages([{ path: "src/base/a.ts", text: "/** H. */\n" }])).toEqual(["the module has no README.md"]);
   expect(messages([{ path: "src/base/README.md", text: "x\n".repeat(61) }])[0]).toContain("61 lines");
 });
 
