@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { Command, Help } from "commander";
 import { COMMON_FLAGS, KAFKA_TOOLS } from "../src/cli/kafka-tools.ts";
 import { buildProgram } from "../src/cli/program.ts";
-import { withBrokerOptions } from "../src/cli/remote/verb-options.ts";
+import { withBrokerOptions } from "../src/cli/remote/subcommand-options.ts";
 
 export const CLI_DOCS_PATH = join(import.meta.dir, "../docs/cli.md");
 

@@ -35,7 +35,7 @@ import { StoreUsage } from "../objectstore/store-usage.ts";
 import { meterTransport } from "../peer/metered-transport.ts";
 import { openPeers } from "../peer/open-peers.ts";
 import { TlsTransport } from "../peer/tls-transport.ts";
-import { CHECKER_VERB } from "../schema/decoder/decoder-verb.ts";
+import { CHECKER_SUBCOMMAND } from "../schema/decoder/decoder-subcommand.ts";
 import type { SchemaDecoder } from "../schema/schema-decoder.ts";
 import { BunTransport } from "../server/bun-transport.ts";
 import { HeaderOnlyDevice } from "../storage/wal/header-only-device.ts";
@@ -44,7 +44,7 @@ import { awaitWalDevice, openNativeWalDevice } from "../storage/wal/native-wal-d
 import { COPY_WRITE_DEPTH } from "../storage/wal/regions/copy-writer.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import { REGION_COUNT } from "../storage/wal/wal-format.ts";
-import { WORKER_VERB } from "../table/worker/worker-verb.ts";
+import { WORKER_SUBCOMMAND } from "../table/worker/worker-subcommand.ts";
 import { declareProcessMetrics } from "../telemetry/process-metrics.ts";
 import { PrometheusMetrics } from "../telemetry/prometheus-metrics.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
@@ -131,8 +131,8 @@ export function makeSystemWorld(
       schemaDecoder ??= loadSchemaDecoder(config, { clock, logger, metrics });
       return schemaDecoder;
     },
-    startChecker: (listener) => startChild(CHECKER_VERB, listener),
-    startTableWorker: (listener) => startChild(WORKER_VERB, listener),
+    startChecker: (listener) => startChild(CHECKER_SUBCOMMAND, listener),
+    startTableWorker: (listener) => startChild(WORKER_SUBCOMMAND, listener),
     findNetworkFileSystem,
     makePeerTransport,
     restoreCommand,

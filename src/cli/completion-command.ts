@@ -3,18 +3,18 @@ import type { Command } from "commander";
 import { invalidValue } from "../base/trouble.ts";
 
 interface Node {
-  /** "" for the program, "topic create" for a verb's verb. */
+  /** "" for the program, "topic create" for a subcommand's subcommand. */
   readonly path: string;
-  readonly verbs: readonly { readonly name: string; readonly description: string }[];
+  readonly subcommands: readonly { readonly name: string; readonly description: string }[];
   readonly options: readonly { readonly name: string; readonly description: string }[];
 }
 
 export function listNodes(command: Command, path = ""): readonly Node[] {
-  const verbs = command.commands.map((each) => ({ name: each.name(), description: each.description() }));
+  const subcommands = command.commands.map((each) => ({ name: each.name(), description: each.description() }));
   const options = command.options.flatMap(({ long, description, hidden }) =>
     long === undefined || long === null || hidden ? [] : [{ name: long, description }],
   );
-  const here = { path, verbs, options: [...options, { name: "--help", description: "show help" }] };
+  const here = { path, subcommands, options: [...options, { name: "--help", description: "show help" }] };
   return [here, ...command.commands.flatMap((each) => listNodes(each, `${path} ${each.name()}`.trim()))];
 }
 
@@ -28,18 +28,18 @@ export function renderCompletion(program: Command, shell: string): string {
 }
 
 function renderBash(nodes: readonly Node[]): string {
-  const verbCases = nodes
-    .filter(({ verbs }) => verbs.length > 0)
-    .map(({ path, verbs }) => `      "${path}") verbs="${verbs.map(({ name }) => name).join(" ")}" ;;`);
+  const subcommandCases = nodes
+    .filter(({ subcommands }) => subcommands.length > 0)
+    .map(({ path, subcommands }) => `      "${path}") verbs="${subcommands.map(({ name }) => name).join(" ")}" ;;`);
   const optionCases = nodes.map(({ path, options }) => `    "${path}") words="${options.map(({ name }) => name).join(" ")}" ;;`);
   return `# weir completion bash
 _weir() {
-  local current="\${COMP_WORDS[COMP_CWORD]}" path="" verbs="" words="" index word
+  local current="\${COMP_WORDS[COMP_CWORD]}" path="" subcommands="" words="" index word
   COMPREPLY=()
   for ((index = 1; index <= COMP_CWORD; index++)); do
-    verbs=""
+    subcommands=""
     case "$path" in
-${verbCases.join("\n")}
+${subcommandCases.join("\n")}
     esac
     word="\${COMP_WORDS[index]}"
     if [[ $index -lt $COMP_CWORD && " $verbs " == *" $word "* ]]; then path="\${path:+$path }$word"; fi
@@ -62,14 +62,16 @@ complete -F _weir weir
 const quoteFish = (text: string): string => `'${text.replaceAll("\\", "\\\\").replaceAll("'", "\\'")}'`;
 
 function renderFish(nodes: readonly Node[]): string {
-  const lines = nodes.flatMap(({ path, verbs, options }) => {
-    const names = verbs.map(({ name }) => name).join(" ");
+  const lines = nodes.flatMap(({ path, subcommands, options }) => {
+    const names = subcommands.map(({ name }) => name).join(" ");
     const seen = path.split(" ").filter((word) => word !== "");
     const inside = seen.map((word) => `__fish_seen_subcommand_from ${word}`);
-    const verbCondition = [...inside, ...(names === "" ? [] : [`not __fish_seen_subcommand_from ${names}`])].join("; and ");
+    const subcommandCondition = [...inside, ...(names === "" ? [] : [`not __fish_seen_subcommand_from ${names}`])].join("; and ");
     const optionCondition = inside.length === 0 ? "__fish_use_subcommand" : inside.join("; and ");
     return [
-      ...verbs.map(({ name, description }) => `complete -c weir -f -n ${quoteFish(verbCondition)} -a ${name} -d ${quoteFish(description)}`),
+      ...subcommands.map(
+        ({ name, description }) => `complete -c weir -f -n ${quoteFish(subcommandCondition)} -a ${name} -d ${quoteFish(description)}`,
+      ),
       ...options.map(
         ({ name, description }) => `complete -c weir -n ${quoteFish(optionCondition)} -l ${name.slice(2)} -d ${quoteFish(description)}`,
       ),

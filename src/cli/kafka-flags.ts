@@ -1,6 +1,7 @@
 /**
- * Kafka's flags on Weir's verbs: `weir topic --create --topic orders` does what `weir topic create orders` does. The command line is rewritten by the tables of
- * `kafka-tools.ts` before commander reads it. Words that no table names pass unchanged, so Weir's own options are not touched.
+ * Kafka's flags on Weir's subcommands: `weir topic --create --topic orders` does what `weir topic create orders` does. The command line is
+ * rewritten by the tables of `kafka-tools.ts` before commander reads it. Words that no table names pass unchanged, so Weir's own options
+ * are not touched.
  */
 
 import { usage } from "../base/trouble.ts";
@@ -21,11 +22,11 @@ interface GivenFlag {
 
 function translate(noun: string, tool: KafkaTool, args: readonly string[]): readonly string[] {
   const given = parse(tool, args);
-  const verb = tool.verbs === undefined ? undefined : takeVerb(noun, given);
+  const subcommand = tool.subcommands === undefined ? undefined : takeSubcommand(noun, given);
   const pieces = given.flatMap((each): readonly Piece[] => {
     if (typeof each === "string") return [{ at: OPTIONS, words: [each] }];
     if ("remedy" in each.flag) throw usage(`Weir does not support ${each.name}`, each.flag.remedy);
-    return each.flag.become(each.value, verb);
+    return each.flag.become(each.value, subcommand);
   });
   const isDropped = ({ at, words: [name, value] }: Piece): boolean =>
     value !== undefined &&
@@ -34,21 +35,26 @@ function translate(noun: string, tool: KafkaTool, args: readonly string[]): read
     .filter((piece) => !isDropped(piece))
     .sort((left, right) => left.at - right.at)
     .flatMap((piece) => piece.words);
-  return verb === undefined ? words : [tool.verbs?.[verb] ?? verb, ...words];
+  return subcommand === undefined ? words : [tool.subcommands?.[subcommand] ?? subcommand, ...words];
 }
 
-/** The verb, which is no longer in `given`: what a flag asks for, or the first word that is no option. Kafka's tools take some options before their verb. */
-function takeVerb(noun: string, given: (string | GivenFlag)[]): string | undefined {
-  const verbs = new Set(given.flatMap((each) => (typeof each !== "string" && "verb" in each.flag ? (each.flag.verb ?? []) : [])));
+/**
+ * The subcommand, which is no longer in `given`: what a flag asks for, or the first word that is no option. Kafka's tools take some options
+ * before their subcommand.
+ */
+function takeSubcommand(noun: string, given: (string | GivenFlag)[]): string | undefined {
+  const subcommands = new Set(
+    given.flatMap((each) => (typeof each !== "string" && "subcommand" in each.flag ? (each.flag.subcommand ?? []) : [])),
+  );
   let at = 0;
-  while (verbs.size === 0 && isOption(given[at])) at += String(given[at]).includes("=") ? 1 : 2;
+  while (subcommands.size === 0 && isOption(given[at])) at += String(given[at]).includes("=") ? 1 : 2;
   const word = given[at];
   if (typeof word === "string" && !isOption(word)) {
     given.splice(at, 1);
-    verbs.add(word);
+    subcommands.add(word);
   }
-  if (verbs.size > 1) throw usage(`${[...verbs].join(" and ")} cannot be combined`, `run \`weir ${noun}\` once for each`);
-  return [...verbs][0];
+  if (subcommands.size > 1) throw usage(`${[...subcommands].join(" and ")} cannot be combined`, `run \`weir ${noun}\` once for each`);
+  return [...subcommands][0];
 }
 
 const isOption = (word: string | GivenFlag | undefined): boolean => typeof word === "string" && word.startsWith("-");

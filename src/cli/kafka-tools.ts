@@ -1,6 +1,6 @@
 /**
- * What each flag of Kafka's tools is in Weir's words, a table a tool. `kafka-flags.ts` applies them. Flags that a verb has under the same name are not listed.
- * A flag that cannot be served names Weir's way to do the same.
+ * What each flag of Kafka's tools is in Weir's words, a table a tool. `kafka-flags.ts` applies them. Flags that a subcommand has under the
+ * same name are not listed. A flag that cannot be served names Weir's way to do the same.
  */
 import { invalidValue, usage } from "../base/trouble.ts";
 
@@ -16,10 +16,10 @@ type Takes = "nothing" | "a value" | "an optional value";
 
 interface ServedFlag {
   readonly takes: Takes;
-  /** The verb that the flag asks for. */
-  readonly verb?: string;
+  /** The subcommand that the flag asks for. */
+  readonly subcommand?: string;
   /** Throws Trouble "usage". */
-  readonly become: (value: string, verb: string | undefined) => readonly Piece[];
+  readonly become: (value: string, subcommand: string | undefined) => readonly Piece[];
 }
 
 interface UnservedFlag {
@@ -33,8 +33,8 @@ export type Flag = ServedFlag | UnservedFlag;
 export interface KafkaTool {
   /** As in Kafka's bin folder. */
   readonly script: string;
-  /** What Kafka calls verbs of Weir; undefined: the word has no verbs. */
-  readonly verbs?: Readonly<Record<string, string>>;
+  /** What Kafka calls subcommands of Weir; undefined: the word has no subcommands. */
+  readonly subcommands?: Readonly<Record<string, string>>;
   readonly flags: Readonly<Record<string, Flag>>;
 }
 
@@ -45,7 +45,7 @@ const option = (...words: readonly string[]): Piece => ({ at: OPTIONS, words });
 const asArgument = (position: number, ...words: readonly string[]): Piece => ({ at: OPTIONS + position, words });
 
 const withValue = (become: ServedFlag["become"]): Flag => ({ takes: "a value", become });
-const asVerb = (verb: string): Flag => ({ takes: "nothing", verb, become: () => [] });
+const asSubcommand = (subcommand: string): Flag => ({ takes: "nothing", subcommand, become: () => [] });
 const asOption = (name: string): Flag => withValue((value) => [option(name, value)]);
 const asProperty = (name: string): Flag => withValue((value) => [option("--command-property", `${name}=${value}`)]);
 /** What Weir does anyway, or what only tunes the Java client. */
@@ -65,19 +65,21 @@ const REPLICATED = "the object store replicates; `weir topic describe` shows eac
 
 const TOPICS: KafkaTool = {
   script: "kafka-topics.sh",
-  verbs: { alter: "add-partitions" },
+  subcommands: { alter: "add-partitions" },
   flags: {
     ...COMMON_FLAGS,
-    "--create": asVerb("create"),
-    "--list": asVerb("list"),
-    "--describe": asVerb("describe"),
-    "--delete": asVerb("delete"),
-    "--alter": asVerb("alter"),
-    "--topic": withValue((value, verb) => {
-      if (verb === "list") throw usage("`weir topic list` lists all topics", "use `weir topic describe NAME`");
-      return [asArgument(1, ...(verb === "describe" || verb === "delete" ? value.split(",") : [value]))];
+    "--create": asSubcommand("create"),
+    "--list": asSubcommand("list"),
+    "--describe": asSubcommand("describe"),
+    "--delete": asSubcommand("delete"),
+    "--alter": asSubcommand("alter"),
+    "--topic": withValue((value, subcommand) => {
+      if (subcommand === "list") throw usage("`weir topic list` lists all topics", "use `weir topic describe NAME`");
+      return [asArgument(1, ...(subcommand === "describe" || subcommand === "delete" ? value.split(",") : [value]))];
     }),
-    "--partitions": withValue((value, verb) => [option(verb === "alter" || verb === "add-partitions" ? "--total" : "--partitions", value)]),
+    "--partitions": withValue((value, subcommand) => [
+      option(subcommand === "alter" || subcommand === "add-partitions" ? "--total" : "--partitions", value),
+    ]),
     "--exclude-internal": needless,
     "--partition-size-limit-per-response": needlessValue,
     "--topic-id": unserved("use the topic's name; `weir topic list` shows both", "a value"),
@@ -102,7 +104,7 @@ function isTrue(name: string, value: string): boolean {
   return value.trim().toLowerCase() === "true";
 }
 
-/** A setting of Java's client that a verb has an option for; the others are those of `--command-property`. */
+/** A setting of Java's client that a subcommand has an option for; the others are those of `--command-property`. */
 const clientProperty = (options: Readonly<Record<string, string>>): Flag =>
   withValue((text) => {
     const [name, value] = readProperty(text);
@@ -206,12 +208,12 @@ const KAFKAS_TOOL = "use `kafka-consumer-groups.sh`, which works with Weir";
 
 const GROUPS: KafkaTool = {
   script: "kafka-consumer-groups.sh",
-  verbs: {},
+  subcommands: {},
   flags: {
     ...COMMON_FLAGS,
-    "--list": asVerb("list"),
-    "--describe": asVerb("describe"),
-    "--delete": asVerb("delete"),
+    "--list": asSubcommand("list"),
+    "--describe": asSubcommand("describe"),
+    "--delete": asSubcommand("delete"),
     "--group": withValue((value) => [asArgument(1, value)]),
     "--offsets": needless,
     "--verbose": needless,
@@ -225,15 +227,15 @@ const GROUPS: KafkaTool = {
     },
     "--type": {
       takes: "an optional value",
-      become: (types, verb) => {
-        if (verb === "create" || verb === "copy") return [option("--type", types)];
+      become: (types, subcommand) => {
+        if (subcommand === "create" || subcommand === "copy") return [option("--type", types)];
         if (types === "") return [];
         throw usage("Weir does not support a filter after --type", "`weir group list` shows the type of each group");
       },
     },
     "--all-groups": unserved("`weir group list` lists them; describe or delete them by name"),
     "--reset-offsets": unserved("use `weir group reset`, or `kafka-consumer-groups.sh`, which works with Weir"),
-    "--delete-offsets": asVerb("delete-offsets"),
+    "--delete-offsets": asSubcommand("delete-offsets"),
     "--validate-regex": unserved(KAFKAS_TOOL, "a value"),
   },
 };
@@ -251,13 +253,17 @@ function splitSettings(text: string): readonly string[] {
 
 const CONFIGS: KafkaTool = {
   script: "kafka-configs.sh",
-  verbs: {},
+  subcommands: {},
   flags: {
     ...COMMON_FLAGS,
-    "--describe": asVerb("describe"),
+    "--describe": asSubcommand("describe"),
     "--alter": needless,
-    "--add-config": { takes: "a value", verb: "set", become: (settings) => [asArgument(3, ...splitSettings(settings))] },
-    "--delete-config": { takes: "a value", verb: "unset", become: (keys) => [asArgument(3, ...keys.split(",").map((key) => key.trim()))] },
+    "--add-config": { takes: "a value", subcommand: "set", become: (settings) => [asArgument(3, ...splitSettings(settings))] },
+    "--delete-config": {
+      takes: "a value",
+      subcommand: "unset",
+      become: (keys) => [asArgument(3, ...keys.split(",").map((key) => key.trim()))],
+    },
     "--entity-type": withValue((plural) => {
       const kind = Object.hasOwn(ENTITY_KINDS, plural) ? ENTITY_KINDS[plural] : undefined;
       if (kind === undefined) throw usage(`Weir does not support --entity-type ${plural}`, plural === "users" ? NO_USERS : NO_ENTITY);
@@ -284,10 +290,10 @@ const CONFIGS: KafkaTool = {
 
 const FEATURES: KafkaTool = {
   script: "kafka-features.sh",
-  verbs: { disable: "downgrade" },
+  subcommands: { disable: "downgrade" },
   flags: {
     ...COMMON_FLAGS,
-    "--feature": withValue((level, verb) => [asArgument(1, verb === "disable" ? `${level}=0` : level)]),
+    "--feature": withValue((level, subcommand) => [asArgument(1, subcommand === "disable" ? `${level}=0` : level)]),
     "--metadata": unserved("write metadata.version=LEVEL; `weir features describe` shows the levels", "a value"),
     "--release-version": unserved("use `weir features upgrade --latest`, or name FEATURE=LEVEL", "a value"),
   },
@@ -295,12 +301,12 @@ const FEATURES: KafkaTool = {
 
 const ACLS: KafkaTool = {
   script: "kafka-acls.sh",
-  verbs: {},
+  subcommands: {},
   flags: {
     ...COMMON_FLAGS,
-    "--add": asVerb("add"),
-    "--list": asVerb("list"),
-    "--remove": asVerb("remove"),
+    "--add": asSubcommand("add"),
+    "--list": asSubcommand("list"),
+    "--remove": asSubcommand("remove"),
     "--force": needless,
   },
 };

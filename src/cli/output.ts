@@ -1,4 +1,4 @@
-/** What verbs print: a table for people, JSON for programs. One form of both for all of them. */
+/** What subcommands print: a table for people, JSON for programs. One form of both for all of them. */
 import { escapeControls, invalidValue, mistake, type Trouble } from "../base/trouble.ts";
 
 export type OutputForm = "table" | "json";

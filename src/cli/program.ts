@@ -1,6 +1,7 @@
 /**
- * The command line: verbs, options, help. Every command ends in an exit code (0 clean, 1 failure, 2 bad usage or configuration, 70 fenced) and, when it
- * failed, in one line on stderr; only a bug shows a stack. Verbs' bodies are loaded when they are run, so that `weir version` stays quick.
+ * The command line: subcommands, options, help. Every command ends in an exit code (0 clean, 1 failure, 2 bad usage or configuration, 70
+ * fenced) and, when it failed, in one line on stderr; only a bug shows a stack. Subcommands' bodies are loaded when they are run, so that
+ * `weir version` stays quick.
  */
 
 import { Command, CommanderError, Help, Option } from "commander";
@@ -12,10 +13,10 @@ import { NO_CHECK_VARIABLE, refuseUnsafeRuntimeOptions } from "../config/securit
 import { deferCompiling } from "../machine/compiler.ts";
 import { warnOfDoubtfulNames } from "./doubtful-names.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
-import { addBackupVerbs } from "./offline/backup-verbs.ts";
+import { addBackupSubcommands } from "./offline/backup-subcommands.ts";
 import type { WalCommandArguments } from "./offline/wal-command.ts";
 import { parseOutput } from "./output.ts";
-import { addBrokerVerbs } from "./remote/broker-verbs.ts";
+import { addBrokerSubcommands } from "./remote/broker-subcommands.ts";
 import { warnOfRepeatedOptions } from "./repeated-options.ts";
 import { hideSecretArguments } from "./secret-arguments.ts";
 import { eraseStatusLine } from "./status-line.ts";
@@ -199,18 +200,18 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .option("--if-blank", "keep a WAL that is there; --force then destroys only unknown data, and no file system", false)
     .option("--output <form>", "table or json", "table")
     .action((device: string, flags: FormatFlags & OutputFlags & { ifBlank: boolean }) =>
-      runWal({ verb: "format", device, force: flags.force, ifBlank: flags.ifBlank, output: parseOutput(flags.output) }),
+      runWal({ subcommand: "format", device, force: flags.force, ifBlank: flags.ifBlank, output: parseOutput(flags.output) }),
     );
   wal
     .command("inspect <device>")
     .description("show the header")
     .option("--output <form>", "table or json", "table")
-    .action((device: string, flags: OutputFlags) => runWal({ verb: "inspect", device, output: parseOutput(flags.output) }));
+    .action((device: string, flags: OutputFlags) => runWal({ subcommand: "inspect", device, output: parseOutput(flags.output) }));
   wal
     .command("verify <device>")
     .description("check the checksum of every commit; the exit code is 0 if all are valid")
     .option("--output <form>", "table or json", "table")
-    .action((device: string, flags: OutputFlags) => runWal({ verb: "verify", device, output: parseOutput(flags.output) }));
+    .action((device: string, flags: OutputFlags) => runWal({ subcommand: "verify", device, output: parseOutput(flags.output) }));
   wal
     .command("abandon <id>")
     .description("open the partitions of a lost write-ahead log again, without the records that only it had")
@@ -270,7 +271,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
       finish(result.exitCode);
     });
 
-  addBrokerVerbs(program, finish);
+  addBrokerSubcommands(program, finish);
   program
     .command("doctor")
     .description("check what a broker with this configuration needs: device, bucket, clock, permissions, addresses")
@@ -283,7 +284,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
       const { runDoctor } = await import("./doctor/doctor-command.ts");
       finish(await runDoctor({ configFile: flags.config, overrides: flags.override, inMemory: false }, output));
     });
-  addBackupVerbs(program, finish);
+  addBackupSubcommands(program, finish);
   program
     .command("audit")
     .description("compare the bucket with the metadata: missing, orphaned and corrupt objects")

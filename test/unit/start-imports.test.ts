@@ -41,7 +41,7 @@ test("of the code of tables, a start imports only the hook, its peer calls and t
     "src/broker/tables/wire-tables.ts",
     "src/table/commit/status-call.ts",
     "src/table/jobs/job-call.ts",
-    "src/table/worker/worker-verb.ts",
+    "src/table/worker/worker-subcommand.ts",
   ]);
 });
 

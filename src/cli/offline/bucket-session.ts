@@ -1,4 +1,7 @@
-/** What the verbs get that read a cluster's bucket without a broker: the bucket of the configuration that `weir start` uses, opened to read. */
+/**
+ * What the subcommands get that read a cluster's bucket without a broker: the bucket of the configuration that `weir start` uses, opened to
+ * read.
+ */
 import { type AuditedCluster, type AuditWorld, openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { SystemRandom } from "../../base/system/system-random.ts";

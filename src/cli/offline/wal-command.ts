@@ -18,7 +18,7 @@ import { renderEnd } from "../terminal.ts";
 import { describeRegions, verifyCopies } from "./wal-regions.ts";
 
 export interface WalCommandArguments {
-  readonly verb: "format" | "inspect" | "verify";
+  readonly subcommand: "format" | "inspect" | "verify";
   /** Path of the device or file. */
   readonly device: string;
   /** `format` only: over whatever is there. */
@@ -54,10 +54,10 @@ export async function runWalCommand(args: WalCommandArguments, world: WalCommand
   try {
     await world.awaitDevice(args.device);
     const inspection = inspectPresent(args.device, world);
-    if (args.verb === "format") return await format(args, inspection, world);
+    if (args.subcommand === "format") return await format(args, inspection, world);
     const device = world.openDevice(args.device, { readOnly: true });
     try {
-      return args.verb === "inspect" ? await inspect(args, device, inspection, world) : await verify(args, device, world);
+      return args.subcommand === "inspect" ? await inspect(args, device, inspection, world) : await verify(args, device, world);
     } finally {
       await device.close();
     }
@@ -113,12 +113,12 @@ function refuseKnownContent(path: string, { content }: DeviceInspection): void {
   throw mistake("wal-device-not-blank", `${path} is not blank: it holds ${content}`, remedy);
 }
 
-/** Throws a Trouble unless nobody uses the device and it is blank. `verb` is what --force would do to it. */
+/** Throws a Trouble unless nobody uses the device and it is blank. `subcommand` is what --force would do to it. */
 export async function refuseUsed(
   path: string,
   inspection: DeviceInspection,
   world: Pick<WalCommandWorld, "openDevice" | "crc32c">,
-  verb: "formats" | "overwrites",
+  subcommand: "formats" | "overwrites",
 ): Promise<void> {
   if (inspection.usedBy.length > 0) {
     const remedy = "unmount it, and check that its data is no longer needed";
@@ -129,7 +129,7 @@ export async function refuseUsed(
   throw mistake(
     "wal-device-not-blank",
     `${path} is not blank: it holds ${holds}`,
-    `name another device, or use --force, which ${verb} it and destroys its data`,
+    `name another device, or use --force, which ${subcommand} it and destroys its data`,
   );
 }
 

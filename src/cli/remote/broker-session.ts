@@ -1,6 +1,6 @@
 /**
- * What every verb that talks to a broker gets: a client made from `--bootstrap-server` and `--command-config`, the form of its output, and a way to write
- * that neither loses bytes when the reader is slow nor goes on when the reader has gone.
+ * What every subcommand that talks to a broker gets: a client made from `--bootstrap-server` and `--command-config`, the form of its
+ * output, and a way to write that neither loses bytes when the reader is slow nor goes on when the reader has gone.
  */
 
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
@@ -32,7 +32,7 @@ export interface BrokerFlags {
 }
 
 /**
- * How a verb uses a schema registry.
+ * How a subcommand uses a schema registry.
  * - by-option: `schema.registry.url` of the file does not count, because it may still name the registry that is being replaced.
  * - optional: settings for the registry that are not valid cause only a warning.
  */
@@ -62,7 +62,7 @@ export function readSettingsOf(flags: Omit<BrokerFlags, "output">, option: strin
   return settings;
 }
 
-function readVerbSettings(flags: BrokerFlags, use: RegistryUse | undefined): ClientSettings {
+function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined): ClientSettings {
   const request = use && { option: "--schema-registry", url: flags.schemaRegistry, acceptsFileUrl: use !== "by-option" };
   try {
     return readSettingsOf(flags, "--command-config", request);
@@ -75,14 +75,14 @@ function readVerbSettings(flags: BrokerFlags, use: RegistryUse | undefined): Cli
   }
 }
 
-/** Runs a verb's body and gives its exit code. Rejects with a Trouble. */
+/** Runs a subcommand's body and gives its exit code. Rejects with a Trouble. */
 export async function withBroker(
   flags: BrokerFlags,
   body: (session: BrokerSession) => Promise<number>,
   use?: RegistryUse,
 ): Promise<number> {
   const output = parseOutput(flags.output);
-  const settings = readVerbSettings(flags, use);
+  const settings = readSubcommandSettings(flags, use);
   const client = makeClient(settings);
   try {
     return await body({ client, registry: settings.registry, output, print: printAll, warn });

@@ -1,4 +1,4 @@
-/** The end of a verb that deletes several things, of which some can fail. */
+/** The end of a subcommand that deletes several things, of which some can fail. */
 import type { Trouble } from "../../base/trouble.ts";
 import { lossNotAccepted, renderJson, renderLines } from "../output.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";

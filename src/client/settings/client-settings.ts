@@ -1,5 +1,5 @@
 /**
- * `--bootstrap-server` and `--command-config`: what a verb needs to reach a cluster, from text. Reads nothing but the files that the
+ * `--bootstrap-server` and `--command-config`: what a subcommand needs to reach a cluster, from text. Reads nothing but the files that the
  * settings name.
  */
 
@@ -33,7 +33,7 @@ export interface ClientSettings extends ClientSecurity {
   readonly retryBackoffMs: number;
   /** 0 if `retries` is set. */
   readonly takeoverWaitMs: number;
-  /** Absent: the verb needs no registry, or asks the brokers. */
+  /** Absent: the subcommand needs no registry, or asks the brokers. */
   readonly registry?: HttpRegistry;
   /** One line for all keys without effect, and for placeholders that were not resolved. */
   readonly warning: string | undefined;
@@ -53,7 +53,7 @@ export interface ClientSettingsInput {
   readonly tokenWorld?: Partial<TokenWorld>;
   /** With these, the settings must name the brokers. */
   readonly defaults?: Pick<ClientSettings, "clientId" | "connectTimeoutMs" | "requestTimeoutMs">;
-  /** For a verb that uses a schema registry. */
+  /** For a subcommand that uses a schema registry. */
   readonly registry?: RegistryRequest | undefined;
 }
 

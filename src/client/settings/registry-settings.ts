@@ -1,4 +1,4 @@
-/** How a verb reaches a registry over HTTP, in the properties of Confluent's clients. No error shows a secret. */
+/** How a subcommand reaches a registry over HTTP, in the properties of Confluent's clients. No error shows a secret. */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { usage } from "../../base/trouble.ts";
 import type { ReadFile } from "../../security/certificates.ts";

@@ -1,4 +1,7 @@
-/** Where a verb gets its token for OAUTHBEARER, in the settings of Kafka's clients: a file, or an issuer that knows the client (RFC 6749, 4.4). */
+/**
+ * Where a subcommand gets its token for OAUTHBEARER, in the settings of Kafka's clients: a file, or an issuer that knows the client (RFC
+ * 6749, 4.4).
+ */
 
 import type { Clock } from "../../base/clock.ts";
 import type { Gssapi } from "../../base/gssapi.ts";

@@ -17,7 +17,7 @@ import {
   type TagChange,
 } from "../schema.ts";
 import type { Converted, SchemaDecoder } from "../schema-decoder.ts";
-import { DECODER_VERB } from "./decoder-verb.ts";
+import { DECODER_SUBCOMMAND } from "./decoder-subcommand.ts";
 import { type DecoderParts, Dispatcher } from "./dispatcher.ts";
 import { encodeSource, MAX_LIST_BYTES, type Task } from "./frames.ts";
 import { Job, type RecordInput } from "./job.ts";
@@ -25,7 +25,10 @@ import { RecentRefusals } from "./recent-refusals.ts";
 
 /** The process starts at the first call. */
 export function openSchemaDecoder(parts: Omit<DecoderParts, "start">): SchemaDecoder {
-  return new ProcessDecoder({ ...parts, start: (listener) => startConfinedProcess([...listRunningProgram(), DECODER_VERB], listener) });
+  return new ProcessDecoder({
+    ...parts,
+    start: (listener) => startConfinedProcess([...listRunningProgram(), DECODER_SUBCOMMAND], listener),
+  });
 }
 
 export class ProcessDecoder implements SchemaDecoder {

@@ -7,13 +7,13 @@ import { type ProcessListener, startConfinedProcess } from "../../../src/machine
 import { listRunningProgram } from "../../../src/machine/own-program.ts";
 import { Codec } from "../../../src/protocol/compression.ts";
 import { prefixSchemaId } from "../../../src/schema/wire-format.ts";
-import { WORKER_VERB } from "../../../src/table/worker/worker-verb.ts";
+import { WORKER_SUBCOMMAND } from "../../../src/table/worker/worker-subcommand.ts";
 import { hasReader, NO_READERS, readParquetFiles } from "../../support/lake/readers.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { testIf } from "../../support/tools.ts";
 import { JobRig, makeBatch, register } from "../../unit/table/jobs/job-rig.ts";
 
-const OWN_WORKER = [...listRunningProgram(), WORKER_VERB];
+const OWN_WORKER = [...listRunningProgram(), WORKER_SUBCOMMAND];
 const STAND_IN = [process.execPath, join(import.meta.dir, "stand-in-worker.ts")];
 const testWithReader = testIf(hasReader("pyiceberg"), NO_READERS);
 

@@ -1,5 +1,6 @@
 /** The commands that change a group's offsets, and `weir consume --group`. KafkaJS commits, reads and continues the same groups. */
-// Watches: src/client/admin/groups src/cli/remote/groups src/cli/remote/records/consume-command.ts src/cli/remote/records/consume-verb.ts
+// Watches: src/client/admin/groups src/cli/remote/groups src/cli/remote/records/consume-command.ts
+// src/cli/remote/records/consume-subcommand.ts
 import { afterAll, beforeAll, expect } from "bun:test";
 import { type Admin, Kafka, logLevel } from "kafkajs";
 import { commitRaw, fillTopic, joinConsumerGroup } from "../../support/group-scenes.ts";

@@ -75,7 +75,7 @@ export async function removeToken(session: BrokerSession, id: string): Promise<n
   return 0;
 }
 
-/** The other verbs take the id, because everybody on the machine can read a command line, and the HMAC is a password. */
+/** The other subcommands take the id, because everybody on the machine can read a command line, and the HMAC is a password. */
 async function findToken(session: BrokerSession, id: string): Promise<DescribedDelegationToken> {
   const token = (await describeTokens(session, null)).find(({ tokenId }) => tokenId === id);
   if (token === undefined) expectNone(ErrorCodes.DELEGATION_TOKEN_NOT_FOUND, `token ${id}`);

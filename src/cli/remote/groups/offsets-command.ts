@@ -12,7 +12,7 @@ export interface OffsetFlags {
   readonly dryRun: boolean;
 }
 
-/** The change of a verb. `readPlace` parses the value of --to. */
+/** The change of a subcommand. `readPlace` parses the value of --to. */
 export type MakeChange = (readPlace: (text: string) => Place) => OffsetChange;
 
 export async function changeOffsets(session: BrokerSession, groupId: string, flags: OffsetFlags, makeChange: MakeChange): Promise<number> {

@@ -1,4 +1,4 @@
-/** What the verbs of `weir link` print alike. A source chooses parts of these texts, so they are escaped. */
+/** What the subcommands of `weir link` print alike. A source chooses parts of these texts, so they are escaped. */
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import type { Finding } from "../../../client/links/findings.ts";
 import type { LinkProblem } from "../../../protocol/links/link-reports.ts";

@@ -1,4 +1,4 @@
-/** Connects to both clusters of a link, for the verbs that read the source themselves. */
+/** Connects to both clusters of a link, for the subcommands that read the source themselves. */
 import { usage } from "../../../base/trouble.ts";
 import { askLinks } from "../../../client/links/ask-links.ts";
 import { ClientView } from "../../../client/links/cluster-view.ts";

@@ -1,4 +1,4 @@
-/** What the verbs take from the user: names of versions, references, and schema files as editors save them. */
+/** What the subcommands take from the user: names of versions, references, and schema files as editors save them. */
 import { extname } from "node:path";
 import { tryParseJson } from "../../../base/text/json.ts";
 import { tryDecodeSchema } from "../../../base/text/schema-text.ts";

@@ -1,8 +1,8 @@
-/** The options by which verbs name a registry, a schema file, and the schemas of records. */
+/** The options by which subcommands name a registry, a schema file, and the schemas of records. */
 import type { Command } from "commander";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
-import { collect } from "../verb-options.ts";
+import { collect } from "../subcommand-options.ts";
 import type { SchemaFile } from "./schema-input.ts";
 
 export interface FileFlags {

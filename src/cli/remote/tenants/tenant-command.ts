@@ -8,7 +8,7 @@ import type { TenantQuestion, TenantSettings } from "../../../protocol/tenants/t
 import { toPrincipal } from "../../../security/acl.ts";
 import { renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { parseCount } from "../verb-options.ts";
+import { parseCount } from "../subcommand-options.ts";
 
 export interface TenantFlags {
   readonly admin: readonly string[];

@@ -105,7 +105,7 @@ describe("what it leaves alone", () => {
     expect((await run()).stderr).toContain("(wal-file-exists)");
     inspection = blank;
     const format = await runWalCommand(
-      { verb: "format", device: PATH },
+      { subcommand: "format", device: PATH },
       { ...world, openDevice: () => device, logger: new RecordingLogger() },
     );
     expect(format.exitCode).toBe(0);

@@ -45,46 +45,46 @@ async function appendCommits(count: number): Promise<void> {
 
 describe("format", () => {
   test("a blank device gets an unclaimed header", async () => {
-    const result = await runWalCommand({ verb: "format", device: PATH, output: "json" }, world);
+    const result = await runWalCommand({ subcommand: "format", device: PATH, output: "json" }, world);
     expect(result.exitCode).toBe(0);
     expect(JSON.parse(result.stdout)).toMatchObject({ state: "unclaimed", capacityBlocks: 64, walEpoch: 0 });
     expect(openings).toEqual([`${PATH} exclusive`]);
-    const seen = await runWalCommand({ verb: "inspect", device: PATH }, world);
+    const seen = await runWalCommand({ subcommand: "inspect", device: PATH }, world);
     expect(seen.stdout).toMatch(/^state +unclaimed$/m);
   });
 
   test("a mounted or used device is refused unless forced, in one line that names it", async () => {
     inspection = { ...inspection, usedBy: ["/data"] };
-    const mounted = await runWalCommand({ verb: "format", device: PATH }, world);
+    const mounted = await runWalCommand({ subcommand: "format", device: PATH }, world);
     expect(mounted).toMatchObject({ exitCode: 2, stdout: "" });
     expect(mounted.stderr).toMatch(/^weir: \/dev\/example is in use: \/data; .*\(wal-device-mounted\)\n$/);
     inspection = { ...inspection, usedBy: [], content: "ext4" };
-    const used = await runWalCommand({ verb: "format", device: PATH }, world);
+    const used = await runWalCommand({ subcommand: "format", device: PATH }, world);
     expect(used.stderr).toContain("holds ext4");
     expect(openings).toEqual([]);
-    expect((await runWalCommand({ verb: "format", device: PATH, force: true }, world)).exitCode).toBe(0);
+    expect((await runWalCommand({ subcommand: "format", device: PATH, force: true }, world)).exitCode).toBe(0);
   });
 
   test("a WAL is named with its owner", async () => {
     await appendCommits(1);
     inspection = { ...inspection, content: "weir" };
-    const refused = await runWalCommand({ verb: "format", device: PATH }, world);
+    const refused = await runWalCommand({ subcommand: "format", device: PATH }, world);
     expect(refused.stderr).toContain(`of cluster ${CLUSTER_ID} node 1`);
-    const again = await runWalCommand({ verb: "format", device: PATH, force: true, output: "json" }, world);
+    const again = await runWalCommand({ subcommand: "format", device: PATH, force: true, output: "json" }, world);
     expect(again.exitCode).toBe(0);
-    const report = await runWalCommand({ verb: "verify", device: PATH, output: "json" }, world);
+    const report = await runWalCommand({ subcommand: "verify", device: PATH, output: "json" }, world);
     expect(JSON.parse(report.stdout)).toMatchObject({ commits: 0, verdict: "sound" });
   });
 
   test("a missing path is a usage error", async () => {
     inspection = { ...inspection, exists: false };
-    const result = await runWalCommand({ verb: "inspect", device: PATH }, world);
+    const result = await runWalCommand({ subcommand: "inspect", device: PATH }, world);
     expect(result).toMatchObject({ exitCode: 2, stderr: expect.stringContaining("wal-device-missing") });
   });
 });
 
 describe("format --if-blank", () => {
-  const format = (force: boolean) => runWalCommand({ verb: "format", device: PATH, ifBlank: true, force, output: "json" }, world);
+  const format = (force: boolean) => runWalCommand({ subcommand: "format", device: PATH, ifBlank: true, force, output: "json" }, world);
   const readAll = async (): Promise<Uint8Array> => (await device.read(0, device.capacityBytes)).slice();
 
   test("a blank device is formatted", async () => {
@@ -131,7 +131,7 @@ describe("format --if-blank", () => {
 describe("inspect and verify", () => {
   test("inspect says who has claimed it, and opens read-only", async () => {
     await appendCommits(1);
-    const result = await runWalCommand({ verb: "inspect", device: PATH, output: "json" }, world);
+    const result = await runWalCommand({ subcommand: "inspect", device: PATH, output: "json" }, world);
     expect(JSON.parse(result.stdout)).toMatchObject({
       state: "claimed",
       clusterId: CLUSTER_ID,
@@ -144,7 +144,7 @@ describe("inspect and verify", () => {
 
   test("verify reports the ends, over several laps", async () => {
     await appendCommits(100);
-    const result = await runWalCommand({ verb: "verify", device: PATH, output: "json" }, world);
+    const result = await runWalCommand({ subcommand: "verify", device: PATH, output: "json" }, world);
     const report = JSON.parse(result.stdout) as { firstLsn: number; endLsn: number; commits: number };
     expect(result.exitCode).toBe(0);
     expect(report).toMatchObject({ endLsn: 200, lastEpoch: 1, verdict: "sound", damage: [], leftoverCommits: 0 });
@@ -156,7 +156,7 @@ describe("inspect and verify", () => {
     await appendCommits(100);
     const at = (DATA_START_BLOCK + 4) * WAL_BLOCK_BYTES;
     await device.write(new Uint8Array(WAL_BLOCK_BYTES), at);
-    const result = await runWalCommand({ verb: "verify", device: PATH }, world);
+    const result = await runWalCommand({ subcommand: "verify", device: PATH }, world);
     expect(result.exitCode).toBe(1);
     expect(result.stdout).toMatch(/^damage +fromLsn=196 toLsn=198 blocks=2$/m);
     expect(result.stdout).toMatch(/^verdict +damaged$/m);

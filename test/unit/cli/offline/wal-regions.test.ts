@@ -14,13 +14,13 @@ import { SeededRandom } from "../../support/seeded-random.ts";
 
 const REGION_BYTES = REGION_BLOCKS * WAL_BLOCK_BYTES;
 
-async function runOn(image: Uint8Array, verb: WalCommandArguments["verb"]) {
+async function runOn(image: Uint8Array, subcommand: WalCommandArguments["subcommand"]) {
   const [device, random] = [new JournalingWalDevice(DEVICE_BYTES, image), new SeededRandom(1)];
   await formatWal(device, crc32c, random, { claimedBy: { clusterId: CLUSTER_ID, nodeId: HOLDER_ID }, regionBlocks: REGION_BLOCKS });
   const inspectDevice = () => ({ exists: true, kind: "block", capacityBytes: DEVICE_BYTES, usedBy: [], content: "weir" }) as const;
   const parts = { crc32c, clock: new ManualClock(), logger: new RecordingLogger(), random };
   const world = { awaitDevice: async () => {}, inspectDevice, openDevice: () => device, ...parts };
-  const { exitCode, stdout, stderr } = await runWalCommand({ verb, device: "/dev/example", output: "json" }, world);
+  const { exitCode, stdout, stderr } = await runWalCommand({ subcommand, device: "/dev/example", output: "json" }, world);
   return { exitCode, stderr, fields: JSON.parse(stdout || "{}") };
 }
 

@@ -1,7 +1,7 @@
 /** `weir schema`: its options and help. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
-import { type Finish, makeRunner, withBrokerOptions } from "../verb-options.ts";
+import { type Finish, makeRunner, withBrokerOptions } from "../subcommand-options.ts";
 import type { DeleteRequest } from "./change-commands.ts";
 import type { ImportRequest } from "./import-command.ts";
 import { type FileFlags, toSchemaFile, withFileOptions, withRegistryOption } from "./schema-options.ts";
@@ -24,7 +24,7 @@ type SchemaFlags = BrokerFlags & FileFlags & { readonly normalize: boolean };
 
 const withOptions = (command: Command): Command => withRegistryOption(withBrokerOptions(command));
 
-function addShowVerbs(schema: Command, finish: Finish): void {
+function addShowSubcommands(schema: Command, finish: Finish): void {
   const run = makeRunner(finish);
   withOptions(schema.command("list").description("list subjects with their latest versions"))
     .option("--prefix <text>", "only subjects that begin with it")
@@ -54,7 +54,7 @@ function addShowVerbs(schema: Command, finish: Finish): void {
   });
 }
 
-function addChangeVerbs(schema: Command, finish: Finish): void {
+function addChangeSubcommands(schema: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const verbs = [
     ["check", "checkSchema", "check a file or stdin by the level of SUBJECT, or against SUBJECT:VERSION"],
@@ -92,14 +92,14 @@ function addChangeVerbs(schema: Command, finish: Finish): void {
     );
 }
 
-export function addSchemaVerbs(program: Command, finish: Finish): void {
+export function addSchemaSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const schema = program
     .command("schema")
     .description("list, compare, register, delete and import schemas")
     .addHelpText("after", SCHEMA_EXAMPLES);
-  addShowVerbs(schema, finish);
-  addChangeVerbs(schema, finish);
+  addShowSubcommands(schema, finish);
+  addChangeSubcommands(schema, finish);
   withRegistryOption(
     withBrokerOptions(schema.command("import").description("copy another registry with its ids; can be repeated to catch up")),
     "the brokers' own",

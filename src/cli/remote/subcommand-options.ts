@@ -1,4 +1,4 @@
-/** What the declarations of the verbs that talk to a broker share. */
+/** What the declarations of the subcommands that talk to a broker share. */
 import type { Command } from "commander";
 import { invalidValue } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";

@@ -1,7 +1,7 @@
 /** The options and the help of `weir tenant`. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, withBrokerOptions } from "../verb-options.ts";
+import { collect, type Finish, makeRunner, withBrokerOptions } from "../subcommand-options.ts";
 import type { TenantFlags } from "./tenant-command.ts";
 
 const EXAMPLES = `
@@ -19,7 +19,7 @@ function withSettings(command: Command): Command {
     .option("--request-percentage <percent>", "its share of each broker's request time, or none");
 }
 
-export function addTenantVerbs(program: Command, finish: Finish): void {
+export function addTenantSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const load = () => import("./tenant-command.ts");
   const tenant = program.command("tenant").description("create, list, change and close tenants").addHelpText("after", EXAMPLES);

@@ -1,8 +1,8 @@
-/** `weir acl`: its options and help. What the verbs do is loaded when one is run. */
+/** `weir acl`: its options and help. What the subcommands do is loaded when one is run. */
 import type { Command } from "commander";
 import { ROLES } from "../../../security/roles.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, withBrokerOptions } from "../verb-options.ts";
+import { collect, type Finish, makeRunner, withBrokerOptions } from "../subcommand-options.ts";
 import type { AclWords } from "./acl-command.ts";
 import type { RoleWords } from "./role-command.ts";
 
@@ -64,7 +64,7 @@ function withScopeOptions(command: Command): Command {
     .option("--transactional-id-prefix <prefix>", "all transactional ids that begin with it", collect, []);
 }
 
-export function addAclVerbs(program: Command, finish: Finish): void {
+export function addAclSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const acl = program.command("acl").description("add, list, remove permissions of users (ACLs)").addHelpText("after", ACL_EXAMPLES);
   withScopeOptions(acl.command("grant <role>").description("give a user the ACLs of a role"))

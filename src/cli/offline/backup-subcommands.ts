@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { invalidValue, usage } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
 import { parseOutput } from "../output.ts";
-import { collect, type Finish, parseDuration } from "../remote/verb-options.ts";
+import { collect, type Finish, parseDuration } from "../remote/subcommand-options.ts";
 
 const BACKUP_EXAMPLES = `
 Examples:
@@ -68,7 +68,7 @@ function withCopyOptions(command: Command): Command {
   });
 }
 
-export function addBackupVerbs(program: Command, finish: Finish): void {
+export function addBackupSubcommands(program: Command, finish: Finish): void {
   const backup = program
     .command("backup")
     .description("copy a running cluster to another bucket, and check the copy")

@@ -1,7 +1,7 @@
-/** `weir table`: its options and help. What the verbs do is loaded when one is run. */
+/** `weir table`: its options and help. What the subcommands do is loaded when one is run. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
-import { type Finish, makeRunner, withBrokerOptions } from "../verb-options.ts";
+import { type Finish, makeRunner, withBrokerOptions } from "../subcommand-options.ts";
 
 const TABLE_EXAMPLES = `
 Examples:
@@ -12,7 +12,7 @@ Examples:
 
 While weir.table is on, a dropped table is built again from the topic. To remove it for good, set weir.table=off first.`;
 
-export function addTableVerbs(program: Command, finish: Finish): void {
+export function addTableSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const load = () => import("./table-command.ts");
   const table = program

@@ -10,7 +10,7 @@ import { warn } from "../../terminal.ts";
 import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
 import type { ChoiceFlags } from "../schemas/chosen-schemas.ts";
 import { withRegistryOption } from "../schemas/schema-options.ts";
-import { collect, type Finish, makeRunner, parseCount, parseDuration, parseNumber, withBrokerOptions } from "../verb-options.ts";
+import { collect, type Finish, makeRunner, parseCount, parseDuration, parseNumber, withBrokerOptions } from "../subcommand-options.ts";
 import type { Format, Rendering } from "./print-records.ts";
 
 const EXAMPLES = `
@@ -206,7 +206,7 @@ function readRendering(topic: string, flags: ConsumeFlags): Rendering {
   };
 }
 
-export function addConsumeVerb(program: Command, finish: Finish): void {
+export function addConsumeSubcommand(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const collectPartition = (text: string, previous: readonly number[]): readonly number[] => [
     ...previous,

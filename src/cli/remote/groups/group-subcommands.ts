@@ -1,9 +1,9 @@
-/** `weir group` and `weir transaction`: their options and help. What the verbs do is loaded when one is run. */
+/** `weir group` and `weir transaction`: their options and help. What the subcommands do is loaded when one is run. */
 import type { Command } from "commander";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import type { NewGroupType } from "../../../client/admin/groups/offset-plan.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, parseNumber, withBrokerOptions } from "../verb-options.ts";
+import { collect, type Finish, makeRunner, parseNumber, withBrokerOptions } from "../subcommand-options.ts";
 import type { MakeChange, OffsetFlags } from "./offsets-command.ts";
 import type { TransactionPlace } from "./transaction-command.ts";
 
@@ -23,7 +23,7 @@ Examples:
 
 The flags of kafka-consumer-groups.sh work too, except for resetting offsets.`;
 
-export function addGroupVerbs(program: Command, finish: Finish): void {
+export function addGroupSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const group = program
     .command("group")
@@ -42,7 +42,7 @@ export function addGroupVerbs(program: Command, finish: Finish): void {
       (await import("./group-command.ts")).describeGroup(session, groupId, { members: flags.members === true }),
     ),
   );
-  addOffsetVerbs(group, finish);
+  addOffsetSubcommands(group, finish);
   withBrokerOptions(group.command("delete <groups...>").description("delete groups that have no members, and their offsets")).action(
     (groupIds: readonly string[], flags: BrokerFlags) =>
       run(flags, async (session) => (await import("./group-command.ts")).deleteGroups(session, groupIds)),
@@ -62,19 +62,19 @@ function parseType(text: string): NewGroupType {
   throw invalidValue("--type", text, "use consumer or share");
 }
 
-function addOffsetVerbs(group: Command, finish: Finish): void {
+function addOffsetSubcommands(group: Command, finish: Finish): void {
   type Flags<Own> = BrokerFlags & OffsetFlags & Readonly<Own>;
   const run = makeRunner(finish);
   const change = (groupId: string, flags: Flags<object>, makeChange: MakeChange) =>
     run(flags, async (session) => (await import("./offsets-command.ts")).changeOffsets(session, groupId, flags, makeChange));
-  const addVerb = (name: string, description: string, topics: string) =>
+  const addSubcommand = (name: string, description: string, topics: string) =>
     withBrokerOptions(group.command(name).description(description))
       .option("--topic <topic>", `TOPIC or TOPIC:PARTITION,...; can be repeated ${topics}`, collect, [])
       .option("--dry-run", "show the offsets before and after, without a change", false);
   const expectTopics = ({ topic }: OffsetFlags): void => {
     if (topic.length === 0) throw usage("no topic is named", "add --topic");
   };
-  addVerb("reset <group>", "set or shift the offsets of a group that has no members", OWN_TOPICS)
+  addSubcommand("reset <group>", "set or shift the offsets of a group that has no members", OWN_TOPICS)
     .option("--to <place>", PLACES)
     .option("--shift-by <count>", "instead of --to: add this to each offset; a negative number goes back", parseShift)
     .action((groupId: string, flags: Flags<{ to?: string; shiftBy?: bigint }>) => {
@@ -85,20 +85,20 @@ function addOffsetVerbs(group: Command, finish: Finish): void {
         to: to === undefined ? { kind: "shift", by: shiftBy } : readPlace(to),
       }));
     });
-  addVerb("create <group>", "create a group with the offsets at which its consumers will start", "(required)")
+  addSubcommand("create <group>", "create a group with the offsets at which its consumers will start", "(required)")
     .requiredOption("--to <place>", PLACES)
     .option("--type <type>", "consumer (any protocol, and Kafka Streams) or share (default: consumer)", parseType)
     .action((groupId: string, flags: Flags<{ to: string; type?: NewGroupType }>) => {
       expectTopics(flags);
       return change(groupId, flags, (readPlace) => ({ action: "create", to: readPlace(flags.to), type: flags.type }));
     });
-  addVerb("copy <source> <group>", "copy the offsets of a group to a new group, or to one that has no members", OWN_TOPICS)
+  addSubcommand("copy <source> <group>", "copy the offsets of a group to a new group, or to one that has no members", OWN_TOPICS)
     .option("--type <type>", "the type of a new group: consumer or share (default: that of the source)", parseType)
     .option("--overwrite", "replace offsets that the group already has", false)
     .action((source: string, groupId: string, flags: Flags<{ type?: NewGroupType; overwrite: boolean }>) =>
       change(groupId, flags, () => ({ action: "copy", source, type: flags.type, overwrite: flags.overwrite })),
     );
-  addVerb("delete-offsets <group>", "delete a group's offsets of topics that its members do not read", "(required)").action(
+  addSubcommand("delete-offsets <group>", "delete a group's offsets of topics that its members do not read", "(required)").action(
     (groupId: string, flags: Flags<object>) => {
       expectTopics(flags);
       return change(groupId, flags, () => ({ action: "delete" }));
@@ -119,7 +119,7 @@ function parseOffset(text: string): number {
   throw invalidValue("--offset", text, "use the first offset that weir transaction list shows");
 }
 
-export function addTransactionVerbs(program: Command, finish: Finish): void {
+export function addTransactionSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const load = () => import("./transaction-command.ts");
   const transaction = program

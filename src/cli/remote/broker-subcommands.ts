@@ -1,22 +1,22 @@
-/** The verbs that talk to a broker: their options and help. What they do is loaded when one is run. */
+/** The subcommands that talk to a broker: their options and help. What they do is loaded when one is run. */
 
 import { type Command, Option } from "commander";
 import { usage } from "../../base/trouble.ts";
 import { PLAIN_DECODERS } from "../../client/records/plain-decoders.ts";
-import { addAclVerbs } from "./access/acl-verbs.ts";
-import { addTokenVerbs } from "./access/token-verbs.ts";
-import { addUserVerbs } from "./access/user-verbs.ts";
+import { addAclSubcommands } from "./access/acl-subcommands.ts";
+import { addTokenSubcommands } from "./access/token-subcommands.ts";
+import { addUserSubcommands } from "./access/user-subcommands.ts";
 import type { BrokerFlags } from "./broker-session.ts";
-import { addGroupVerbs, addTransactionVerbs } from "./groups/group-verbs.ts";
-import { addLinkVerbs } from "./links/link-verbs.ts";
-import { addConsumeVerb } from "./records/consume-verb.ts";
+import { addGroupSubcommands, addTransactionSubcommands } from "./groups/group-subcommands.ts";
+import { addLinkSubcommands } from "./links/link-subcommands.ts";
+import { addConsumeSubcommand } from "./records/consume-subcommand.ts";
 import type { DeleteKeyOptions, EmptyOptions } from "./records/deletion-commands.ts";
-import { addProduceVerb } from "./records/produce-verb.ts";
-import { addSchemaVerbs } from "./schemas/schema-verbs.ts";
-import { addTableVerbs } from "./tables/table-verbs.ts";
-import { addTenantVerbs } from "./tenants/tenant-verbs.ts";
+import { addProduceSubcommand } from "./records/produce-subcommand.ts";
+import { addSchemaSubcommands } from "./schemas/schema-subcommands.ts";
+import { collect, type Finish, makeRunner, parseCount, parseNumber, withBrokerOptions } from "./subcommand-options.ts";
+import { addTableSubcommands } from "./tables/table-subcommands.ts";
+import { addTenantSubcommands } from "./tenants/tenant-subcommands.ts";
 import type { DeleteOptions } from "./topic-command.ts";
-import { collect, type Finish, makeRunner, parseCount, parseNumber, withBrokerOptions } from "./verb-options.ts";
 
 const TOPIC_EXAMPLES = `
 Examples:
@@ -46,7 +46,7 @@ interface ForkFlags extends BrokerFlags {
   readonly config: readonly string[];
 }
 
-function addTopicVerbs(program: Command, finish: Finish): void {
+function addTopicSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const topic = program
     .command("topic")
@@ -113,8 +113,8 @@ function addTopicVerbs(program: Command, finish: Finish): void {
         return (await import("./fork-command.ts")).forkTopic(session, { source, name, at: "latest", groups, configs, isUncleaned: true });
       }),
     );
-  addDeletionVerbs(topic, finish);
-  addRecordDeletionVerbs(topic, finish);
+  addDeletionSubcommands(topic, finish);
+  addRecordDeletionSubcommands(topic, finish);
   withBrokerOptions(topic.command("add-partitions <name>").description("increase the number of partitions"))
     .requiredOption("--total <count>", "new number of partitions", parseCount("--total"))
     .action((name: string, flags: BrokerFlags & { readonly total: number }) =>
@@ -132,7 +132,7 @@ interface UndeleteFlags extends BrokerFlags {
   readonly config: readonly string[];
 }
 
-function addDeletionVerbs(topic: Command, finish: Finish): void {
+function addDeletionSubcommands(topic: Command, finish: Finish): void {
   const run = makeRunner(finish);
   withBrokerOptions(topic.command("delete <names...>").description("delete topics with all their records and their tables"))
     .option("--if-exists", "do not fail if a topic does not exist", false)
@@ -157,7 +157,7 @@ function addDeletionVerbs(topic: Command, finish: Finish): void {
     );
 }
 
-function addRecordDeletionVerbs(topic: Command, finish: Finish): void {
+function addRecordDeletionSubcommands(topic: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const load = () => import("./records/deletion-commands.ts");
   withBrokerOptions(topic.command("empty <name>").description("delete all records of a topic; this cannot be undone"))
@@ -209,7 +209,7 @@ interface ChangeFlags extends BrokerFlags {
   readonly acceptDataLoss: boolean;
 }
 
-function addConfigVerbs(program: Command, finish: Finish): void {
+function addConfigSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const config = program
     .command("config")
@@ -252,7 +252,7 @@ interface LevelFlags extends BrokerFlags {
   readonly dryRun: boolean;
 }
 
-function addFeatureVerbs(program: Command, finish: Finish): void {
+function addFeatureSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const features = program
     .command("features")
@@ -306,7 +306,7 @@ Examples:
 
 The commands wait until the partitions have moved. Producers and consumers follow by themselves.`;
 
-function addClusterVerbs(program: Command, finish: Finish): void {
+function addClusterSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const cluster = program
     .command("cluster")
@@ -364,20 +364,20 @@ function addClusterVerbs(program: Command, finish: Finish): void {
 }
 
 /** `finish` gets the exit code of the command that ran. */
-export function addBrokerVerbs(program: Command, finish: Finish): void {
-  addTopicVerbs(program, finish);
-  addProduceVerb(program, finish);
-  addConsumeVerb(program, finish);
-  addSchemaVerbs(program, finish);
-  addTableVerbs(program, finish);
-  addGroupVerbs(program, finish);
-  addTransactionVerbs(program, finish);
-  addConfigVerbs(program, finish);
-  addFeatureVerbs(program, finish);
-  addClusterVerbs(program, finish);
-  addTenantVerbs(program, finish);
-  addLinkVerbs(program, finish);
-  addUserVerbs(program, finish);
-  addAclVerbs(program, finish);
-  addTokenVerbs(program, finish);
+export function addBrokerSubcommands(program: Command, finish: Finish): void {
+  addTopicSubcommands(program, finish);
+  addProduceSubcommand(program, finish);
+  addConsumeSubcommand(program, finish);
+  addSchemaSubcommands(program, finish);
+  addTableSubcommands(program, finish);
+  addGroupSubcommands(program, finish);
+  addTransactionSubcommands(program, finish);
+  addConfigSubcommands(program, finish);
+  addFeatureSubcommands(program, finish);
+  addClusterSubcommands(program, finish);
+  addTenantSubcommands(program, finish);
+  addLinkSubcommands(program, finish);
+  addUserSubcommands(program, finish);
+  addAclSubcommands(program, finish);
+  addTokenSubcommands(program, finish);
 }

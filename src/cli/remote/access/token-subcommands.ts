@@ -1,7 +1,7 @@
-/** `weir token`: its options and help. What the verbs do is loaded when one is run. */
+/** `weir token`: its options and help. What the subcommands do is loaded when one is run. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../verb-options.ts";
+import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../subcommand-options.ts";
 import type { TokenRequest } from "./token-command.ts";
 
 const TOKEN_EXAMPLES = `
@@ -16,7 +16,7 @@ A client logs in with the id as its name and the HMAC as its password. The broke
 /** A duration, or Kafka's -1 for the broker's own. */
 const parsePeriod = (name: string) => (text: string) => (text === "-1" ? -1 : parseDuration(name, 1)(text));
 
-export function addTokenVerbs(program: Command, finish: Finish): void {
+export function addTokenSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const token = program.command("token").description("create, list, renew, remove delegation tokens").addHelpText("after", TOKEN_EXAMPLES);
   withBrokerOptions(token.command("create").description("create a token, with which programs can log in as its owner"))

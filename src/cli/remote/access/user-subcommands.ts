@@ -1,8 +1,8 @@
-/** `weir user`: its options and help. What the verbs do is loaded when one is run. */
+/** `weir user`: its options and help. What the subcommands do is loaded when one is run. */
 import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, parseCount, withBrokerOptions } from "../verb-options.ts";
+import { collect, type Finish, makeRunner, parseCount, withBrokerOptions } from "../subcommand-options.ts";
 import type { Creation, PasswordRequest, Removal } from "./user-command.ts";
 
 const USER_EXAMPLES = `
@@ -41,7 +41,7 @@ function withPasswordOptions(command: Command): Command {
     });
 }
 
-export function addUserVerbs(program: Command, finish: Finish): void {
+export function addUserSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const load = () => import("./user-command.ts");
   const user = program

@@ -1,9 +1,9 @@
-/** `weir link`: its options and help. What the verbs do is loaded when one is run. */
+/** `weir link`: its options and help. What the subcommands do is loaded when one is run. */
 import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { LinkDefinition } from "../../../protocol/links/link-call.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../verb-options.ts";
+import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../subcommand-options.ts";
 
 const LINK_EXAMPLES = `
 Examples:
@@ -116,7 +116,7 @@ function readChoice({ topic, all }: ChoiceFlags): readonly string[] {
   return all ? ["*"] : topic;
 }
 
-function addDefiningVerb(command: Command, verb: "create" | "update", run: Runner): void {
+function addDefiningSubcommand(command: Command, verb: "create" | "update", run: Runner): void {
   const orDefault = (text: string): string => (verb === "create" ? ` (default: ${text})` : "");
   withBrokerOptions(command)
     .option("--from <host:port,...>", `brokers of a source that needs no login${orDefault("NAME.properties in link.dir")}`)
@@ -136,7 +136,7 @@ function addDefiningVerb(command: Command, verb: "create" | "update", run: Runne
     });
 }
 
-function addStatusVerb(link: Command, run: Runner): void {
+function addStatusSubcommand(link: Command, run: Runner): void {
   withBrokerOptions(link.command("status [name]").description("show states, lag and problems (default: of all links)"))
     .option("--wait", "show the progress until every topic is following", false)
     .option("--timeout <duration>", "end the wait after this time", parseDuration("--timeout", 1))
@@ -157,7 +157,7 @@ function withSourceOption(command: Command): Command {
   );
 }
 
-function addVerifyVerb(link: Command, run: Runner): void {
+function addVerifySubcommand(link: Command, run: Runner): void {
   const command = link.command("verify <name>").description("compare records, settings, ACLs and group offsets with those of the source");
   withSourceOption(withBrokerOptions(command))
     .option("--topic <pattern>", "only these topics; can be repeated", collect, [])
@@ -169,7 +169,7 @@ function addVerifyVerb(link: Command, run: Runner): void {
     });
 }
 
-function addSwitchVerbs(link: Command, run: Runner): void {
+function addSwitchSubcommands(link: Command, run: Runner): void {
   const load = () => import("./switch-command.ts");
   withChoiceOptions(link.command("promote <name>").description("make linked topics ordinary ones, without loss"))
     .option("--dry-run", "show which topics can be promoted, without a change", false)
@@ -196,7 +196,7 @@ function addSwitchVerbs(link: Command, run: Runner): void {
     });
 }
 
-function addReturnVerb(link: Command, run: Runner): void {
+function addReturnSubcommand(link: Command, run: Runner): void {
   const command = link
     .command("return <name>")
     .description("write a group's offsets, or the records of promoted topics, back to the source");
@@ -212,22 +212,22 @@ function addReturnVerb(link: Command, run: Runner): void {
     });
 }
 
-export function addLinkVerbs(program: Command, finish: Finish): void {
+export function addLinkSubcommands(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const link = program
     .command("link")
     .description("copy topics from another cluster with their offsets, and switch to the copies")
     .addHelpText("after", LINK_EXAMPLES);
-  addDefiningVerb(
+  addDefiningSubcommand(
     link.command("create <name>").description("begin to copy from a source").addHelpText("after", CREATE_EXAMPLES),
     "create",
     run,
   );
-  addDefiningVerb(link.command("update <name>").description("change a link").addHelpText("after", UPDATE_EXAMPLES), "update", run);
-  addStatusVerb(link, run);
-  addVerifyVerb(link, run);
-  addSwitchVerbs(link, run);
-  addReturnVerb(link, run);
+  addDefiningSubcommand(link.command("update <name>").description("change a link").addHelpText("after", UPDATE_EXAMPLES), "update", run);
+  addStatusSubcommand(link, run);
+  addVerifySubcommand(link, run);
+  addSwitchSubcommands(link, run);
+  addReturnSubcommand(link, run);
   withBrokerOptions(link.command("delete <name>").description("delete a link; promoted topics stay"))
     .option("--delete-topics", "also delete the topics that are still copies", false)
     .option("--accept-data-loss", "also if they cannot be undeleted, and the source may lack their records", false)
