@@ -14,7 +14,7 @@ import { isCopiedSetting } from "../link/controller/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
 import { nameLink } from "../metadata/links/copy-refusals.ts";
-import { findCopy } from "../metadata/links/link-tables.ts";
+import { findCopy } from "../metadata/links/link-maps.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { ApiError } from "./answers.ts";

@@ -5,7 +5,7 @@
 
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
-import { findTenantOfMember, TENANTS, toTenantPrefix } from "../metadata/tables/tenants.ts";
+import { findTenantOfMember, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { AclAuthorizer } from "../security/acl-authorizer.ts";
 import { ALLOW_ALL, type Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, CredentialStore } from "../security/credential-store.ts";

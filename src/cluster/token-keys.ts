@@ -6,7 +6,7 @@ import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
-import { TOKEN_KEY_NOTES } from "../metadata/tables/broker-notes.ts";
+import { TOKEN_KEY_NOTES } from "../metadata/maps/broker-notes.ts";
 import type { TokenStore } from "../security/token-store.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 

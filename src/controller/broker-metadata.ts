@@ -30,7 +30,7 @@ import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
 import type { BrokerState, WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { LinkEdit, LinkEditor, LinkRefusal } from "../metadata/links/link-edits.ts";
-import { PRODUCER_ID_FLOOR } from "../metadata/links/link-tables.ts";
+import { PRODUCER_ID_FLOOR } from "../metadata/links/link-maps.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { PageReader } from "../metadata/pages/page-reader.ts";

@@ -28,10 +28,10 @@ import type {
 } from "../metadata/cluster-metadata.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { LinkEdit } from "../metadata/links/link-edits.ts";
+import type { EndedEpoch } from "../metadata/maps/ended-epochs.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record-parts.ts";
 import { type RecordBodies, UnknownRecord } from "../metadata/records.ts";
-import type { EndedEpoch } from "../metadata/tables/ended-epochs.ts";
 import type { SweepNote } from "../metadata/takeovers/sweep-notes.ts";
 import type { Accusation, RecoveringBroker } from "../metadata/takeovers/takeover-state.ts";
 import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";

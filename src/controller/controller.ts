@@ -19,7 +19,7 @@ import type { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
 import type { MetadataLog } from "../metadata/log/metadata-log.ts";
 import { SLOT_OVERDUE_MS } from "../metadata/log/slot-writer.ts";
-import { electionNotes } from "../metadata/tables/ended-epochs.ts";
+import { electionNotes } from "../metadata/maps/ended-epochs.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { type CheckPresence, findPresent } from "./absence.ts";
 import { catchUp } from "./catch-up.ts";

@@ -1,6 +1,6 @@
 /**
  * Makes the object keys of one writer, and knows which of them are unsettled: neither committed nor written off. The lowest of these is
- * the writer's settled count (`metadata/tables/settled-counts.ts`), which travels to the controller with the changes that settle later keys.
+ * the writer's settled count (`metadata/maps/settled-counts.ts`), which travels to the controller with the changes that settle later keys.
  *
  * A key is *given up* when its job is aborted, or when its change was refused or could not be sent. It is written off some minutes later,
  * unless the job has sent it again. A PUT of unknown outcome may arrive meanwhile, and no sweep would find it below the count.
@@ -11,7 +11,7 @@ import type { Random } from "../base/random.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
 import { parseWriterKey } from "../metadata/log/keys.ts";
 import type { MetadataLog } from "../metadata/log/metadata-log.ts";
-import { getSettledCount, type Writer } from "../metadata/tables/settled-counts.ts";
+import { getSettledCount, type Writer } from "../metadata/maps/settled-counts.ts";
 import { type KeyRequest, type MakeObjectKey, makeObjectKeys } from "../storage/upload/object-keys.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { BrokerChannel } from "./broker-channel.ts";

@@ -1,10 +1,10 @@
 /** Decides whether objects leave the image for a page, or return from it. A page is judged as a whole (`metadata/pages/README.md`). Pure. */
 import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
+import { isBelowSettled } from "../metadata/maps/settled-counts.ts";
 import { describePage, hashMembers, toReplacedMember } from "../metadata/pages/page-members.ts";
 import { findPageUsers, findUnsettled, judgeRun } from "../metadata/pages/page-users.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
-import { isBelowSettled } from "../metadata/tables/settled-counts.ts";
 import { type Change, type ChangeOutcome, type PageRepair, refused, refusedByFormat } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";
 

@@ -11,11 +11,11 @@ import { hasLeft, isRunning, RESTORE_WAL_ID } from "../metadata/broker-status.ts
 import { allows, allowsBucket, describeFormatNeed, FIRST_FORMAT, FORMAT_LEVELS } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
-import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES } from "../metadata/tables/broker-notes.ts";
-import { endedEpochNote } from "../metadata/tables/ended-epochs.ts";
-import { listRebootNotes } from "../metadata/tables/reboots.ts";
-import { settledCountRecord } from "../metadata/tables/settled-counts.ts";
-import { FORMER_WAL_PLACES } from "../metadata/tables/wal-places.ts";
+import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES } from "../metadata/maps/broker-notes.ts";
+import { endedEpochNote } from "../metadata/maps/ended-epochs.ts";
+import { listRebootNotes } from "../metadata/maps/reboots.ts";
+import { settledCountRecord } from "../metadata/maps/settled-counts.ts";
+import { FORMER_WAL_PLACES } from "../metadata/maps/wal-places.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import type { BrokerRegistration, LeaveReason, Request, Verdict } from "./changes.ts";
 import { wasNodeIdUsed } from "./node-id.ts";

@@ -1,9 +1,8 @@
-/** How the settled counts of writers begin, rise and go (`metadata/tables/settled-counts.ts`). Pure. */
+/** How the settled counts of writers begin, rise and go (`metadata/maps/settled-counts.ts`). Pure. */
 import { hasLeft } from "../metadata/broker-status.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
-import type { MetadataRecord } from "../metadata/records.ts";
-import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
-import { ENDED_EPOCHS, readEndedEpochs } from "../metadata/tables/ended-epochs.ts";
+import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";
+import { ENDED_EPOCHS, readEndedEpochs } from "../metadata/maps/ended-epochs.ts";
 import {
   ALL_SETTLED,
   getSettledCount,
@@ -11,7 +10,8 @@ import {
   SETTLED_COUNTS,
   settledCountRecord,
   type Writer,
-} from "../metadata/tables/settled-counts.ts";
+} from "../metadata/maps/settled-counts.ts";
+import type { MetadataRecord } from "../metadata/records.ts";
 import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
 
 interface Editor {

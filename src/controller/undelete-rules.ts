@@ -2,8 +2,8 @@
 import { allows } from "../metadata/cluster-format.ts";
 import { HiddenCause, type HiddenState, type TopicRetention } from "../metadata/cluster-metadata.ts";
 import type { TopicState } from "../metadata/entities.ts";
+import { TABLE_BINDINGS } from "../metadata/maps/table-bindings.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
-import { TABLE_BINDINGS } from "../metadata/tables/table-bindings.ts";
 import { isSameRetention, isShorter, widen } from "../metadata/undelete/topic-retention.ts";
 import type { ChangeOutcome, RetentionNote } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";

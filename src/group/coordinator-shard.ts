@@ -21,7 +21,7 @@ import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { reportUnreadable } from "../coordinator/unreadable-records.ts";
 import { getGroupState, isFollowed } from "../metadata/links/group-states.ts";
-import { LINKED_GROUPS } from "../metadata/links/link-tables.ts";
+import { LINKED_GROUPS } from "../metadata/links/link-maps.ts";
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
 import type { AnyGroup, AnyMemberGroup } from "./any-group.ts";
 import { ClassicGroup } from "./classic/classic-group.ts";

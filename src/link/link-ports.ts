@@ -1,6 +1,6 @@
 /** What the parts of this module ask of each other. `broker/links/` connects them. */
 import type { KafkaClient } from "../client/kafka-client.ts";
-import type { Link } from "../metadata/links/link-tables.ts";
+import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../protocol/links/link-reports.ts";
 import type { StreamId } from "../storage/types.ts";
 

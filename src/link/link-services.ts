@@ -1,5 +1,5 @@
 /** What a broker has for links. `broker/links/wire-links.ts` constructs it, and the handlers find it in `ApiServices.links`. */
-import type { Link } from "../metadata/links/link-tables.ts";
+import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan } from "../protocol/links/link-reports.ts";
 import type { Forwarder } from "./forward/forwarder.ts";

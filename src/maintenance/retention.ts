@@ -21,7 +21,7 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
-import { findCopy } from "../metadata/links/link-tables.ts";
+import { findCopy } from "../metadata/links/link-maps.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { RecordHold } from "../partition/record-hold.ts";

@@ -8,7 +8,7 @@
  */
 
 import { assert } from "../base/assert.ts";
-import { BrokerTable } from "./broker-table.ts";
+import { BrokerMap } from "./broker-map.ts";
 import { allows, FORMAT_FEATURE, FORMAT_LEVELS, type FormatFeature, formatLevelOf } from "./cluster-format.ts";
 import { addCount } from "./counts.ts";
 import { CompactionEdits } from "./edits/compaction-edits.ts";
@@ -17,8 +17,8 @@ import { ObjectEdits } from "./edits/object-edits.ts";
 import { PageEdits } from "./edits/page-edits.ts";
 import { replaceRange } from "./edits/range-replacement.ts";
 import { findCheckpointEnd, forkFrom, forkPartition } from "./edits/topic-fork.ts";
-import { TopicTable } from "./edits/topic-table.ts";
-import { WalTable } from "./edits/wal-table.ts";
+import { TopicMap } from "./edits/topic-map.ts";
+import { WalMap } from "./edits/wal-map.ts";
 import {
   type BrokerState,
   type ControllerState,
@@ -37,8 +37,8 @@ import { RangeRun, type SegmentObject } from "./range-run.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "./record-parts.ts";
 import type { MetadataRecord, RecordBodies, TakeoverRecord } from "./records.ts";
 import { changeResource } from "./resource-configs.ts";
+import { TakeoverMap } from "./takeovers/takeover-map.ts";
 import type { TakeoverState } from "./takeovers/takeover-state.ts";
-import { TakeoverTable } from "./takeovers/takeover-table.ts";
 import { undoSteps } from "./uncleaned.ts";
 
 export class ImageDraft {
@@ -49,11 +49,11 @@ export class ImageDraft {
   #controller: ControllerState;
   #counters: CounterState;
   readonly #features: Map<string, number>;
-  readonly #brokers: BrokerTable;
-  readonly #wals: WalTable;
-  readonly #takeovers: TakeoverTable;
+  readonly #brokers: BrokerMap;
+  readonly #wals: WalMap;
+  readonly #takeovers: TakeoverMap;
   #configs: ImageParts["configs"];
-  readonly #topics: TopicTable;
+  readonly #topics: TopicMap;
   readonly #objects: ObjectEdits;
   readonly #compaction: CompactionEdits;
   readonly #pages: PageEdits;
@@ -67,11 +67,11 @@ export class ImageDraft {
     this.#controller = parts.controller;
     this.#counters = parts.counters;
     this.#features = new Map(parts.features);
-    this.#brokers = new BrokerTable(parts.brokersById, parts.members, this.#hash);
-    this.#wals = new WalTable(parts.wals, this.#hash);
-    this.#takeovers = new TakeoverTable(parts.takeovers, this.#hash, this.slot);
+    this.#brokers = new BrokerMap(parts.brokersById, parts.members, this.#hash);
+    this.#wals = new WalMap(parts.wals, this.#hash);
+    this.#takeovers = new TakeoverMap(parts.takeovers, this.#hash, this.slot);
     this.#configs = parts.configs;
-    this.#topics = new TopicTable(parts, this.#hash);
+    this.#topics = new TopicMap(parts, this.#hash);
     this.#objects = new ObjectEdits(parts, this.#hash);
     this.#compaction = new CompactionEdits(this.#hash, this.#objects);
     this.#pages = new PageEdits(this.#objects, this.#topics);

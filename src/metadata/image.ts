@@ -8,7 +8,7 @@ import { allows, formatLevelOf, isOwnFeature } from "./cluster-format.ts";
 import type { ImageView, PartitionView, TopicView } from "./cluster-metadata.ts";
 import { CowMap } from "./cow-map.ts";
 import { type DottedNames, NO_DOTTED_NAMES, unifyCollisionChars } from "./edits/dotted-names.ts";
-import { ObjectTable } from "./edits/object-table.ts";
+import { ObjectMap } from "./edits/object-map.ts";
 import {
   type BrokerState,
   type ControllerState,
@@ -51,7 +51,7 @@ export interface ImageParts {
   /** By topic id: the partitions that the image's own slot has changed. Empty after a snapshot. Not hashed. */
   readonly changedPartitions: ReadonlyMap<string, ReadonlySet<number>>;
   /** By object key. Without the members of pages. */
-  readonly objects: ObjectTable;
+  readonly objects: ObjectMap;
   /** Those of `objects` that nothing refers to. Derived, not hashed. */
   readonly garbage: CowMap<ObjectState>;
   /** By WAL id: how many partitions depend on it. Without those that have none. Derived, not hashed. */
@@ -78,7 +78,7 @@ export function emptyParts(clusterId: string): ImageParts {
     hiddenById: CowMap.empty(),
     rangeCount: 0,
     changedPartitions: new Map(),
-    objects: ObjectTable.EMPTY,
+    objects: ObjectMap.EMPTY,
     garbage: CowMap.empty(),
     partitionCounts: new Map(),
   };

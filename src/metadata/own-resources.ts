@@ -1,6 +1,6 @@
 /**
  * Resource types of `config` records that Kafka does not have (its own are below 64). Every release reads such records, so they need no format of their own. Clients
- * never see them: the APIs about settings know Kafka's types only. Each is read and written through a `MetadataTable`.
+ * never see them: the APIs about settings know Kafka's types only. Each is read and written through a `MetadataMap`.
  */
 export const OwnResourceType = {
   /** By node id: notes of registrations (`tables/broker-notes.ts`). */
@@ -35,15 +35,15 @@ export const OwnResourceType = {
   SETTLED_COUNT: 216,
   /** By broker epoch: the zone's bucket that its parcels lie in (`tables/parcel-buckets.ts`). */
   PARCEL_BUCKET: 217,
-  /** By name: links to other clusters (`links/link-tables.ts`). */
+  /** By name: links to other clusters (`links/link-maps.ts`). */
   LINK: 218,
-  /** By topic id: the topics that are or were copies (`links/link-tables.ts`). */
+  /** By topic id: the topics that are or were copies (`links/link-maps.ts`). */
   LINKED_TOPIC: 219,
-  /** By group id: the groups whose offsets a link copies (`links/link-tables.ts`). */
+  /** By group id: the groups whose offsets a link copies (`links/link-maps.ts`). */
   LINKED_GROUP: 220,
   /** By link and resource: the ACLs and quotas that a link has added (`links/linked-permissions.ts`). */
   LINKED_RIGHT: 225,
-  /** By node id: recent events, and the last failure (`events/event-tables.ts`). */
+  /** By node id: recent events, and the last failure (`events/event-maps.ts`). */
   EVENT: 230,
   /** By table name: the built-in Iceberg catalog (`tables/table-pointers.ts`). */
   TABLE_POINTER: 231,

@@ -1,7 +1,7 @@
 /** What the metadata log knows of the schema registry. The schemas themselves are in the topic `_schemas`. */
 import type { TopicView } from "./cluster-metadata.ts";
+import { type ConfigSource, MetadataMap, NUMBER } from "./maps/metadata-map.ts";
 import { OwnResourceType } from "./own-resources.ts";
-import { type ConfigSource, MetadataTable, NUMBER } from "./tables/metadata-table.ts";
 
 export const SCHEMAS_TOPIC = "_schemas";
 /** The topic setting by which `_schemas` belongs to Weir's registry. */
@@ -20,7 +20,7 @@ export function isRegistryTopic({ name, configs }: Pick<TopicView, "name" | "con
  */
 export type RegistryNote = "reserved-id" | "purges" | "ids-to-skip";
 
-export const REGISTRY_NOTES = new MetadataTable<RegistryNote, number>({
+export const REGISTRY_NOTES = new MetadataMap<RegistryNote, number>({
   type: OwnResourceType.SCHEMA_REGISTRY,
   resource: () => SCHEMAS_TOPIC,
   name: String,

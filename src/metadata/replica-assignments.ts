@@ -8,10 +8,10 @@
  * partition also puts the new list in force, whichever release writes it.
  */
 import type { ConfigChange } from "./cluster-metadata.ts";
+import { type ConfigSource, MetadataMap } from "./maps/metadata-map.ts";
+import { BY_PARTITION, type PartitionKey } from "./maps/partition-key.ts";
 import { OwnResourceType } from "./own-resources.ts";
 import type { MetadataRecord } from "./records.ts";
-import { type ConfigSource, MetadataTable } from "./tables/metadata-table.ts";
-import { BY_PARTITION, type PartitionKey } from "./tables/partition-key.ts";
 
 /** In a list: a replica for which no broker was named. */
 export const ANY_BROKER = -1;
@@ -35,7 +35,7 @@ type StoredAssignment = Assignment & { readonly leaderEpoch?: number };
 
 const UNASSIGNED: StoredAssignment = { replicas: undefined };
 
-export const ASSIGNMENTS = new MetadataTable<PartitionKey, StoredAssignment>({
+export const ASSIGNMENTS = new MetadataMap<PartitionKey, StoredAssignment>({
   type: OwnResourceType.REPLICA_ASSIGNMENT,
   ...BY_PARTITION,
   codec: {

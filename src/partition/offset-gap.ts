@@ -4,7 +4,7 @@
  * under that epoch. A gap has no other trace in the bucket.
  */
 import type { ClusterImage } from "../metadata/image.ts";
-import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-tables.ts";
+import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-maps.ts";
 import { type Gap, SHORTEST_GAP } from "../protocol/lag/lag-report.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { CommittedRange } from "../storage/ports.ts";

@@ -88,7 +88,7 @@ export interface EventReport {
   /** The same at every broker. */
   readonly id: string;
   readonly atMs: number;
-  /** As in `metadata/events/event-tables.ts`. */
+  /** As in `metadata/events/event-maps.ts`. */
   readonly kind: string;
   readonly severity: "error" | "warning" | "info";
   readonly broker: number | null;

@@ -22,7 +22,7 @@ import { findPeerListener, isRunning } from "../metadata/broker-status.ts";
 import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { MEMBER_NOTES } from "../metadata/tables/broker-notes.ts";
+import { MEMBER_NOTES } from "../metadata/maps/broker-notes.ts";
 import { getStartRetry } from "./existing-cluster.ts";
 import { STRANGER_WAIT_MS } from "./takeover-plan.ts";
 

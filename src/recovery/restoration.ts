@@ -10,7 +10,7 @@ import type { Config } from "../config/config.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
+import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { continueWithout, type LostPartition, listPartitions } from "./abandonment.ts";
 import { evacuate } from "./evacuation.ts";

@@ -5,7 +5,7 @@
  * Protobuf serializers register each import under its path. So an ALLOW for WRITE on the literal resource `subject:*.proto` lets its
  * holder read and register every subject that ends in `.proto`, unless an ACL denies that on the subject.
  */
-import { toTenantPrefix } from "../metadata/tables/tenants.ts";
+import { toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { PROTO_IMPORTS } from "../security/acl.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, nameOf, Operation, type Who } from "../security/authorizer.ts";
 import type { Caller } from "./cluster/registry-call.ts";

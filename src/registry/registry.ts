@@ -3,7 +3,7 @@
  *
  * Neighbours: `cluster/forwarding.ts` takes a request to the owner of `_schemas`, and `cluster/owner.ts` answers it there.
  */
-import { findCopy } from "../metadata/links/link-tables.ts";
+import { findCopy } from "../metadata/links/link-maps.ts";
 import { SCHEMAS_TOPIC } from "../metadata/registry-notes.ts";
 import { answerError, type RegistryAnswer, RegistryErrorCodes, type RegistryRequest } from "../protocol/registry-request.ts";
 import type { Counter } from "../telemetry/telemetry.ts";

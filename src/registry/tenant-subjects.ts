@@ -5,8 +5,8 @@
  * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. Members call it
  * `orders-value`, and others `shop.orders-value`. These names are only convenience: `registry-permissions.ts` decides by the stored name.
  */
-import type { ConfigSource } from "../metadata/tables/metadata-table.ts";
-import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/tables/tenants.ts";
+import type { ConfigSource } from "../metadata/maps/metadata-map.ts";
+import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import type { Caller } from "./cluster/registry-call.ts";
 import type { RegistryState } from "./state/registry-state.ts";

@@ -8,8 +8,8 @@
  */
 import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { allows, type FormatSource } from "../metadata/cluster-format.ts";
-import type { TableSource } from "../metadata/tables/metadata-table.ts";
-import type { Tenant } from "../metadata/tables/tenants.ts";
+import type { MapSource } from "../metadata/maps/metadata-map.ts";
+import type { Tenant } from "../metadata/maps/tenants.ts";
 import type { Counter, Gauge, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { type Acl, Permission } from "./acl.ts";
 import { AclIndex } from "./acl-index.ts";
@@ -36,7 +36,7 @@ interface NamedGroups {
 
 export interface AclAuthorizerDependencies {
   readonly settings: AuthorizerSettings;
-  readonly metadata: { readonly image: TableSource & FormatSource };
+  readonly metadata: { readonly image: MapSource & FormatSource };
   readonly logger: Logger;
   readonly metrics: Metrics;
 }

@@ -11,7 +11,7 @@
  */
 import { assert } from "../base/assert.ts";
 import { isInNetwork, tryParseAddress } from "../base/ip-address.ts";
-import type { ResourceSource } from "../metadata/tables/metadata-table.ts";
+import type { ResourceSource } from "../metadata/maps/metadata-map.ts";
 import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "./acl.ts";
 import { type AclHost, parseAclHost } from "./acl-host.ts";
 import { ACLS, parseEntry, parsePattern } from "./acl-store.ts";

@@ -10,14 +10,14 @@
  * Numbers are those of the wire. HOST is percent-encoded, because IPv6 addresses have colons. NAME and PRINCIPAL stand last and are kept as they are.
  */
 import { AssertionFailure } from "../base/assert.ts";
+import { MetadataMap, PRESENT, type ResourceSource } from "../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
-import { MetadataTable, PRESENT, type ResourceSource } from "../metadata/tables/metadata-table.ts";
 import { type Acl, type AclPattern, WILDCARD } from "./acl.ts";
 
 export const storedResourceName = ({ resourceType, patternType, resourceName }: AclPattern): string =>
   `${resourceType}:${patternType}:${resourceName}`;
 
-export const ACLS = new MetadataTable<Acl, true>({
+export const ACLS = new MetadataMap<Acl, true>({
   type: OwnResourceType.ACL,
   resource: storedResourceName,
   name: ({ operation, permission, host, principal }) => `${operation}:${permission}:${encodeURIComponent(host)}:${principal}`,

@@ -2,7 +2,7 @@
  * What a client may do, in Kafka's terms: an operation on a resource. Handlers ask; `api/permissions.ts` says what each of them has to ask
  * for.
  */
-import type { Tenant } from "../metadata/tables/tenants.ts";
+import type { Tenant } from "../metadata/maps/tenants.ts";
 
 /** AclOperation, as on the wire. */
 export const Operation = {

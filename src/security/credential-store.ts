@@ -10,21 +10,21 @@
 import { createHmac } from "node:crypto";
 import type { Random } from "../base/random.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
+import { MetadataMap } from "../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
-import { MetadataTable } from "../metadata/tables/metadata-table.ts";
 import { MIN_ITERATIONS, SCRAM_MECHANISMS, type ScramCredential, type ScramMechanism, toRandomText } from "./scram.ts";
 
 const NOBODY = "";
 const DECOY_KEY_BYTES = 32;
 
-export const CREDENTIALS = new MetadataTable<readonly [user: string, mechanism: ScramMechanism], ScramCredential>({
+export const CREDENTIALS = new MetadataMap<readonly [user: string, mechanism: ScramMechanism], ScramCredential>({
   type: OwnResourceType.USER,
   resource: ([user]) => user,
   name: ([, mechanism]) => mechanism,
   codec: { format: formatCredential, parse: parseCredential },
 });
 
-const DECOY_KEYS = new MetadataTable<typeof NOBODY, Uint8Array>({
+const DECOY_KEYS = new MetadataMap<typeof NOBODY, Uint8Array>({
   type: OwnResourceType.USER,
   resource: String,
   name: () => "decoy-key",

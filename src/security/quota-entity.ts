@@ -3,8 +3,8 @@
  * {"client-id":"a","user":null}; null is the default for all. Its settings are the quotas, by Kafka's names.
  */
 
+import { type MapSource, MetadataMap, NUMBER } from "../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
-import { MetadataTable, NUMBER, type TableSource } from "../metadata/tables/metadata-table.ts";
 
 export const QUOTA_ENTITY_TYPES = ["client-id", "ip", "user"] as const;
 export type QuotaEntityType = (typeof QUOTA_ENTITY_TYPES)[number];
@@ -33,7 +33,7 @@ export function nameQuotaEntity(entity: QuotaEntity): string {
   return JSON.stringify(Object.fromEntries([...entity].sort(([left], [right]) => (left < right ? -1 : 1))));
 }
 
-export const QUOTAS = new MetadataTable<readonly [entity: QuotaEntity, quota: string], number>({
+export const QUOTAS = new MetadataMap<readonly [entity: QuotaEntity, quota: string], number>({
   type: OwnResourceType.CLIENT_QUOTA,
   resource: ([entity]) => nameQuotaEntity(entity),
   name: ([, quota]) => quota,
@@ -45,7 +45,7 @@ function parseQuotaEntity(name: string): QuotaEntity {
 }
 
 /** Entities without quotas are left out. */
-export function* readQuotas(image: TableSource): Generator<StoredQuotas> {
+export function* readQuotas(image: MapSource): Generator<StoredQuotas> {
   for (const name of QUOTAS.resources(image)) {
     const settings = QUOTAS.getTexts(image, name);
     if (settings.size === 0) continue;

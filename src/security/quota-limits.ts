@@ -1,6 +1,6 @@
 /** Which quota is in force for a client: an index of the stored ones, with Kafka's precedence (DefaultQuotaCallback). */
 import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
-import type { TableSource } from "../metadata/tables/metadata-table.ts";
+import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { QuotaKey, readQuotas } from "./quota-entity.ts";
 
 /** A name; null: the default; undefined: quotas of this level do not look at it. */
@@ -48,7 +48,7 @@ export class QuotaLimits {
   readonly mutations = new ClientLimits();
   readonly #connections = new Map<string | null, number>();
 
-  constructor(image: TableSource) {
+  constructor(image: MapSource) {
     const ofClients = [
       [this.produced, QuotaKey.PRODUCER_BYTE_RATE],
       [this.fetched, QuotaKey.CONSUMER_BYTE_RATE],

@@ -11,7 +11,7 @@
  */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
-import type { TableSource } from "../metadata/tables/metadata-table.ts";
+import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import type { Counter, Metrics } from "../telemetry/telemetry.ts";
 import type { Who } from "./authorizer.ts";
 import { type MutationQuota, meterMutations, NO_MUTATION_QUOTA } from "./mutation-quota.ts";
@@ -33,7 +33,7 @@ export interface QuotasOptions {
   readonly config: Config;
   readonly clock: Clock;
   readonly metrics: Metrics;
-  readonly metadata: { readonly image: TableSource };
+  readonly metadata: { readonly image: MapSource };
 }
 
 /** What a fetch may take: `maxBytes`, or nothing for `throttleMs`. */

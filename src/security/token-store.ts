@@ -6,8 +6,8 @@
 import { createHmac } from "node:crypto";
 import type { Clock } from "../base/clock.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
+import { MetadataMap } from "../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
-import { MetadataTable } from "../metadata/tables/metadata-table.ts";
 import { saltPassword } from "./scram.ts";
 
 const MARK_BYTES = 2;
@@ -28,7 +28,7 @@ export interface DelegationToken {
 }
 
 /** By token id. */
-export const TOKENS = new MetadataTable<string, DelegationToken>({
+export const TOKENS = new MetadataMap<string, DelegationToken>({
   type: OwnResourceType.DELEGATION_TOKEN,
   resource: String,
   name: () => "token",

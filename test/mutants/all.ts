@@ -8,7 +8,7 @@ import { CLUSTER_MUTANTS } from "./sim/cluster.ts";
 import { COMPACTION_MUTANTS } from "./sim/compaction.ts";
 import { CONSUMER_MUTANTS } from "./sim/consumers.ts";
 import { FITNESS_MUTANTS } from "./sim/fitness.ts";
-import { LAKE_MUTANTS } from "./sim/lake.ts";
+import { ICEBERG_MUTANTS } from "./sim/iceberg.ts";
 import { LINK_MUTANTS } from "./sim/links.ts";
 import { MACHINE_MUTANTS } from "./sim/machines.ts";
 import { PAGE_MUTANTS } from "./sim/pages.ts";
@@ -63,7 +63,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLOCK_MUTANTS,
   ...LINK_MUTANTS,
   ...PAGE_MUTANTS,
-  ...LAKE_MUTANTS,
+  ...ICEBERG_MUTANTS,
   ...BACKUP_MUTANTS,
 ];
 

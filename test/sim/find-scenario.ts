@@ -1,7 +1,7 @@
 /** Every scenario by its name. */
 import { BACKUP_SCENARIOS } from "./backups/scenarios.ts";
 import { EXPRESS_SCENARIOS } from "./express/scenarios.ts";
-import { LAKE_SCENARIOS } from "./lake/scenarios.ts";
+import { ICEBERG_SCENARIOS } from "./iceberg/scenarios.ts";
 import { MACHINE_SCENARIOS, SINGLE_STRIKE_SCENARIOS } from "./machines/scenarios.ts";
 import { PAGE_SCENARIOS } from "./pages/scenarios.ts";
 import { QUEUE_SCENARIOS } from "./queues/scenarios.ts";
@@ -16,7 +16,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   ...QUEUE_SCENARIOS,
   ...PAGE_SCENARIOS,
   ...EXPRESS_SCENARIOS,
-  ...LAKE_SCENARIOS,
+  ...ICEBERG_SCENARIOS,
   ...BACKUP_SCENARIOS,
 ];
 

@@ -56,7 +56,7 @@ export function pickTransactionSizes(random: SeededRandom): Sizes {
 }
 
 /** Objects come and are cleaned every second. */
-export function pickTableSizes(random: SeededRandom): Sizes {
+export function pickChangelogSizes(random: SeededRandom): Sizes {
   const sizes = pickTransactionSizes(random);
   const settings = [...(sizes.settings ?? []), `log.cleaner.backoff.ms=${random.pick([100, 1_000])}`];
   return { ...sizes, uploadIntervalMs: random.pick([300, 1_000]), checkpointBatches: random.pick([1, 10]), settings };
@@ -64,7 +64,7 @@ export function pickTableSizes(random: SeededRandom): Sizes {
 
 /** Retention is looked at all the time too. */
 export function pickForkSizes(random: SeededRandom): Sizes {
-  const sizes = pickTableSizes(random);
+  const sizes = pickChangelogSizes(random);
   return { ...sizes, settings: [...(sizes.settings ?? []), "log.retention.check.interval.ms=1000"] };
 }
 

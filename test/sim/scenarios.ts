@@ -8,18 +8,18 @@ import type { HostsPlan } from "./faults/hosts/host-nemesis.ts";
 import type { NodeActions } from "./faults/node-nemesis.ts";
 import { makeClusterClocks } from "./faults/wrong-clocks.ts";
 import {
+  pickChangelogSizes,
   pickForkSizes,
   pickGroupSizes,
   pickRecoverySizes,
   pickRestlessSizes,
   pickRewriteBytes,
   pickSizes,
-  pickTableSizes,
   pickTightSizes,
   pickTransactionSizes,
 } from "./scenario-sizes.ts";
 import type { PagesPlan } from "./workloads/archives/sim-archives.ts";
-import type { LakePlan } from "./workloads/lake/sim-lake.ts";
+import type { IcebergPlan } from "./workloads/iceberg/sim-iceberg.ts";
 import type { SharesPlan } from "./workloads/shares/sim-shares.ts";
 import type { RelaysPlan } from "./workloads/zones/sim-zones.ts";
 import { CALM, type FaultRates } from "./world/faults.ts";
@@ -59,12 +59,12 @@ export interface Scenario {
   readonly visitors: number;
   /** Transactional ids, each with producers that consume and produce in transactions (`sim-transactions.ts`). */
   readonly transactionWorkers: number;
-  /** Writers of a compacted topic, and as many readers (`sim-tables.ts`). Default: none. */
-  readonly tableClients?: number;
-  /** Somebody forks the compacted topic, changes its settings and deletes records and topics (`table-operator.ts`). Default: nobody. */
-  readonly changesTables?: boolean;
+  /** Writers of a compacted topic, and as many readers (`sim-changelogs.ts`). Default: none. */
+  readonly changelogClients?: number;
+  /** Somebody forks the compacted topic, changes its settings and deletes records and topics (`changelog-operator.ts`). Default: nobody. */
+  readonly changesChangelogs?: boolean;
   /** The largest value of the compacted topic. Default: 900. */
-  readonly tableValueBytes?: number;
+  readonly changelogValueBytes?: number;
   /** By how much brokers' clocks differ at most: what depends on a time that one broker has noted and another one looks at. Default: two minutes. */
   readonly largestSkewMs?: number;
   /** Of one group of the consumer protocol (`sim-consumer-group.ts`). */
@@ -125,8 +125,8 @@ export interface Scenario {
   readonly shares?: SharesPlan;
   /** Tiny pages, and topics with a long past. `pages/scenarios.ts` has these scenarios. */
   readonly pages?: PagesPlan;
-  /** Topics with Iceberg tables. `lake/scenarios.ts` has these scenarios. */
-  readonly lake?: LakePlan;
+  /** Topics with Iceberg tables. `iceberg/scenarios.ts` has these scenarios. */
+  readonly lake?: IcebergPlan;
   readonly backups?: BackupsPlan;
   /** Of a round of soak.ts, so many seeds run this. 0: too much breaks for clients to keep their pace; for planted bugs and the tests. */
   readonly soakShare: number;
@@ -281,14 +281,14 @@ const compaction: Scenario = {
   name: "compaction",
   producers: 0,
   consumers: 0,
-  tableClients: 2,
+  changelogClients: 2,
   largestSkewMs: 0,
   churnsTopics: false,
   actions: { ...NONE, crashAtEffect: 6, takeOver: 2, kill: 1, drain: 1, storeOutage: 1, pause: 1 },
   everyMs: 6_000,
   pauseMs: 40,
   soakShare: 2,
-  pickSizes: pickTableSizes,
+  pickSizes: pickChangelogSizes,
 };
 
 const clusterCompaction: Scenario = {
@@ -297,14 +297,14 @@ const clusterCompaction: Scenario = {
   producers: 0,
   consumers: 0,
   members: 0,
-  tableClients: 2,
+  changelogClients: 2,
   largestSkewMs: 0,
   churnsTopics: false,
   // Its clients wait for transactions, and never reach the pace at which an hour counts.
   nodes: { ...cluster.nodes, commandEveryMs: 3_000, soakShare: 0 },
   pauseMs: 40,
   soakShare: 2,
-  pickSizes: pickTableSizes,
+  pickSizes: pickChangelogSizes,
 };
 
 const DISASTERS: DisasterPlan["weights"] = { loseVolume: 5, loseCluster: 3, reboot: 2, rebootWithoutVolume: 2, mistake: 1 };
@@ -551,14 +551,14 @@ export const SCENARIOS: readonly Scenario[] = [
     // Compacted topics are forked, and they and their forks are changed and deleted, while somebody dies or loses the bucket every few seconds.
     ...compaction,
     name: "forks",
-    changesTables: true,
+    changesChangelogs: true,
     soakShare: 2,
     pickSizes: pickForkSizes,
   },
   {
     ...clusterCompaction,
     name: "cluster-forks",
-    changesTables: true,
+    changesChangelogs: true,
     soakShare: 2,
     pickSizes: pickForkSizes,
   },

@@ -3,8 +3,8 @@
  * operation must end, and each workload checks that what was acknowledged is there.
  */
 import { assert } from "../../src/base/assert.ts";
-import { hasEnded, readEndedEpochs } from "../../src/metadata/tables/ended-epochs.ts";
-import { readParcelBuckets } from "../../src/metadata/tables/parcel-buckets.ts";
+import { hasEnded, readEndedEpochs } from "../../src/metadata/maps/ended-epochs.ts";
+import { readParcelBuckets } from "../../src/metadata/maps/parcel-buckets.ts";
 import { CLOCK_TOLERANCE_MS } from "../../src/objectstore/checked-clock.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BucketAudit } from "./checkers/bucket-audit.ts";

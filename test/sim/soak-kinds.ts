@@ -1,12 +1,12 @@
 /** What each soak of `scripts/soak.ts` runs, and what must have happened in it. */
 import { BackupTally } from "./backups/backup-tallies.ts";
-import { LakeTally } from "./checkers/lake-model.ts";
+import { IcebergTally } from "./checkers/iceberg-model.ts";
 import { PageTally } from "./checkers/page-tallies.ts";
 import { SHARE_TALLIES } from "./checkers/share-verdict.ts";
 import { EXPRESS_STRIKES } from "./express/scenarios.ts";
 import { DISASTER_KINDS } from "./faults/disasters.ts";
 import { describeStrike, MACHINE_STRIKES } from "./faults/hosts/host-nemesis.ts";
-import { LAKE_HAZARDS, LakeStrike } from "./faults/lake-strikes.ts";
+import { ICEBERG_HAZARDS, IcebergStrike } from "./faults/iceberg-strikes.ts";
 import { COMMAND_NAMES } from "./features/commands.ts";
 import { LINK_STRIKES } from "./links/link-nemesis.ts";
 import { LINK_TALLIES } from "./links/link-simulation.ts";
@@ -152,10 +152,10 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
     isBrief: true,
     shareOf: ({ lake }) => lake?.soakShare ?? 0,
     minOperationsPerSecond: 0.25,
-    faults: [...Object.values(LakeStrike), ...LAKE_HAZARDS],
+    faults: [...Object.values(IcebergStrike), ...ICEBERG_HAZARDS],
     crashPoints: ["fenced", "host lost"],
-    tallies: Object.values(LakeTally),
-    reached: LakeTally.MERGE,
+    tallies: Object.values(IcebergTally),
+    reached: IcebergTally.MERGE,
     // For 10 hours, where the others have 200.
     minStrikes: 10,
   },

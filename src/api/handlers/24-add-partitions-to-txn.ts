@@ -7,7 +7,7 @@
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
-import { findCopy } from "../../metadata/links/link-tables.ts";
+import { findCopy } from "../../metadata/links/link-maps.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AddPartitionsToTxnRequest,

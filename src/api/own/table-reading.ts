@@ -3,7 +3,7 @@ import type { Config } from "../../config/config.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import { readConsoleAccess } from "../../config/security/console-access.ts";
 import type { OutsideCatalogConfig } from "../../config/tables/table-config.ts";
-import type { ConfigSource } from "../../metadata/tables/metadata-table.ts";
+import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import type { CatalogLogin, TableReading } from "../../protocol/tables/table-calls.ts";
 import { CREDENTIALS } from "../../security/credential-store.ts";
 

@@ -2,7 +2,7 @@
  * Each tenant's part of what this broker spends in the object store. Requests are made for all topics together, so they are divided by
  * produced bytes. Those of a broker that has received no records belong to no tenant.
  */
-import { listTenants, type Tenant, tryReadTenantName } from "../../metadata/tables/tenants.ts";
+import { listTenants, type Tenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import { type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
 import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
 import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";

@@ -1,5 +1,5 @@
 /** Checks the question of `weir tenant`, for which any client can send any bytes. A field that is not known is refused, not ignored. */
-import { TENANT_NAME } from "../../metadata/tables/tenants.ts";
+import { TENANT_NAME } from "../../metadata/maps/tenants.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 
 export const MAX_ADMINS = 100;

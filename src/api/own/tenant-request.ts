@@ -2,8 +2,8 @@
 import { readAuthorizerSettings, STANDARD_AUTHORIZER } from "../../config/security/authorizer-settings.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { findObstacle } from "../../metadata/tables/tenant-rules.ts";
-import { findTenantOfMember, findTenantOfName, listTenants, TENANTS, type Tenant, toTenantPrefix } from "../../metadata/tables/tenants.ts";
+import { findObstacle } from "../../metadata/maps/tenant-rules.ts";
+import { findTenantOfMember, findTenantOfName, listTenants, TENANTS, type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import {
   TENANT_CALL,

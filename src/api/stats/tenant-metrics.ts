@@ -3,7 +3,7 @@
  * turns, and shows the last complete result.
  */
 import { Turns } from "../../base/turns.ts";
-import { listTenants, TENANTS, tryReadTenantName } from "../../metadata/tables/tenants.ts";
+import { listTenants, TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import { MAX_TENANT_SERIES } from "../../security/tenants/tenant-quotas.ts";
 import { sumStoredBytes } from "../own/cost-report.ts";
 import type { ApiServices } from "../services.ts";

@@ -5,7 +5,7 @@
  * Administrators cannot fill the image. Their names are bounded, and so is the number of a tenant's entries. Each broker counts for itself,
  * so requests that reach several brokers at the same moment can pass that number together.
  */
-import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type Acl, type AclFilter, matchesAcl } from "../../security/acl.ts";
 import { ACLS, readAcls } from "../../security/acl-store.ts";

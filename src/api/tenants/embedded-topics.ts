@@ -6,7 +6,7 @@
 
 import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";
 import { listNamedTopics, type Topology } from "../../group/streams/topology.ts";
-import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { filterAssignment, filterSubscription, readAssignment, readSubscription } from "../../protocol/consumer-protocol.ts";
 import type { JoinGroupRequest } from "../../protocol/messages/join-group.ts";
 import type { SyncGroupRequest } from "../../protocol/messages/sync-group.ts";

@@ -3,7 +3,7 @@
  * name would get the prefix twice, and the letters would be dropped.
  */
 
-import { findNamePrefix } from "../../metadata/tables/tenants.ts";
+import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { NAME_SETTING, PREFIX_SETTING } from "../../share/dead-letters/letter-targets.ts";
 import type { ApiError } from "../answers.ts";

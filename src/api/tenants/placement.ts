@@ -1,5 +1,5 @@
 /** Where a tenant's partitions lie, and how they are relayed, costs the other tenants too. So it needs a permission on the cluster. */
-import { findTenantOfName } from "../../metadata/tables/tenants.ts";
+import { findTenantOfName } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";

@@ -1,6 +1,7 @@
 /** The tables and subjects of others that have names of a tenant which is about to be created. */
+
+import { findTableInTheWay } from "../../metadata/maps/tenant-tables.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
-import { findTableInTheWay } from "../../metadata/tables/tenant-tables.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 import { refuse } from "../own/tenant-question.ts";
 import type { ApiServices } from "../services.ts";

@@ -13,10 +13,10 @@ import {
   toSchemaSetting,
 } from "../../config/tables/topic-table.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
+import { TABLE_POINTERS } from "../../metadata/maps/table-pointers.ts";
+import { findForeignTableName } from "../../metadata/maps/tenant-tables.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
-import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
-import { TABLE_POINTERS } from "../../metadata/tables/table-pointers.ts";
-import { findForeignTableName } from "../../metadata/tables/tenant-tables.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { TenantSubjects } from "../../registry/tenant-subjects.ts";
 import { findSubjectFault, trySplitVersion } from "../../schema/subject-names.ts";

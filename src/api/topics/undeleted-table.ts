@@ -1,9 +1,9 @@
 /** Whether an undeleted topic gets the table of the deleted one, and with which `weir.table` settings. */
 import { isTableSetting, readTableMode, readTableName, TABLE_NAME_SETTING, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { HiddenCause, type HiddenTopic, type ImageView } from "../../metadata/cluster-metadata.ts";
-import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
-import { BUILT_IN_IDENTITY } from "../../metadata/tables/table-pointers.ts";
-import { findForeignTableName } from "../../metadata/tables/tenant-tables.ts";
+import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
+import { BUILT_IN_IDENTITY } from "../../metadata/maps/table-pointers.ts";
+import { findForeignTableName } from "../../metadata/maps/tenant-tables.ts";
 import { findKeptTable } from "../../metadata/undelete/kept-tables.ts";
 import { findNameHolder } from "./table-topic.ts";
 import type { ForkOptions, PlannedFork } from "./topic-fork.ts";

@@ -10,7 +10,7 @@ import { ignoreTrouble, mistake, Trouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { ImageDraft } from "../../metadata/image-draft.ts";
-import { listLinks } from "../../metadata/links/link-tables.ts";
+import { listLinks } from "../../metadata/links/link-maps.ts";
 import { encodeClusterId } from "../../metadata/log/cluster-id.ts";
 import { Floor } from "../../metadata/log/floor.ts";
 import { ImpatientStore } from "../../metadata/log/impatient-store.ts";

@@ -11,9 +11,9 @@ import { hasLeft, RESTORE_WAL_ID } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { ImageDraft } from "../../metadata/image-draft.ts";
+import { EMPTY_WAL_NOTES } from "../../metadata/maps/broker-notes.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import { isRegistryTopic, REGISTRY_NOTES } from "../../metadata/registry-notes.ts";
-import { EMPTY_WAL_NOTES } from "../../metadata/tables/broker-notes.ts";
 import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 
 export interface NewCluster {

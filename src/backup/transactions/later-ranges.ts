@@ -1,7 +1,7 @@
 /** Collects the ranges that brokers commit after an image, as they were uploaded, for the partitions that the image has. */
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { findCopy } from "../../metadata/links/link-tables.ts";
+import { findCopy } from "../../metadata/links/link-maps.ts";
 import { MAX_EMPTY_OFFSETS } from "../../partition/batch/empty-batch.ts";
 import { streamKey } from "../../storage/types.ts";
 import { isMergedKey } from "../../storage/upload/object-keys.ts";

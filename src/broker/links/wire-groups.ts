@@ -5,7 +5,7 @@ import { OrderSender } from "../../link/groups/group-orders.ts";
 import { GroupTask } from "../../link/groups/group-task.ts";
 import { SourcePool } from "../../link/groups/source-pool.ts";
 import type { LinkPorts } from "../../link/link-services.ts";
-import { listLinkedGroups, listLinks } from "../../metadata/links/link-tables.ts";
+import { listLinkedGroups, listLinks } from "../../metadata/links/link-maps.ts";
 import type { ServingParts } from "../parts.ts";
 import type { Services } from "../services.ts";
 import type { Coordinators } from "../wire-coordinators.ts";

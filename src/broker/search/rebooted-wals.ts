@@ -2,13 +2,13 @@
  * Finds the device-only WALs of brokers that were not started again after this machine's reboot, so that they can be taken over.
  *
  * A file with the right header may also be an old copy, as on a machine that was cloned from an image. So a WAL is looked for only if
- * another WAL of the same boot is in use here (`metadata/tables/reboots.ts`). Its broker must also leave a suspicion unanswered.
+ * another WAL of the same boot is in use here (`metadata/maps/reboots.ts`). Its broker must also leave a suspicion unanswered.
  */
 import type { Config } from "../../config/config.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
+import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
+import { isRebootOf } from "../../metadata/maps/reboots.ts";
 import type { MemberInfo } from "../../metadata/record-parts.ts";
-import { isEmptyWalNoted } from "../../metadata/tables/broker-notes.ts";
-import { isRebootOf } from "../../metadata/tables/reboots.ts";
 import type { World } from "../world.ts";
 import { type SearchWorld, WalSearch } from "./wal-search.ts";
 

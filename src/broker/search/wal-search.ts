@@ -10,7 +10,7 @@ import { listDevices, parseWal } from "../../config/places.ts";
 import { type DeviceOwners, isNodeIdChosen } from "../../config/several-brokers.ts";
 import { getWalKind, tryWalKindAt } from "../../config/wal-kinds.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { findWalPlace } from "../../metadata/tables/wal-places.ts";
+import { findWalPlace } from "../../metadata/maps/wal-places.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { World } from "../world.ts";

@@ -18,7 +18,7 @@ import { type EvacuationNews, WAL_IN_USE_EXIT_CODE } from "../../machine/evacuat
 import { isRunning } from "../../metadata/broker-status.ts";
 import { allows, FORMAT_LEVELS, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { isEmptyWalNoted } from "../../metadata/tables/broker-notes.ts";
+import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
 import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { formatWal } from "../../storage/wal/open-wal.ts";
 import { eraseCopies, listRegions, readCopyHeader } from "../../storage/wal/regions/regions.ts";

@@ -2,9 +2,9 @@
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import type { ClusterMetadata, ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
+import { TABLE_POINTERS } from "../../metadata/maps/table-pointers.ts";
 import { getRegistryNote } from "../../metadata/registry-notes.ts";
-import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
-import { TABLE_POINTERS } from "../../metadata/tables/table-pointers.ts";
 import type { TableFields } from "../../protocol/tables/table-report.ts";
 import type { RegistryPort } from "../../registry/registry.ts";
 import { TableHold } from "../../table/hold/table-hold.ts";

@@ -11,7 +11,7 @@ import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { writerEpochOf } from "../../metadata/log/keys.ts";
-import { isSettled } from "../../metadata/tables/settled-counts.ts";
+import { isSettled } from "../../metadata/maps/settled-counts.ts";
 import { type PeerCall, peerCall } from "../../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import { getProbeLimitMs, type StoreProbe } from "./store-probe.ts";

@@ -5,7 +5,7 @@
  * Snapshot ids need 64 bits, so a table's metadata is passed on as text.
  */
 import { Trouble } from "../../base/trouble.ts";
-import { TABLE_POINTERS, type TablePointer } from "../../metadata/tables/table-pointers.ts";
+import { TABLE_POINTERS, type TablePointer } from "../../metadata/maps/table-pointers.ts";
 import { AclResource, Operation, type Who } from "../../security/authorizer.ts";
 import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";

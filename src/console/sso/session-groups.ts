@@ -1,6 +1,6 @@
 /** Which groups of an account go into its cookie. */
-import type { TableSource } from "../../metadata/tables/metadata-table.ts";
-import { listTenants } from "../../metadata/tables/tenants.ts";
+import type { MapSource } from "../../metadata/maps/metadata-map.ts";
+import { listTenants } from "../../metadata/maps/tenants.ts";
 import { readAcls } from "../../security/acl-store.ts";
 import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups.ts";
 
@@ -11,7 +11,7 @@ import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups
 const ROOM_BYTES = 2000;
 
 /** If not all fit, those come first that an ACL, a tenant or `configured` names. */
-export function fitGroups(user: string, groups: TokenGroups, image: TableSource, configured: readonly string[]): TokenGroups {
+export function fitGroups(user: string, groups: TokenGroups, image: MapSource, configured: readonly string[]): TokenGroups {
   const measure = (text: string): number => Buffer.byteLength(JSON.stringify(text)) + 1;
   const measureGroup = (group: string): number => measure(group) - GROUP_PREFIX.length;
   let leftBytes = ROOM_BYTES - measure(user);

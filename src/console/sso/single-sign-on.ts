@@ -2,7 +2,7 @@
 import { Trouble } from "../../base/trouble.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import type { OidcSettings } from "../../config/security/oidc-settings.ts";
-import type { TableSource } from "../../metadata/tables/metadata-table.ts";
+import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import { readListedUsers } from "../../security/sasl/mechanisms.ts";
 import { admitGroups, GROUP_PREFIX, readGroups, UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
@@ -20,7 +20,7 @@ export const ATTEMPT_MS = 15 * 60_000;
 
 export interface SingleSignOnParts extends Pick<ConsoleServices, "config" | "clock" | "random" | "logger" | "sendHttp"> {
   readonly clusterId: string;
-  readonly metadata: { readonly image: TableSource };
+  readonly metadata: { readonly image: MapSource };
   readonly credentials: Pick<CredentialStore, "has">;
   readonly ended: Pick<EndedSessions, "has" | "end">;
 }

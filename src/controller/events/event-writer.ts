@@ -9,7 +9,7 @@ import {
   listFailures,
   RECENT_MS,
   type Shelf,
-} from "../../metadata/events/event-tables.ts";
+} from "../../metadata/events/event-maps.ts";
 import type { DraftEditor } from "../registration.ts";
 
 export const SHELF_EVENTS_MAX = 500;

@@ -1,7 +1,7 @@
 /** What registrations and their ends say about a broker's life: it joins, stops, fails, is taken over, and returns or is replaced. */
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
-import { checkFailure, FAILURES, type Failure, listFailures } from "../../metadata/events/event-tables.ts";
+import { checkFailure, FAILURES, type Failure, listFailures } from "../../metadata/events/event-maps.ts";
 import type { BrokerRegistration } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";
 

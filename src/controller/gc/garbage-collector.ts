@@ -17,7 +17,7 @@ import { allows } from "../../metadata/cluster-format.ts";
 import type { CowMap } from "../../metadata/cow-map.ts";
 import type { ObjectState } from "../../metadata/entities.ts";
 import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
-import { isSettled } from "../../metadata/tables/settled-counts.ts";
+import { isSettled } from "../../metadata/maps/settled-counts.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { BrokerChannel } from "../broker-channel.ts";

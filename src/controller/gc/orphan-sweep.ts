@@ -1,6 +1,7 @@
 /**
  * Deletes segment objects that were uploaded and never committed because their writer ended first. The metadata log notes each broker epoch that ends
- * (`metadata/tables/ended-epochs.ts`). Keys begin with the epoch, so only the objects of such epochs are listed. Their parcels in the cluster's bucket go too.
+ * (`metadata/maps/ended-epochs.ts`). Keys begin with the epoch, so only the objects of such epochs are listed. Their parcels in the
+ * cluster's bucket go too.
  *
  * An unreferenced object of an ended epoch can never be committed: the image shows the end, so it shows every commit made under the epoch. No clock is asked. A process that
  * does not know yet that it was replaced may still upload, so each epoch is swept a second time, an hour later. Then its note is removed.
@@ -27,8 +28,8 @@ import {
   writerPrefix,
 } from "../../metadata/log/keys.ts";
 import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
-import { ENDED_EPOCHS, type EndedEpoch, hasEnded, noteEpochSweeps, readEndedEpochs } from "../../metadata/tables/ended-epochs.ts";
-import { findSettledCount, isBelowSettled, listUnsweptEpochs, listUnsweptWriters } from "../../metadata/tables/settled-counts.ts";
+import { ENDED_EPOCHS, type EndedEpoch, hasEnded, noteEpochSweeps, readEndedEpochs } from "../../metadata/maps/ended-epochs.ts";
+import { findSettledCount, isBelowSettled, listUnsweptEpochs, listUnsweptWriters } from "../../metadata/maps/settled-counts.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { keyPrefixAt } from "../../storage/upload/object-keys.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";

@@ -1,5 +1,5 @@
 /**
- * Deletes the parcels that ended broker epochs have left in the buckets of zones (`metadata/tables/parcel-buckets.ts`). Each epoch is swept
+ * Deletes the parcels that ended broker epochs have left in the buckets of zones (`metadata/maps/parcel-buckets.ts`). Each epoch is swept
  * twice, because a process that does not know yet that it was replaced may still write. The log notes the first sweep, so any broker can
  * make the second. That one removes the note. Parcels in the cluster's bucket belong to `orphan-sweep.ts`.
  *
@@ -9,8 +9,8 @@ import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
 import type { ConfigChange } from "../../metadata/cluster-metadata.ts";
 import { parcelPrefix } from "../../metadata/log/keys.ts";
-import { hasEnded } from "../../metadata/tables/ended-epochs.ts";
-import { PARCEL_BUCKETS, PARCEL_SWEEPS, readParcelBuckets } from "../../metadata/tables/parcel-buckets.ts";
+import { hasEnded } from "../../metadata/maps/ended-epochs.ts";
+import { PARCEL_BUCKETS, PARCEL_SWEEPS, readParcelBuckets } from "../../metadata/maps/parcel-buckets.ts";
 import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
 import { withFolder } from "../../objectstore/scoped-store.ts";
 import { type DeletionResult, deletePaced, logDeletionTrouble } from "./paced-deletion.ts";

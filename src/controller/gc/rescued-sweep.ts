@@ -6,7 +6,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
-import { SOURCE_NAMES } from "../../metadata/tables/topic-past.ts";
+import { SOURCE_NAMES } from "../../metadata/maps/topic-past.ts";
 import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
 import { RESCUED_PREFIX, tryParseRescuedTopic } from "../../storage/wal/sides/rescued-keys.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";

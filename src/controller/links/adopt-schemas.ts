@@ -1,5 +1,5 @@
 /** The slot that ends the copy of `_schemas` also gives the topic to Weir's registry, so no crash can come between the two. */
-import type { LinkedState } from "../../metadata/links/link-tables.ts";
+import type { LinkedState } from "../../metadata/links/link-maps.ts";
 import { REGISTRY_NOTES, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { RecordEditor } from "../removal-rules.ts";
 

@@ -19,7 +19,7 @@ import {
   listLinks,
   PRODUCER_ID_FLOOR,
   toDeletedResource,
-} from "../../metadata/links/link-tables.ts";
+} from "../../metadata/links/link-maps.ts";
 import { isResourceOfLink, LINKED_PERMISSIONS } from "../../metadata/links/linked-permissions.ts";
 import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";

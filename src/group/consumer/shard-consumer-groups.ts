@@ -5,7 +5,7 @@
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
-import { findNamePrefix } from "../../metadata/tables/tenants.ts";
+import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { ClassicGroup } from "../classic/classic-group.ts";
 import type { GroupHost } from "../classic/group-host.ts";
 import { encodeGroup, encodeGroupTombstone } from "../group-records.ts";

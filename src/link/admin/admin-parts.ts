@@ -6,7 +6,7 @@ import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit, LinkEditor } from "../../metadata/links/link-edits.ts";
-import { type Link, type LinkedTopic, listLinkedTopics } from "../../metadata/links/link-tables.ts";
+import { type Link, type LinkedTopic, listLinkedTopics } from "../../metadata/links/link-maps.ts";
 import { matchesAny, matchesPattern } from "../../protocol/links/topic-patterns.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { AskLinkController } from "../controller/controller-call.ts";

@@ -1,7 +1,7 @@
 /** Answers the questions of `weir link`. The caller has checked the question and the client's permissions. */
 
 import { ignoreTrouble } from "../../base/trouble.ts";
-import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-tables.ts";
+import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-maps.ts";
 import type { LinkAnswer, LinkQuestion } from "../../protocol/links/link-call.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { toProblem } from "../link-problems.ts";

@@ -1,6 +1,6 @@
 /** Joins the metadata, the link controller's report and the owners' reports. It never waits for the source. */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
-import { isCopy, type Link } from "../../metadata/links/link-tables.ts";
+import { isCopy, type Link } from "../../metadata/links/link-maps.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { LinkControllerReport } from "../controller/controller-call.ts";
 import { isDeletedAtSource } from "../copy/stops.ts";

@@ -6,7 +6,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
-import { listLinkedTopics } from "../../metadata/links/link-tables.ts";
+import { listLinkedTopics } from "../../metadata/links/link-maps.ts";
 import { deletedAtSource, isDeletedAtSource, MISSING_AT_SOURCE, recreated } from "../copy/stops.ts";
 import { type ClusterCopies, EDIT_DEADLINE_MS } from "../link-ports.ts";
 

@@ -2,7 +2,7 @@
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import { LINKS, type Link } from "../../metadata/links/link-tables.ts";
+import { LINKS, type Link } from "../../metadata/links/link-maps.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { warnOfDeadLetters } from "../forward/dead-letters.ts";

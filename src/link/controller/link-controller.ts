@@ -3,7 +3,7 @@ import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { listLinkedTopics, listLinks } from "../../metadata/links/link-tables.ts";
+import { listLinkedTopics, listLinks } from "../../metadata/links/link-maps.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Metrics, Series } from "../../telemetry/telemetry.ts";

@@ -4,7 +4,7 @@
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { isCopy, type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
+import { isCopy, type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { LinkTask, TaskReport } from "../link-ports.ts";
 import type { LinkPorts } from "../link-services.ts";

@@ -2,7 +2,7 @@
 
 import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
-import type { Link } from "../../metadata/links/link-tables.ts";
+import type { Link } from "../../metadata/links/link-maps.ts";
 import type { LinkTask, Sources, TaskReport } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 

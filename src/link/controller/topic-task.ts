@@ -13,7 +13,7 @@ import {
   LINKED_TOPICS,
   type Link,
   listLinkedTopics,
-} from "../../metadata/links/link-tables.ts";
+} from "../../metadata/links/link-maps.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";

@@ -1,5 +1,5 @@
 /** Checks and appends what one fetch has brought for one partition. It reads headers and checksums, and no records. */
-import type { LinkStop } from "../../metadata/links/link-tables.ts";
+import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";
 import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";
 import { BATCH_HEADER_BYTES, BATCH_LOG_OVERHEAD, CONTROL_BIT, LAST_OFFSET_DELTA_AT, LENGTH_AT } from "../../protocol/record-batch.ts";

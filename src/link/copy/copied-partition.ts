@@ -1,6 +1,6 @@
 /** What the owner of a partition knows of its copy beside the log. Nothing of it is stored, because the log's end is the progress. */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
-import type { LinkedTopic, LinkStop } from "../../metadata/links/link-tables.ts";
+import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { StreamId } from "../../storage/types.ts";

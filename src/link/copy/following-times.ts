@@ -3,7 +3,7 @@
  * that time, and a compacted topic is judged by it. It also stores roughly where the source's partitions end, for a failover.
  */
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
-import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-tables.ts";
+import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-maps.ts";
 import { type ClusterCopies, isFollowing, type LinkTask, type PartitionCopy, type TaskReport } from "../link-ports.ts";
 import type { CopyOptions } from "./copy-context.ts";
 

@@ -6,7 +6,7 @@
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
-import type { Link, LinkStop } from "../../metadata/links/link-tables.ts";
+import type { Link, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { toProblem } from "../link-problems.ts";

@@ -9,7 +9,7 @@
  * Nothing is stored but the markers. A transaction is left open at a gap only if a later one has room before its producer's next batch. So the
  * next owner finds it in time.
  */
-import type { LinkStop } from "../../metadata/links/link-tables.ts";
+import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { viewOf } from "../../partition/batch/batch-layout.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
 import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";

@@ -2,7 +2,7 @@
 import { Pacer } from "../../base/rates/pacer.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import { findCopy, LINKED_TOPICS, LINKS } from "../../metadata/links/link-tables.ts";
+import { findCopy, LINKED_TOPICS, LINKS } from "../../metadata/links/link-maps.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { LocalCopies, PartitionCopy } from "../link-ports.ts";

@@ -3,7 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { isCopy, listLinkedTopics } from "../../metadata/links/link-tables.ts";
+import { isCopy, listLinkedTopics } from "../../metadata/links/link-maps.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { streamKey } from "../../storage/types.ts";

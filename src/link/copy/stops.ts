@@ -1,5 +1,5 @@
 /** The reasons for stopping a topic that lie in the source's history. `partition/copies/` has those that lie in a batch. */
-import type { LinkedTopic, LinkStop } from "../../metadata/links/link-tables.ts";
+import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 
 type CopiedTopic = Pick<CopiedPartition, "entry" | "topic">;

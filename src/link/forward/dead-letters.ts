@@ -1,6 +1,6 @@
 /** The dead letters of a share group whose dead-letter topic is a copy. They are forwarded as a producer's batches are, or they wait. */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { findCopy, LINKS, type Link } from "../../metadata/links/link-tables.ts";
+import { findCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";

@@ -7,7 +7,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { isCopy, LINKED_TOPICS, LINKS, type Link, type LinkedTopic, PRODUCER_ID_FLOOR } from "../../metadata/links/link-tables.ts";
+import { isCopy, LINKED_TOPICS, LINKS, type Link, type LinkedTopic, PRODUCER_ID_FLOOR } from "../../metadata/links/link-maps.ts";
 import type { CheckedBatch } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";

@@ -8,7 +8,7 @@ import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import { formatPlace, type Place } from "../../client/client-connection.ts";
-import type { Link } from "../../metadata/links/link-tables.ts";
+import type { Link } from "../../metadata/links/link-maps.ts";
 import type { Sources } from "../link-ports.ts";
 import { isFailure, notWritten } from "./source-answers.ts";
 import { type ChannelBatch, SourceChannel } from "./source-channel.ts";

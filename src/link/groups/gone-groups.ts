@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Config } from "../../config/config.ts";
 import { isFollowed, listGroupStates } from "../../metadata/links/group-states.ts";
-import { type LinkedGroup, listLinkedGroups } from "../../metadata/links/link-tables.ts";
+import { type LinkedGroup, listLinkedGroups } from "../../metadata/links/link-maps.ts";
 import { type GroupMetadata, writeEntries } from "./group-entries.ts";
 import type { OrderSender } from "./group-orders.ts";
 

@@ -1,7 +1,7 @@
 /** Writes the table of linked groups. */
 import { groupBySize } from "../../base/collections/lists.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
-import { LINKED_GROUPS, LINKS, type LinkedGroup } from "../../metadata/links/link-tables.ts";
+import { LINKED_GROUPS, LINKS, type LinkedGroup } from "../../metadata/links/link-maps.ts";
 
 export type GroupMetadata = Pick<ClusterMetadata, "image" | "alterConfigs">;
 

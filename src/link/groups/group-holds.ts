@@ -8,7 +8,7 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import { type GroupGate, type GroupUse, HELD_JOIN_MS, type UsedTopics } from "../../group/group-gate.ts";
 import type { GroupError } from "../../group/group-types.ts";
 import { getGroupState, isFollowed } from "../../metadata/links/group-states.ts";
-import { LINKED_TOPICS, LINKS, type Link, listLinks } from "../../metadata/links/link-tables.ts";
+import { LINKED_TOPICS, LINKS, type Link, listLinks } from "../../metadata/links/link-maps.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { GroupOrder, GroupOrders, GroupResults, OrderResult } from "./group-call.ts";
 import { GroupMover, type GroupMoverOptions, MEMBERS_AT_SOURCE } from "./group-mover.ts";

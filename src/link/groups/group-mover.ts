@@ -8,7 +8,7 @@ import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { UsedTopics } from "../../group/group-gate.ts";
 import { getGroupState, isFollowed } from "../../metadata/links/group-states.ts";
-import type { Link } from "../../metadata/links/link-tables.ts";
+import type { Link } from "../../metadata/links/link-maps.ts";
 import type { ClusterCopies } from "../link-ports.ts";
 import {
   catchUpTopics,

@@ -8,7 +8,7 @@
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { getGroupState, isFollowed } from "../../metadata/links/group-states.ts";
-import { LINKS, type Link, type LinkedGroup, listLinkedGroups } from "../../metadata/links/link-tables.ts";
+import { LINKS, type Link, type LinkedGroup, listLinkedGroups } from "../../metadata/links/link-maps.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { ClusterCopies, LinkTask, SwitchedGroups, TaskReport } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";

@@ -13,7 +13,7 @@ import {
   type LinkedGroup,
   type LinkedState,
   listLinkedTopics,
-} from "../../metadata/links/link-tables.ts";
+} from "../../metadata/links/link-maps.ts";
 import type { LinkedGroupStatus } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { type ClusterCopies, isFollowing, type PartitionCopy } from "../link-ports.ts";

@@ -15,7 +15,7 @@ import type { GroupCoordinator } from "../../group/group-coordinator.ts";
 import type { GroupError, OffsetToCommit } from "../../group/group-types.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { getGroupState, isFollowed, listGroupStates, withGroupStates } from "../../metadata/links/group-states.ts";
-import type { GroupTopicState, Link, LinkedGroup } from "../../metadata/links/link-tables.ts";
+import type { GroupTopicState, Link, LinkedGroup } from "../../metadata/links/link-maps.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { CopiedOffset, GroupOrder } from "./group-call.ts";
 import { type GroupMetadata, writeEntries } from "./group-entries.ts";

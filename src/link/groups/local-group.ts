@@ -3,7 +3,7 @@ import type { CoordinatorShard } from "../../group/coordinator-shard.ts";
 import type { GroupError, OffsetToCommit } from "../../group/group-types.ts";
 import { listTopicIds } from "../../group/share/state-index.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import type { LinkedGroup } from "../../metadata/links/link-tables.ts";
+import type { LinkedGroup } from "../../metadata/links/link-maps.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 
 export type NamedTopic = Pick<TopicView, "name" | "topicId">;

@@ -1,7 +1,7 @@
 /** One client for each link whose groups a coordinator asks about. It is closed when it has not been used for some seconds. */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
-import type { Link } from "../../metadata/links/link-tables.ts";
+import type { Link } from "../../metadata/links/link-maps.ts";
 import type { Sources } from "../link-ports.ts";
 
 const IDLE_MS = 3_000;

@@ -5,8 +5,8 @@
 
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askBroker } from "../../client/own-calls.ts";
-import type { ConfigSource } from "../../metadata/tables/metadata-table.ts";
-import { TENANT_NAME, TENANTS, tryReadTenantName, tryReadUserName } from "../../metadata/tables/tenants.ts";
+import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
+import { TENANT_NAME, TENANTS, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
 import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";

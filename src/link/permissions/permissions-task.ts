@@ -8,10 +8,10 @@ import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata, ConfigChange } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
-import { LINKS, type Link } from "../../metadata/links/link-tables.ts";
+import { LINKS, type Link } from "../../metadata/links/link-maps.ts";
 import { LINKED_PERMISSIONS, listLinkedPermissions, type Right, type RightKey } from "../../metadata/links/linked-permissions.ts";
+import { type MapLayout, MetadataMap, TEXT } from "../../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
-import { MetadataTable, type TableLayout, TEXT } from "../../metadata/tables/metadata-table.ts";
 import { Permission } from "../../security/acl.ts";
 import { ACLS, parseEntry } from "../../security/acl-store.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
@@ -39,12 +39,12 @@ const EDITS_PER_WRITE = 500;
 
 const idOf = ({ type, resource, name }: RightKey): string => JSON.stringify([type, resource, name]);
 
-function toRight<Key, Value>({ type, resource, name, codec }: TableLayout<Key, Value>, key: Key, value: Value): Right {
+function toRight<Key, Value>({ type, resource, name, codec }: MapLayout<Key, Value>, key: Key, value: Value): Right {
   return { type, resource: resource(key), name: name(key), value: codec.format(value) };
 }
 
-function tableOf(type: number): MetadataTable<RightKey, string> {
-  return new MetadataTable({ type, resource: (key) => key.resource, name: (key) => key.name, codec: TEXT });
+function tableOf(type: number): MetadataMap<RightKey, string> {
+  return new MetadataMap({ type, resource: (key) => key.resource, name: (key) => key.name, codec: TEXT });
 }
 
 /** It allows what was refused before. */

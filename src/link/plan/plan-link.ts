@@ -6,7 +6,7 @@ import { keyOf } from "../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../client/admin/groups/partition-bounds.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { LINKED_TOPICS, LINKS } from "../../metadata/links/link-tables.ts";
+import { LINKED_TOPICS, LINKS } from "../../metadata/links/link-maps.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { LinkPlan, LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesPattern } from "../../protocol/links/topic-patterns.ts";

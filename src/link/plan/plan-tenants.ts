@@ -1,7 +1,7 @@
 /** Where the tenants of the source and of this cluster differ, for the topics and ACLs that a link would copy. */
 import type { KafkaClient } from "../../client/kafka-client.ts";
-import type { ConfigSource } from "../../metadata/tables/metadata-table.ts";
-import { TENANTS, tryReadTenantName } from "../../metadata/tables/tenants.ts";
+import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
+import { TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Acl } from "../../security/acl.ts";
 import { describeMissingTenants, readSourceTenants, tryReadMembership } from "../permissions/missing-tenants.ts";

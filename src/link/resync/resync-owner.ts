@@ -8,7 +8,7 @@ import { kafkaTrouble } from "../../client/client-troubles.ts";
 import { EARLIEST, LATEST, readOffsets } from "../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { LINKED_TOPICS, LINKS } from "../../metadata/links/link-tables.ts";
+import { LINKED_TOPICS, LINKS } from "../../metadata/links/link-maps.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../../partition/topic-rules.ts";

@@ -4,7 +4,7 @@
  */
 import { isServing } from "../broker-status.ts";
 import type { BrokerState } from "../entities.ts";
-import type { ConfigSource } from "../tables/metadata-table.ts";
+import type { ConfigSource } from "../maps/metadata-map.ts";
 import { hasMark, isFaulty, isLeaving } from "./marks.ts";
 
 /** Undefined: the topic may be in any zone. */

@@ -21,9 +21,9 @@
  * The marked broker removes a mark when its wall clock has passed UNTIL_MS, so readers need no clock.
  */
 import type { BrokerState } from "../entities.ts";
+import { type ConfigSource, MetadataMap, type ResourceSource } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import type { MetadataRecord } from "../records.ts";
-import { type ConfigSource, MetadataTable, type ResourceSource } from "../tables/metadata-table.ts";
 
 export const FAULT_MARKS = ["unwritable", "unreadable", "unproven", "unreachable"] as const;
 export const MARKS = ["leaving", "operator", "slow", "notice", ...FAULT_MARKS] as const;
@@ -31,7 +31,7 @@ export type Mark = (typeof MARKS)[number];
 
 type Registration = Pick<BrokerState, "nodeId" | "brokerEpoch">;
 
-export const BROKER_MARKS = new MetadataTable<readonly [nodeId: number, mark: Mark], { brokerEpoch: number; untilMs: number | undefined }>({
+export const BROKER_MARKS = new MetadataMap<readonly [nodeId: number, mark: Mark], { brokerEpoch: number; untilMs: number | undefined }>({
   type: OwnResourceType.BROKER_MARK,
   resource: ([nodeId]) => String(nodeId),
   name: ([, mark]) => mark,

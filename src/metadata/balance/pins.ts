@@ -3,12 +3,12 @@
  * writes it, and the partition's next change of owner removes it.
  */
 
+import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
+import { BY_PARTITION, type PartitionKey } from "../maps/partition-key.ts";
 import { OwnResourceType } from "../own-resources.ts";
-import { type ConfigSource, MetadataTable } from "../tables/metadata-table.ts";
-import { BY_PARTITION, type PartitionKey } from "../tables/partition-key.ts";
 
 /** The wall time at which the pin ends. It may have passed. */
-export const PINS = new MetadataTable<PartitionKey, number>({
+export const PINS = new MetadataMap<PartitionKey, number>({
   type: OwnResourceType.PIN,
   ...BY_PARTITION,
   codec: { format: (untilMs) => String(Math.round(untilMs)), parse: Number },

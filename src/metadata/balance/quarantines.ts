@@ -6,8 +6,8 @@
  */
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import type { ConfigChange } from "../cluster-metadata.ts";
+import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
-import { type ConfigSource, MetadataTable } from "../tables/metadata-table.ts";
 
 export interface Quarantine {
   /** Of the registration that had the fault. */
@@ -26,7 +26,7 @@ const RESOURCE = "addresses";
 /** Most addresses never return. The oldest ones are forgotten. */
 const MAX_ADDRESSES = 64;
 
-export const QUARANTINES = new MetadataTable<string, Quarantine>({
+export const QUARANTINES = new MetadataMap<string, Quarantine>({
   type: OwnResourceType.QUARANTINE,
   resource: () => RESOURCE,
   name: (address) => address,

@@ -3,12 +3,12 @@
  * marks, and ends with the registration as they do. Its value is `BROKER_EPOCH;NODE_ID,NODE_ID`.
  */
 import type { BrokerView, ConfigChange } from "../cluster-metadata.ts";
+import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
-import { type ConfigSource, MetadataTable } from "../tables/metadata-table.ts";
 
 type Registration = Pick<BrokerView, "nodeId" | "brokerEpoch">;
 
-export const UNREACHED = new MetadataTable<number, { brokerEpoch: number; owners: readonly number[] }>({
+export const UNREACHED = new MetadataMap<number, { brokerEpoch: number; owners: readonly number[] }>({
   type: OwnResourceType.BROKER_MARK,
   resource: String,
   name: () => "unreached",

@@ -9,10 +9,10 @@ import { toSettings } from "../undelete/topic-retention.ts";
 import type { CompactionEdits } from "./compaction-edits.ts";
 import type { ObjectEdits } from "./object-edits.ts";
 import { forkFrom } from "./topic-fork.ts";
-import type { TopicTable } from "./topic-table.ts";
+import type { TopicMap } from "./topic-map.ts";
 
 export interface HiddenEditParts {
-  readonly topics: TopicTable;
+  readonly topics: TopicMap;
   readonly objects: ObjectEdits;
   readonly compaction: CompactionEdits;
   /** By WAL. */

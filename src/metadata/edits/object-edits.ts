@@ -5,11 +5,11 @@ import { ENTITY, type ObjectState, type PartitionState } from "../entities.ts";
 import type { ImageParts } from "../image.ts";
 import type { ImageHash } from "../image-hash.ts";
 import type { SegmentObject } from "../range-run.ts";
-import type { ObjectTableEdit } from "./object-table.ts";
+import type { ObjectMapEdit } from "./object-map.ts";
 
 export class ObjectEdits {
   readonly #hash: ImageHash;
-  readonly #objects: ObjectTableEdit;
+  readonly #objects: ObjectMapEdit;
   readonly #garbage: CowMapEdit<ObjectState>;
 
   constructor({ objects, garbage }: Pick<ImageParts, "objects" | "garbage">, hash: ImageHash) {

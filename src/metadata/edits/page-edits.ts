@@ -8,13 +8,13 @@ import type { RangeEntry, SegmentObject } from "../range-run.ts";
 import type { RecordBodies } from "../records.ts";
 import type { ObjectEdits } from "./object-edits.ts";
 import { findCheckpointEnd } from "./topic-fork.ts";
-import type { TopicTable } from "./topic-table.ts";
+import type { TopicMap } from "./topic-map.ts";
 
 export class PageEdits {
   readonly #objects: ObjectEdits;
-  readonly #topics: TopicTable;
+  readonly #topics: TopicMap;
 
-  constructor(objects: ObjectEdits, topics: TopicTable) {
+  constructor(objects: ObjectEdits, topics: TopicMap) {
     this.#objects = objects;
     this.#topics = topics;
   }

@@ -1,8 +1,8 @@
 /** What clients may not do with a topic while a link copies it. */
 import type { TopicView } from "../cluster-metadata.ts";
-import type { ConfigSource } from "../tables/metadata-table.ts";
-import { findTenantOfName } from "../tables/tenants.ts";
-import { findCopy } from "./link-tables.ts";
+import type { ConfigSource } from "../maps/metadata-map.ts";
+import { findTenantOfName } from "../maps/tenants.ts";
+import { findCopy } from "./link-maps.ts";
 
 const REMEDIES = {
   grow: "Add the partitions at the source, or promote the topic first.",

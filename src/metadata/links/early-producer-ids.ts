@@ -7,8 +7,8 @@
  *
  * Other ids below the floor are a source's. They pass, so a producer that is moved by a change of DNS continues its sequence.
  */
-import type { ConfigSource } from "../tables/metadata-table.ts";
-import { EARLY_PRODUCER_IDS, PRODUCER_ID_FLOOR } from "./link-tables.ts";
+import type { ConfigSource } from "../maps/metadata-map.ts";
+import { EARLY_PRODUCER_IDS, PRODUCER_ID_FLOOR } from "./link-maps.ts";
 
 export function isEarlyProducerId(source: ConfigSource, producerId: number): boolean {
   return producerId >= 0 && producerId < (EARLY_PRODUCER_IDS.get(source, null) ?? 0);

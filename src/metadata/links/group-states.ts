@@ -3,8 +3,8 @@
  *
  *     none --> copying <--> moved          a resync: any --> resynced --> moved
  */
-import type { ConfigSource, ResourceSource } from "../tables/metadata-table.ts";
-import { type GroupTopicState, LINKED_TOPICS, type LinkedGroup, listLinkedTopics } from "./link-tables.ts";
+import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
+import { type GroupTopicState, LINKED_TOPICS, type LinkedGroup, listLinkedTopics } from "./link-maps.ts";
 
 /** The link still writes the group's offsets of the topic. */
 export function isFollowed(state: GroupTopicState | undefined): boolean {

@@ -1,6 +1,6 @@
 /** The changes of links that a broker can ask the controller for. Each is decided whole, in one slot. */
 import type { NewTopic } from "../cluster-metadata.ts";
-import type { Link, LinkedState, LinkedTopic } from "./link-tables.ts";
+import type { Link, LinkedState, LinkedTopic } from "./link-maps.ts";
 
 export type LinkSettings = Pick<Link, "from" | "topics" | "excludes" | "forwards" | "acls" | "hasCopiedRights" | "hasSwitched">;
 

@@ -1,6 +1,7 @@
 /** The ACLs and quotas that a link has added. A link that follows its source changes and removes only these. */
+
+import { MetadataMap, type ResourceSource, TEXT } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
-import { MetadataTable, type ResourceSource, TEXT } from "../tables/metadata-table.ts";
 
 /** Where the metadata log stores one ACL or one quota. */
 export interface RightKey {
@@ -14,7 +15,7 @@ export interface Right extends RightKey {
 }
 
 /** The value is the one that the link has written. */
-export const LINKED_PERMISSIONS = new MetadataTable<readonly [link: string, right: RightKey], string>({
+export const LINKED_PERMISSIONS = new MetadataMap<readonly [link: string, right: RightKey], string>({
   type: OwnResourceType.LINKED_RIGHT,
   resource: ([link, { type, resource }]) => JSON.stringify([link, type, resource]),
   name: ([, { name }]) => name,

@@ -8,7 +8,7 @@ import type { HiddenState, TopicRetention, TopicView } from "../cluster-metadata
 import { addCount } from "../counts.ts";
 import { CowMap } from "../cow-map.ts";
 import { indexDottedNames } from "../edits/dotted-names.ts";
-import { ObjectTable } from "../edits/object-table.ts";
+import { ObjectMap } from "../edits/object-map.ts";
 import {
   type BrokerState,
   type ControllerState,
@@ -193,7 +193,7 @@ export class ImageLoader {
     this.#endRanges();
     const hash = BigInt.asUintN(64, this.#hash);
     if (hash !== expectedHash) throw new DamagedBytes(`image hash is ${hash.toString(16)}, stated ${expectedHash.toString(16)}`);
-    const objects = ObjectTable.EMPTY.edit();
+    const objects = ObjectMap.EMPTY.edit();
     const garbage = CowMap.empty<ObjectState>().edit();
     for (const { state, counted } of this.#objects.values()) {
       if (counted !== state.references) throw new DamagedBytes(`${state.object.key} has ${counted} references, stated ${state.references}`);

@@ -4,9 +4,9 @@
  */
 import type { StreamId } from "../../storage/types.ts";
 import type { ObjectState, PartitionState, TopicState } from "../entities.ts";
+import type { ConfigSource } from "../maps/metadata-map.ts";
+import { isSettled } from "../maps/settled-counts.ts";
 import type { RangeEntry } from "../range-run.ts";
-import type { ConfigSource } from "../tables/metadata-table.ts";
-import { isSettled } from "../tables/settled-counts.ts";
 import { hashMembers } from "./page-members.ts";
 
 /** An image or a draft. */

@@ -5,8 +5,8 @@
  * A note is stored as `BELOW_SIDE` after both sweeps, and as `BELOW_SIDE;FIRST_AT_MS` between them.
  */
 
+import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
-import { type ConfigSource, MetadataTable } from "../tables/metadata-table.ts";
 import type { RemoteWal } from "./takeover-state.ts";
 
 export interface SweepNote {
@@ -27,7 +27,7 @@ export function getDeadSideLimit({ side, retiredSlot }: RemoteWal): number {
 }
 
 /** By WAL id. */
-export const SWEEP_NOTES = new MetadataTable<string, SweepNote>({
+export const SWEEP_NOTES = new MetadataMap<string, SweepNote>({
   type: OwnResourceType.WAL_SWEEP,
   resource: String,
   name: () => "swept",

@@ -7,10 +7,10 @@
  */
 import { readTableName } from "../../config/tables/topic-table.ts";
 import type { ImageView, TopicView } from "../cluster-metadata.ts";
+import type { ResourceSource } from "../maps/metadata-map.ts";
+import { TABLE_BINDINGS } from "../maps/table-bindings.ts";
+import { TABLE_POINTERS, type TablePointer } from "../maps/table-pointers.ts";
 import type { MetadataRecord } from "../records.ts";
-import type { ResourceSource } from "../tables/metadata-table.ts";
-import { TABLE_BINDINGS } from "../tables/table-bindings.ts";
-import { TABLE_POINTERS, type TablePointer } from "../tables/table-pointers.ts";
 
 type NewTopic = Pick<TopicView, "topicId" | "name" | "configs">;
 

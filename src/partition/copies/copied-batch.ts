@@ -3,7 +3,7 @@
  * unchanged. Its records are not read, except the one of a control batch.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { LinkStop } from "../../metadata/links/link-tables.ts";
+import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { getInt8, getInt32, getUint32 } from "../../protocol/big-endian.ts";
 import {
   ATTRIBUTES_AT,

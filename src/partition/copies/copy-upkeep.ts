@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterMetadata, LogStart } from "../../metadata/cluster-metadata.ts";
-import { findCopy, isCopy, LINKED_TOPICS } from "../../metadata/links/link-tables.ts";
+import { findCopy, isCopy, LINKED_TOPICS } from "../../metadata/links/link-maps.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { PartitionLog } from "../partition-log.ts";

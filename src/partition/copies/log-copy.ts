@@ -5,7 +5,7 @@
  * their bytes. So an entry begins at the log's end, wherever its batch begins.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { SOURCE_END_STEP } from "../../metadata/links/link-tables.ts";
+import { SOURCE_END_STEP } from "../../metadata/links/link-maps.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { patchOffsetAndEpoch, readStoredBatch, type StoredBatch, viewOf } from "../batch/batch-layout.ts";
 import { makeMarker } from "../batch/control-batch.ts";

@@ -13,7 +13,7 @@ import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, recordBytes } from ".
 import { orSetAside, replayRecords, type SetAside } from "../../coordinator/replay-records.ts";
 import type { ShardLog } from "../../coordinator/shard-log.ts";
 import type { LogShard, ShardState } from "../../coordinator/shard-set.ts";
-import { findCopy } from "../../metadata/links/link-tables.ts";
+import { findCopy } from "../../metadata/links/link-maps.ts";
 import { getRegistryNote, isRegistryTopic, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
 import { CONTROL_BIT } from "../../protocol/record-batch.ts";

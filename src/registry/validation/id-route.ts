@@ -15,7 +15,7 @@
  *
  * A refusal names only the subject that was expected. The producer may have no permission to learn of others, or of the schema's names.
  */
-import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { pickMessage } from "../../schema/chosen-schema.ts";
 import type { SchemaSource } from "../../schema/schema.ts";
 import { DEFAULT_CONTEXT, qualify, trySplitVersion } from "../../schema/subject-names.ts";

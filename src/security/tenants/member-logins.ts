@@ -1,6 +1,6 @@
 /** Which members of tenants may not log in, whichever way they prove who they are. */
-import type { ConfigSource } from "../../metadata/tables/metadata-table.ts";
-import { findTenantOfMember } from "../../metadata/tables/tenants.ts";
+import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
+import { findTenantOfMember } from "../../metadata/maps/tenants.ts";
 
 /** Why the principal may not log in, for the log and for the client. Undefined: it may. */
 export function findLoginObjection(image: ConfigSource, hasAuthorizer: boolean, principal: string): string | undefined {

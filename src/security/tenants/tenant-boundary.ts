@@ -2,8 +2,8 @@
  * What tenants decide before super users, ACLs and `authorizer.log.only`: a member has no right outside its tenant and none on the cluster,
  * and an administrator has all permissions inside. Without tenants, a question costs one comparison.
  */
-import type { TableSource } from "../../metadata/tables/metadata-table.ts";
-import { listTenants, TENANTS, type Tenant, tryReadTenantName, tryReadUserName } from "../../metadata/tables/tenants.ts";
+import type { MapSource } from "../../metadata/maps/metadata-map.ts";
+import { listTenants, TENANTS, type Tenant, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
 import { AclResource, type Who } from "../authorizer.ts";
 
 /** "undecided": the ACLs decide. */
@@ -12,7 +12,7 @@ export type BoundaryVerdict = "outside" | "administered" | "undecided";
 const NONE: readonly Tenant[] = [];
 
 export class TenantBoundary {
-  readonly #metadata: { readonly image: TableSource };
+  readonly #metadata: { readonly image: MapSource };
   readonly #read = TENANTS.derive((image) => {
     const tenants = listTenants(image);
     const byAdmin = new Map<string, Tenant[]>();
@@ -20,7 +20,7 @@ export class TenantBoundary {
     return { byName: new Map(tenants.map((tenant) => [tenant.name, tenant])), byAdmin };
   });
 
-  constructor(metadata: { readonly image: TableSource }) {
+  constructor(metadata: { readonly image: MapSource }) {
     this.#metadata = metadata;
   }
 

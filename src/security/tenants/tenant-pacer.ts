@@ -6,7 +6,7 @@
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { RateMeter } from "../../base/rates/rate-meter.ts";
-import type { TenantLimits } from "../../metadata/tables/tenants.ts";
+import type { TenantLimits } from "../../metadata/maps/tenants.ts";
 
 export const TENANT_QUOTAS = ["produce", "fetch", "request"] as const;
 /** The quota that a request needs besides "request", which all need. */

@@ -3,8 +3,8 @@
  * and connections they have. Other users have their own quotas, also on a tenant's topics.
  */
 import type { Clock } from "../../base/clock.ts";
-import type { TableSource } from "../../metadata/tables/metadata-table.ts";
-import { listTenants, TENANTS, type TenantLimits, tryReadTenantName, tryReadUserName } from "../../metadata/tables/tenants.ts";
+import type { MapSource } from "../../metadata/maps/metadata-map.ts";
+import { listTenants, TENANTS, type TenantLimits, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import { TENANT_QUOTAS, TenantPacer, type TenantQuota } from "./tenant-pacer.ts";
 
@@ -21,7 +21,7 @@ export interface TenantUse {
 
 export class TenantQuotas {
   readonly #clock: Clock;
-  readonly #metadata: { readonly image: TableSource };
+  readonly #metadata: { readonly image: MapSource };
   /** Tenants are never removed. */
   readonly #uses = new Map<string, TenantUse>();
   readonly #refresh = TENANTS.derive((image) => {
@@ -30,7 +30,7 @@ export class TenantQuotas {
     return { limitsRequestTime: tenants.some(({ limits }) => limits.requestPercentage !== undefined) };
   });
 
-  constructor({ clock, metadata, metrics }: { clock: Clock; metadata: { readonly image: TableSource }; metrics: Metrics }) {
+  constructor({ clock, metadata, metrics }: { clock: Clock; metadata: { readonly image: MapSource }; metrics: Metrics }) {
     this.#clock = clock;
     this.#metadata = metadata;
     this.#declareMetrics(metrics);

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, type PlainRecord, recordBytes } from "../../coordinator/plain-batch.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { findNamePrefix } from "../../metadata/tables/tenants.ts";
+import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { type BatchRules, type CheckedBatch, type Decompress, validateFramedBatch } from "../../partition/batch/batch-validation.ts";
 import type { Compress } from "../../partition/batch/record-content.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";

@@ -9,7 +9,7 @@ import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Random } from "../../base/random.ts";
 import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
-import { BUILT_IN_IDENTITY, TABLE_POINTERS, type TablePointer } from "../../metadata/tables/table-pointers.ts";
+import { BUILT_IN_IDENTITY, TABLE_POINTERS, type TablePointer } from "../../metadata/maps/table-pointers.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { OpenTableFiles, StorageAccess } from "../files/table-files.ts";
 import { applyUpdates, createMetadata } from "../iceberg/metadata-file.ts";

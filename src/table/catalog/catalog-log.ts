@@ -1,7 +1,7 @@
 /** What the built-in catalog needs of the metadata log. */
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import type { MetadataTable } from "../../metadata/tables/metadata-table.ts";
+import type { MetadataMap } from "../../metadata/maps/metadata-map.ts";
 
 export type CatalogLog = Pick<ClusterMetadata, "image" | "readOn" | "alterConfigs">;
 
@@ -11,7 +11,7 @@ const CHANGE_DEADLINE_MS = 30_000;
  * False: the entry is no longer as in the image at the call, and nothing was changed. Either way, the image then has the outcome. After a
  * rejection the change may have happened or may still happen.
  */
-export async function swapEntry<Value>(log: CatalogLog, table: MetadataTable<string, Value>, key: string, value: Value | undefined) {
+export async function swapEntry<Value>(log: CatalogLog, table: MetadataMap<string, Value>, key: string, value: Value | undefined) {
   const [outcome] = await log.alterConfigs([table.change(log.image, key, [[key, value]])], CHANGE_DEADLINE_MS);
   return outcome === "done";
 }

@@ -3,8 +3,8 @@
  * first file is written. So a crash leaves no folder that has neither. While a pointer names the folder, its note has no effect.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
+import { MetadataMap } from "../../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
-import { MetadataTable } from "../../metadata/tables/metadata-table.ts";
 
 /** Stored as JSON. */
 export interface DroppedTable {
@@ -26,7 +26,7 @@ function parseNote(text: string): DroppedTable | undefined {
 }
 
 /** By location. */
-export const DROPPED_TABLES = new MetadataTable<string, DroppedTable>({
+export const DROPPED_TABLES = new MetadataMap<string, DroppedTable>({
   type: OwnResourceType.DROPPED_TABLE,
   resource: (location) => location,
   name: () => "note",

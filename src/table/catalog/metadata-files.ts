@@ -1,7 +1,7 @@
 /** The metadata files of the built-in catalog. A file never changes, so the newest one of each table is cached. */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Random } from "../../base/random.ts";
-import type { TablePointer } from "../../metadata/tables/table-pointers.ts";
+import type { TablePointer } from "../../metadata/maps/table-pointers.ts";
 import { findMetadataVersion, makeMetadataName } from "../files/file-names.ts";
 import type { OpenTableFiles } from "../files/table-files.ts";
 import { MAX_METADATA_BYTES, parseMetadata, printMetadata } from "../iceberg/metadata-file.ts";

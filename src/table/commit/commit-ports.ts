@@ -5,13 +5,13 @@ import type { Random } from "../../base/random.ts";
 import type { TableConfig } from "../../config/tables/table-config.ts";
 import type { BrokerView, ClusterMetadata, ImageView, PartitionView } from "../../metadata/cluster-metadata.ts";
 import type { TopicState } from "../../metadata/entities.ts";
+import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import type { RangeRun } from "../../metadata/range-run.ts";
-import type { TableSource } from "../../metadata/tables/metadata-table.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { Tables } from "../iceberg/tables.ts";
 import type { JobRunner } from "../jobs/table-job.ts";
 
-export interface CommitImage extends TableSource, Pick<ImageView, "topics" | "getTopicById" | "getPartition" | "brokers"> {
+export interface CommitImage extends MapSource, Pick<ImageView, "topics" | "getTopicById" | "getPartition" | "brokers"> {
   getTopicOrHidden(topicId: string): Pick<TopicState, "fork"> | undefined;
   getBroker(nodeId: number): BrokerView | undefined;
   getPartitionState(topicId: string, partition: number): { readonly ranges: Pick<RangeRun, "find"> } | undefined;

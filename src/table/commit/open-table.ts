@@ -1,6 +1,6 @@
 /** One version of a table with its open files and its two drafts. Merges have a draft of their own, because they are committed as a `replace`. */
 
-import type { TableBinding } from "../../metadata/tables/table-bindings.ts";
+import type { TableBinding } from "../../metadata/maps/table-bindings.ts";
 import type { OpenFile, TableVersion } from "../iceberg/tables.ts";
 import type { JobFile, JobTable, TableJob } from "../jobs/table-job.ts";
 import { Draft, type FilePartition } from "./draft.ts";

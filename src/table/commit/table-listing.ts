@@ -5,7 +5,7 @@ import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { readTopicTable } from "../../config/tables/topic-table.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import { TABLE_BINDINGS, type TableBinding } from "../../metadata/tables/table-bindings.ts";
+import { TABLE_BINDINGS, type TableBinding } from "../../metadata/maps/table-bindings.ts";
 import type { TableFields } from "../../protocol/tables/table-report.ts";
 import type { TableVersion } from "../iceberg/tables.ts";
 import { type CommitPorts, findCommitter } from "./commit-ports.ts";

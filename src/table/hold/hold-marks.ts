@@ -2,7 +2,7 @@
  * How long the records of one partition have been held. Their timestamps cannot tell, because a producer may send old records. So the owner
  * marks when each part of the log became due. Pure.
  */
-import type { HoldMark } from "../../metadata/tables/table-holds.ts";
+import type { HoldMark } from "../../metadata/maps/table-holds.ts";
 
 /** A mark covers at most this part of `table.hold.ms`. So a record waits for at least seven eighths of that time. */
 const MARKS_PER_HOLD = 8;

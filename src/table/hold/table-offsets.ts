@@ -7,7 +7,7 @@ import { keepTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { readTableName } from "../../config/tables/topic-table.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
-import { TABLE_BINDINGS } from "../../metadata/tables/table-bindings.ts";
+import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
 import { Slots } from "../../objectstore/slots.ts";
 import type { Tables } from "../iceberg/tables.ts";
 

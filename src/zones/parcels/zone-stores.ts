@@ -8,7 +8,7 @@ import type { Config } from "../../config/config.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import { allows, allowsBucket, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { PARCEL_BUCKETS } from "../../metadata/tables/parcel-buckets.ts";
+import { PARCEL_BUCKETS } from "../../metadata/maps/parcel-buckets.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";

@@ -2,14 +2,14 @@
 import { Evaluation } from "../../../src/controller/evaluate.ts";
 import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { ObjectEdits } from "../../../src/metadata/edits/object-edits.ts";
-import { TopicTable } from "../../../src/metadata/edits/topic-table.ts";
+import { TopicMap } from "../../../src/metadata/edits/topic-map.ts";
 import { ENTITY } from "../../../src/metadata/entities.ts";
 import { ClusterImage, emptyParts } from "../../../src/metadata/image.ts";
 import { ImageDraft } from "../../../src/metadata/image-draft.ts";
 import { ImageHash } from "../../../src/metadata/image-hash.ts";
+import { settledCountRecord } from "../../../src/metadata/maps/settled-counts.ts";
 import { describePage } from "../../../src/metadata/pages/page-members.ts";
 import { type PageNote, type RangeEntry, RangeRun, type SegmentObject } from "../../../src/metadata/range-run.ts";
-import { settledCountRecord } from "../../../src/metadata/tables/settled-counts.ts";
 import { mergedKey, pageKey } from "../../../src/storage/upload/object-keys.ts";
 import { CLUSTER_ID, INCARNATION, uuid } from "../../unit/metadata/metadata-harness.ts";
 import type { ModelBroker } from "./model-broker.ts";
@@ -78,7 +78,7 @@ class OldRanges {
   addTo(brokers: readonly ModelBroker[]): ClusterImage {
     const { parts } = this.#base;
     const hash = new ImageHash(parts.hash);
-    const [topics, objects] = [new TopicTable(parts, hash), new ObjectEdits(parts, hash)];
+    const [topics, objects] = [new TopicMap(parts, hash), new ObjectEdits(parts, hash)];
     const shapes = listShapes(this.#plan, SHAPE_COUNT);
     for (const broker of brokers) {
       for (const [at, { topicId, partition }] of broker.streams.entries()) {

@@ -1,9 +1,9 @@
 /** What one broker asks of the controller, without records and objects: it uploads, merges, pages out, and applies retention. */
 import type { Change, Request } from "../../../src/controller/changes.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
+import { isBelowSettled } from "../../../src/metadata/maps/settled-counts.ts";
 import { depthOf, hashMembers, type PageMember } from "../../../src/metadata/pages/page-members.ts";
 import type { RangeEntry } from "../../../src/metadata/range-run.ts";
-import { isBelowSettled } from "../../../src/metadata/tables/settled-counts.ts";
 import type { CommitRange } from "../../../src/storage/ports.ts";
 import type { StreamId } from "../../../src/storage/types.ts";
 import { isMergedKey, keyPrefixAt, mergedKey, pageKey, toWalPart } from "../../../src/storage/upload/object-keys.ts";

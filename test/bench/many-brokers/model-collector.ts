@@ -4,8 +4,8 @@
  */
 import type { Change } from "../../../src/controller/changes.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
+import { isSettled } from "../../../src/metadata/maps/settled-counts.ts";
 import { hashMembers, toReplacedMember } from "../../../src/metadata/pages/page-members.ts";
-import { isSettled } from "../../../src/metadata/tables/settled-counts.ts";
 import { pageKey } from "../../../src/storage/upload/object-keys.ts";
 
 export const REPLACED_PER_PAGE = 1_000;

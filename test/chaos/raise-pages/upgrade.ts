@@ -1,6 +1,6 @@
 /** The rolling upgrade and the raise of the format, under load and with kills. */
 import { walkPages } from "../../../src/audit/page-walk.ts";
-import { listUnsweptEpochs } from "../../../src/metadata/tables/settled-counts.ts";
+import { listUnsweptEpochs } from "../../../src/metadata/maps/settled-counts.ts";
 import { askUntil } from "../../support/local-brokers.ts";
 import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
 import { writeRound } from "./history.ts";

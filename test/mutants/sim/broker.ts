@@ -265,7 +265,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       },
       { find: "    if (walCommitted.lsn < position.lsn)\n", replace: "    if (walCommitted.lsn < 0 * position.lsn)\n" },
       {
-        file: "src/metadata/edits/wal-table.ts",
+        file: "src/metadata/edits/wal-map.ts",
         find: "    assert(committed.lsn >= wal.committed.lsn,",
         replace: "    assert(wal.committed.lsn >= 0,",
       },
@@ -374,7 +374,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "pending-swept",
     scenario: "restarts",
     harm: "objects of a living writer are deleted before they are committed",
-    file: "src/metadata/tables/ended-epochs.ts",
+    file: "src/metadata/maps/ended-epochs.ts",
     find: "broker.brokerEpoch === epoch && !broker.isFenced",
     replace: "broker.brokerEpoch === -epoch && !broker.isFenced",
   },

@@ -87,7 +87,7 @@ export const PAGE_RULES: readonly Mutant[] = [
   {
     name: "page-count-shared-by-epoch",
     harm: "a broker's uploads are refused because another one has registered in the same slot",
-    file: "src/metadata/tables/settled-counts.ts",
+    file: "src/metadata/maps/settled-counts.ts",
     find: 'counts.get(parseWriterKey(key)?.walPart ?? "") ?? 0',
     replace: "Math.max(0, ...counts.values())",
     tests: RULES,

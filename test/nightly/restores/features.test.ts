@@ -13,7 +13,7 @@ import { readUsers } from "../../../src/client/admin/users.ts";
 import { LATEST } from "../../../src/client/consumer.ts";
 import { ShareConsumer } from "../../../src/client/share-consumer.ts";
 import { AcknowledgeType } from "../../../src/client/share-session.ts";
-import { TABLE_POINTERS } from "../../../src/metadata/tables/table-pointers.ts";
+import { TABLE_POINTERS } from "../../../src/metadata/maps/table-pointers.ts";
 import { SKIPPED_OFFSETS } from "../../../src/partition/offset-gap.ts";
 import { alterClientQuotasApi } from "../../../src/protocol/messages/alter-client-quotas.ts";
 import {

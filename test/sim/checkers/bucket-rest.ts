@@ -10,8 +10,8 @@
  */
 import type { TopicState } from "../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
-import { hasEnded } from "../../../src/metadata/tables/ended-epochs.ts";
-import { SETTLED_COUNTS } from "../../../src/metadata/tables/settled-counts.ts";
+import { hasEnded } from "../../../src/metadata/maps/ended-epochs.ts";
+import { SETTLED_COUNTS } from "../../../src/metadata/maps/settled-counts.ts";
 import { SegmentIndex } from "../../../src/storage/segment/segment-index.ts";
 import type { StreamId } from "../../../src/storage/types.ts";
 import type { Scenario } from "../scenarios.ts";

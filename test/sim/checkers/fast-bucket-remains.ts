@@ -4,7 +4,7 @@
  */
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { isProbeKey, parseParcelKey } from "../../../src/metadata/log/keys.ts";
-import { hasEnded } from "../../../src/metadata/tables/ended-epochs.ts";
+import { hasEnded } from "../../../src/metadata/maps/ended-epochs.ts";
 import { isInUse } from "../../../src/metadata/takeovers/remote-wals.ts";
 import type { ObjectInfo } from "../../../src/objectstore/object-store.ts";
 import { listWholeFolder } from "../../../src/objectstore/object-store.ts";

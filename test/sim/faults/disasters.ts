@@ -10,7 +10,7 @@
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { WalState } from "../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
-import { isEmptyWalNoted } from "../../../src/metadata/tables/broker-notes.ts";
+import { isEmptyWalNoted } from "../../../src/metadata/maps/broker-notes.ts";
 import { abandonWal, type LostPartition } from "../../../src/recovery/abandonment.ts";
 import type { TransactionAtGap } from "../../../src/recovery/open-transactions.ts";
 import { type LostWal, restoreCluster } from "../../../src/recovery/restoration.ts";

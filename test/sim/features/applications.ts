@@ -9,7 +9,7 @@ import type { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { ShareConsumer } from "../../../src/client/share-consumer.ts";
 import { AcknowledgeType } from "../../../src/client/share-session.ts";
 import { blockCodecs } from "../../unit/protocol/block-codecs.ts";
-import { KEYS_PER_PARTITION } from "../checkers/lake-model.ts";
+import { KEYS_PER_PARTITION } from "../checkers/iceberg-model.ts";
 import { endTransaction, joinTransaction, openProducer, type Producer, sendRecord } from "../links/link-clients.ts";
 import type { Region } from "../links/two-regions.ts";
 import { checkOffsets, GROUPS } from "./checks.ts";

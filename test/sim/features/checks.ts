@@ -4,11 +4,11 @@
  *   lost-write        a committed record is missing
  *   unexpected-record a `read_committed` consumer gets a record that nobody has committed at that offset
  *   wrong-offset      a group's offset is not its last commit
- *   lost-row, wrong-row, unreadable-table  as in `checkers/lake-model.ts`
+ *   lost-row, wrong-row, unreadable-table  as in `checkers/iceberg-model.ts`
  */
 import { flattenCommitted, readCommitted } from "../../../src/client/admin/groups/committed-offsets.ts";
-import { TABLE_POINTERS } from "../../../src/metadata/tables/table-pointers.ts";
-import { LakeReader } from "../checkers/lake-reader.ts";
+import { TABLE_POINTERS } from "../../../src/metadata/maps/table-pointers.ts";
+import { IcebergReader } from "../checkers/iceberg-reader.ts";
 import { readLog } from "../links/link-reads.ts";
 import type { Region } from "../links/two-regions.ts";
 import { notYet, type Stage } from "./stage.ts";
@@ -55,7 +55,7 @@ export function checkTable(stage: Stage, region: Region, topic: TopicModel): voi
   const rows = stage.insist(region, `${where} is current`, async () => {
     const pointer = TABLE_POINTERS.get(region.image, topic.name.replace(".", "_")) ?? notYet("there is none");
     if (pointer.topicId !== region.image.getTopic(topic.name)?.topicId) notYet("it belongs to a former topic");
-    const version = await new LakeReader(region.brokers.bucket).read(pointer).catch((error: Error) => {
+    const version = await new IcebergReader(region.brokers.bucket).read(pointer).catch((error: Error) => {
       stage.history.find("unreadable-table", `${where}: ${error.message}`);
     });
     const isBehind = topic.partitions.some((model) => (version?.offsets.get(model.partition) ?? 0) < getEnd(model));

@@ -8,7 +8,7 @@
 import { Trouble } from "../../../src/base/trouble.ts";
 import { readListings } from "../../../src/client/admin/groups/group-listing.ts";
 import { createTopic } from "../../../src/client/admin/topic-changes.ts";
-import { TENANTS } from "../../../src/metadata/tables/tenants.ts";
+import { TENANTS } from "../../../src/metadata/maps/tenants.ts";
 import type { TenantSettings } from "../../../src/protocol/tenants/tenant-call.ts";
 import { createTenant, openMember, setTenant } from "../tenants/member-clients.ts";
 import type { Stage } from "./stage.ts";

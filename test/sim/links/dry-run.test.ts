@@ -1,6 +1,6 @@
 /** The plan of a link between two simulated clusters. */
 import { expect, test } from "bun:test";
-import { listLinks } from "../../../src/metadata/links/link-tables.ts";
+import { listLinks } from "../../../src/metadata/links/link-maps.ts";
 import { NEVER_MS, SCRIPTED_SIZES } from "../scripted-world.ts";
 import { type Region, TwoRegions } from "./two-regions.ts";
 

@@ -6,7 +6,7 @@ import { deleteGroup } from "../../../src/client/admin/groups/group-listing.ts";
 import { alterShareStarts, readShareStarts } from "../../../src/client/admin/groups/share-offsets.ts";
 import { deleteTopic } from "../../../src/client/admin/topic-changes.ts";
 import type { ClientConnection } from "../../../src/client/client-connection.ts";
-import { LINKED_GROUPS } from "../../../src/metadata/links/link-tables.ts";
+import { LINKED_GROUPS } from "../../../src/metadata/links/link-maps.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { joinGroupApi, newJoinGroupRequest } from "../../../src/protocol/messages/join-group.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { changeConfigs, topicResource } from "../../../src/client/admin/configs.ts";
 import { commitOffsets, readCommitted } from "../../../src/client/admin/groups/committed-offsets.ts";
 import { deleteTopic, growTopic } from "../../../src/client/admin/topic-changes.ts";
-import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, LINKS, PRODUCER_ID_FLOOR } from "../../../src/metadata/links/link-tables.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, LINKS, PRODUCER_ID_FLOOR } from "../../../src/metadata/links/link-maps.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { createTopicRaw, readMetadata } from "../../support/raw-client.ts";
 import { type Region, TwoRegions } from "./two-regions.ts";

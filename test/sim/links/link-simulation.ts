@@ -6,7 +6,7 @@ import { Trouble } from "../../../src/base/trouble.ts";
 import { deleteTopic } from "../../../src/client/admin/topic-changes.ts";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { askLinks } from "../../../src/client/links/ask-links.ts";
-import { LINKED_GROUPS } from "../../../src/metadata/links/link-tables.ts";
+import { LINKED_GROUPS } from "../../../src/metadata/links/link-maps.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { pickWeighted } from "../faults/nemesis.ts";
 import { SCRIPTED_SIZES } from "../scripted-world.ts";

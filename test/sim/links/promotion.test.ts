@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { askLinks } from "../../../src/client/links/ask-links.ts";
 import { DOUBT_MS } from "../../../src/link/forward/doubts.ts";
-import { LINKED_TOPICS } from "../../../src/metadata/links/link-tables.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/links/link-maps.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { produceRequest } from "../../support/raw-client.ts";

@@ -4,8 +4,8 @@ import { expect, test } from "bun:test";
 import { changeConfigs, topicResource } from "../../../src/client/admin/configs.ts";
 import { listTables } from "../../../src/client/admin/tables.ts";
 import { deleteRecords, growTopic } from "../../../src/client/admin/topic-changes.ts";
-import { TABLE_POINTERS } from "../../../src/metadata/tables/table-pointers.ts";
-import { LakeReader } from "../checkers/lake-reader.ts";
+import { TABLE_POINTERS } from "../../../src/metadata/maps/table-pointers.ts";
+import { IcebergReader } from "../checkers/iceberg-reader.ts";
 import { SCRIPTED_SIZES } from "../scripted-world.ts";
 import { joinTransaction, openProducer, sendRecord } from "./link-clients.ts";
 import { type Region, TwoRegions } from "./two-regions.ts";
@@ -35,7 +35,7 @@ function countRows(east: Region): number | null {
 function readRows(east: Region): string[] {
   countRows(east);
   return east.withClient(async () => {
-    const { rows } = await new LakeReader(east.brokers.bucket).read(TABLE_POINTERS.get(east.image, "t")!);
+    const { rows } = await new IcebergReader(east.brokers.bucket).read(TABLE_POINTERS.get(east.image, "t")!);
     return rows.toSorted((left, right) => left.offset - right.offset).map(({ key, offset }) => `${key}@${offset}`);
   });
 }

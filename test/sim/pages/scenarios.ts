@@ -62,9 +62,9 @@ const ARCHIVES = {
 
 /** Compacted topics whose batches are large, and which are left alone long enough to be paged out. */
 export const TABLES = {
-  tableClients: 2,
-  changesTables: true,
-  tableValueBytes: 12_000,
+  changelogClients: 2,
+  changesChangelogs: true,
+  changelogValueBytes: 12_000,
   leisure: 4,
   pauseMs: 400,
 } satisfies Partial<Scenario>;

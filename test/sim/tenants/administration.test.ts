@@ -9,7 +9,7 @@ import { askTenants } from "../../../src/client/admin/tenants.ts";
 import { createTopic, deleteTopic, growTopic } from "../../../src/client/admin/topic-changes.ts";
 import { LATEST } from "../../../src/client/consumer.ts";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";
-import { TENANTS } from "../../../src/metadata/tables/tenants.ts";
+import { TENANTS } from "../../../src/metadata/maps/tenants.ts";
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../src/protocol/messages/metadata.ts";
 import { type Region, TwoRegions } from "../links/two-regions.ts";
 import { backUp, expectSound, makeSizes, read, startRegion, write } from "../restores/restored-region.ts";

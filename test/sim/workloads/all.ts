@@ -1,13 +1,13 @@
 /** The workloads that a scenario can add to the plain producers and consumers of `logs/`. */
 import { SimBackups } from "../backups/sim-backups.ts";
 import { SimArchives } from "./archives/sim-archives.ts";
+import { SimChangelogs } from "./changelogs/sim-changelogs.ts";
 import { SimConsumerGroups } from "./consumer-groups/sim-consumer-group.ts";
-import { SimLake } from "./lake/sim-lake.ts";
+import { SimIceberg } from "./iceberg/sim-iceberg.ts";
 import type { SimLogs } from "./logs/sim-logs.ts";
 import { SimRecovery } from "./recovery/sim-recovery.ts";
 import { SimRetention } from "./retention/sim-retention.ts";
 import { SimShares } from "./shares/sim-shares.ts";
-import { SimTables } from "./tables/sim-tables.ts";
 import { SimTransactions } from "./transactions/sim-transactions.ts";
 import type { Workload, WorkloadContext } from "./workload.ts";
 import { SimWitnesses } from "./zombies/sim-witnesses.ts";
@@ -15,11 +15,11 @@ import { SimZones } from "./zones/sim-zones.ts";
 
 /** The order is part of what a seed does. Add a new workload at the end. */
 export function makeWorkloads(context: WorkloadContext, logs: SimLogs): Workload[] {
-  const { transactionWorkers, tableClients = 0, subscribers, mixedSubscribers, nodes, hosts, relays, shares, pages } = context.scenario;
+  const { transactionWorkers, changelogClients = 0, subscribers, mixedSubscribers, nodes, hosts, relays, shares, pages } = context.scenario;
   const workloads: Workload[] = [];
   const transactions = new SimTransactions(context);
   if (transactionWorkers > 0) workloads.push(transactions);
-  if (tableClients > 0) workloads.push(new SimTables(context));
+  if (changelogClients > 0) workloads.push(new SimChangelogs(context));
   if (subscribers + mixedSubscribers > 0) workloads.push(new SimConsumerGroups(context));
   if (nodes?.disasters !== undefined) workloads.push(new SimRecovery(context));
   if (hosts !== undefined) workloads.push(new SimWitnesses(context, logs));
@@ -27,7 +27,7 @@ export function makeWorkloads(context: WorkloadContext, logs: SimLogs): Workload
   if (shares !== undefined) workloads.push(new SimShares(context, shares));
   if (hosts?.strikes["wrong-clock"] !== undefined || nodes?.actions.wrongClock !== undefined) workloads.push(new SimRetention(context));
   if (pages !== undefined && pages.archivists > 0) workloads.push(new SimArchives(context, pages));
-  if (context.scenario.lake !== undefined) workloads.push(new SimLake(context, context.scenario.lake));
+  if (context.scenario.lake !== undefined) workloads.push(new SimIceberg(context, context.scenario.lake));
   if (context.scenario.backups !== undefined) workloads.push(new SimBackups(context, context.scenario.backups, transactions.model));
   return workloads;
 }

@@ -31,7 +31,7 @@ export function pickZoneSizes(random: SeededRandom): Sizes {
 }
 
 /** Objects are cleaned and merged every few seconds, so the ranges that an owner names are soon replaced. */
-function pickZoneTableSizes(random: SeededRandom): Sizes {
+function pickZoneChangelogSizes(random: SeededRandom): Sizes {
   const sizes = pickZoneSizes(random);
   const cleaning = ["log.cleaner.backoff.ms=1000", "log.retention.check.interval.ms=3000", "merge.interval.ms=6000"];
   const settings = [...(sizes.settings ?? []).filter((setting) => !setting.startsWith("merge.")), ...cleaning];
@@ -64,7 +64,15 @@ export const ZONE_SCENARIOS: readonly Scenario[] = [
     "compaction",
     {},
     { ...CHANGING, soakShare: 2 },
-    { ...ONLY_LOGS, tableClients: 2, changesTables: true, largestSkewMs: 0, partitions: 2, pauseMs: 300, pickSizes: pickZoneTableSizes },
+    {
+      ...ONLY_LOGS,
+      changelogClients: 2,
+      changesChangelogs: true,
+      largestSkewMs: 0,
+      partitions: 2,
+      pauseMs: 300,
+      pickSizes: pickZoneChangelogSizes,
+    },
   ),
   inZones("aimed", { strikes: AIMED, takesTurns: true }, { clients: 1, soakShare: 1 }, { ...ONLY_LOGS, everyMs: 3_000 }),
   // Strikes overlap all the time, and clients are busy.

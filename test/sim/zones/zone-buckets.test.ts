@@ -1,6 +1,6 @@
 /** Relaying through the buckets of `zone.buckets`. */
 import { expect, test } from "bun:test";
-import { readParcelBuckets } from "../../../src/metadata/tables/parcel-buckets.ts";
+import { readParcelBuckets } from "../../../src/metadata/maps/parcel-buckets.ts";
 import { isOfParcel, isPut } from "../world/store-rules.ts";
 import { listValues, ScriptedZones, type ZonesOptions } from "./scripted-zones.ts";
 

@@ -1,7 +1,7 @@
 /** The metrics of tenants. */
 import { expect, test } from "bun:test";
 import { declareTenantMetrics } from "../../../src/api/stats/tenant-metrics.ts";
-import { TENANTS, type TenantLimits } from "../../../src/metadata/tables/tenants.ts";
+import { TENANTS, type TenantLimits } from "../../../src/metadata/maps/tenants.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
 import type { CommittedRangesPort } from "../../../src/storage/ports.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";

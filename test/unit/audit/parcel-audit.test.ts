@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import type { Finding } from "../../../src/audit/findings.ts";
 import { auditParcels, reportParcel, tryParseParcelPath } from "../../../src/audit/parcel-audit.ts";
 import { parcelKey } from "../../../src/metadata/log/keys.ts";
-import { PARCEL_BUCKETS } from "../../../src/metadata/tables/parcel-buckets.ts";
+import { PARCEL_BUCKETS } from "../../../src/metadata/maps/parcel-buckets.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { storeTrouble } from "../../../src/objectstore/troubles.ts";
 import { DEADLINE_MS } from "../controller/cluster-harness.ts";

@@ -4,7 +4,7 @@ import { planTopic } from "../../../src/api/topics/topic-creation.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { ClusterImage } from "../../../src/metadata/image.ts";
 import { ImageDraft } from "../../../src/metadata/image-draft.ts";
-import { TENANTS, type Tenant } from "../../../src/metadata/tables/tenants.ts";
+import { TENANTS, type Tenant } from "../../../src/metadata/maps/tenants.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { CREDENTIALS } from "../../../src/security/credential-store.ts";
 import { fakeConfig } from "../support/fake-config.ts";

@@ -1,7 +1,7 @@
 /** Client quotas in a virtual world: who is limited by which quota, and how fast a client may go on. */
 import { describe, expect, test } from "bun:test";
+import type { MapSource } from "../../../src/metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
-import type { TableSource } from "../../../src/metadata/tables/metadata-table.ts";
 import { nameQuotaEntity, type QuotaEntityType } from "../../../src/security/quota-entity.ts";
 import { QuotaLimits } from "../../../src/security/quota-limits.ts";
 import { QuotaMeters } from "../../../src/security/quota-meters.ts";
@@ -14,7 +14,7 @@ type Names = Partial<Record<QuotaEntityType, string | null>>;
 
 type StoredQuota = readonly [names: Names, values: Record<string, number>];
 
-function imageOf(...quotas: readonly StoredQuota[]): TableSource {
+function imageOf(...quotas: readonly StoredQuota[]): MapSource {
   const configs = new Map(
     quotas.map(([names, values]) => {
       const entity = new Map(Object.entries(names)) as Map<QuotaEntityType, string | null>;

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import type { RequestContext } from "../../../src/api/handler.ts";
 import { timeHandlers } from "../../../src/api/request-time.ts";
+import { TENANTS, type TenantLimits } from "../../../src/metadata/maps/tenants.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
-import { TENANTS, type TenantLimits } from "../../../src/metadata/tables/tenants.ts";
 import { nameQuotaEntity, QuotaKey } from "../../../src/security/quota-entity.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
 import { fakeConfig } from "../support/fake-config.ts";

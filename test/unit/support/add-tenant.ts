@@ -1,6 +1,6 @@
 /** Writes a tenant into the metadata, without the checks of `weir tenant create`. */
 import type { ClusterMetadata } from "../../../src/metadata/cluster-metadata.ts";
-import { TENANTS } from "../../../src/metadata/tables/tenants.ts";
+import { TENANTS } from "../../../src/metadata/maps/tenants.ts";
 
 /** `User:NAME.boss` administers it. */
 export function addTenant(metadata: Pick<ClusterMetadata, "image" | "alterConfigs">, name: string): Promise<unknown> {

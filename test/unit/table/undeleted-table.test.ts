@@ -1,9 +1,9 @@
 /** The table of a deleted topic, in a whole broker. It has rows that the topic has lost, so it cannot be built again. */
 import { expect, test } from "bun:test";
 import { UNDELETE_ID, UNDELETE_SOURCE } from "../../../src/config/fork-settings.ts";
+import { TABLE_BINDINGS } from "../../../src/metadata/maps/table-bindings.ts";
+import { TABLE_POINTERS } from "../../../src/metadata/maps/table-pointers.ts";
 import { REGISTRY_NOTES } from "../../../src/metadata/registry-notes.ts";
-import { TABLE_BINDINGS } from "../../../src/metadata/tables/table-bindings.ts";
-import { TABLE_POINTERS } from "../../../src/metadata/tables/table-pointers.ts";
 import { DROP_TABLE_CALL } from "../../../src/protocol/tables/table-calls.ts";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../bench/storage-cost/aging-broker.ts";
 import { createTopicRaw, deleteRecordsRaw, deleteTopicRaw } from "../../support/raw-client.ts";

@@ -1,7 +1,7 @@
 /** Events in words. The broker words them, so that a client of an earlier release can show kinds that it does not know. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import type { Mark } from "../../../metadata/balance/marks.ts";
-import type { EventFacts, Failure, TakeoverFacts } from "../../../metadata/events/event-tables.ts";
+import type { EventFacts, Failure, TakeoverFacts } from "../../../metadata/events/event-maps.ts";
 import type { EventReport } from "../../../protocol/broker-report.ts";
 
 type Wording = readonly [severity: EventReport["severity"], message: string];

@@ -1,6 +1,6 @@
 /** Reads events and failures from the image. They name no topic and no group, so DESCRIBE on the cluster shows all of them. */
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
-import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/events/event-tables.ts";
+import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/events/event-maps.ts";
 import type { EventQuestion, EventReport, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
 import { wordEvent, wordFailure } from "./event-texts.ts";
 

@@ -3,7 +3,7 @@ import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { invalidValue } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import { askTenants } from "../../../client/admin/tenants.ts";
-import { toTenantPrefix, tryReadUserName } from "../../../metadata/tables/tenants.ts";
+import { toTenantPrefix, tryReadUserName } from "../../../metadata/maps/tenants.ts";
 import type { TenantQuestion, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { toPrincipal } from "../../../security/acl.ts";
 import { renderJson, renderTable } from "../../output.ts";

@@ -4,7 +4,7 @@ import { keyOf } from "../../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
-import { findNamePrefix } from "../../../metadata/tables/tenants.ts";
+import { findNamePrefix } from "../../../metadata/maps/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
 import type { GroupScope } from "./group-scope.ts";
 

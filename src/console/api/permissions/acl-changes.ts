@@ -2,7 +2,7 @@
 import { createAcls, deleteAcls, everythingOf, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
-import { toTenantPrefix } from "../../../metadata/tables/tenants.ts";
+import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { type Acl, matchesAcl } from "../../../security/acl.ts";
 import { parseAclHost } from "../../../security/acl-host.ts";
 import { Operation } from "../../../security/authorizer.ts";

@@ -3,7 +3,7 @@ import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { Turns } from "../../../base/turns.ts";
 import { RegistryRefusal, unlessRefused } from "../../../client/registry/answers.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
-import { findTenantOfName } from "../../../metadata/tables/tenants.ts";
+import { findTenantOfName } from "../../../metadata/maps/tenants.ts";
 import { RegistryErrorCodes } from "../../../protocol/registry-request.ts";
 import type { SubjectQuery, SubjectRow } from "./subject-schemas.ts";
 import { askAsUser, makePermissions, type Scope } from "./user-registry.ts";

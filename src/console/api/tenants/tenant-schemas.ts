@@ -1,6 +1,6 @@
 /** Tenants in the API. */
 import { z } from "@hono/zod-openapi";
-import { TENANT_NAME } from "../../../metadata/tables/tenants.ts";
+import { TENANT_NAME } from "../../../metadata/maps/tenants.ts";
 import { pageOf } from "../api-router.ts";
 import { Principal } from "../permissions/permission-schemas.ts";
 import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";

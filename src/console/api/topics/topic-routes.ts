@@ -8,9 +8,9 @@ import { createTopic, deleteTopic } from "../../../client/admin/topic-changes.ts
 import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
 import { LATEST } from "../../../client/consumer.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
-import { findCopy, LINKS } from "../../../metadata/links/link-tables.ts";
+import { findCopy, LINKS } from "../../../metadata/links/link-maps.ts";
+import { findTenantOfMember, findTenantOfName } from "../../../metadata/maps/tenants.ts";
 import { isRegistryTopic } from "../../../metadata/registry-notes.ts";
-import { findTenantOfMember, findTenantOfName } from "../../../metadata/tables/tenants.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { readTopicStats } from "../stats/read-stats.ts";

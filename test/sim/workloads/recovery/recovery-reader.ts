@@ -8,8 +8,8 @@ import {
   newListOffsetsTopic,
 } from "../../../../src/protocol/messages/list-offsets.ts";
 import type { RecoveryLog, RecoveryModel } from "../../checkers/recovery-model.ts";
+import { decodeChangelogBatches } from "../changelogs/changelog-batch.ts";
 import type { ClientPlace } from "../sim-clients.ts";
-import { decodeTableBatches } from "../tables/table-batch.ts";
 import { TxnChannel } from "../transactions/txn-channel.ts";
 import { abortedFilter, FETCH_VERSION, fetchRequest } from "../transactions/txn-requests.ts";
 
@@ -131,7 +131,7 @@ export class RecoveryReader {
   #take(cursor: Cursor, bytes: Uint8Array, counts: ReturnType<typeof abortedFilter>): void {
     const { log, isCommitted, position } = cursor;
     const given = new Set<number>();
-    for (const batch of decodeTableBatches(bytes)) {
+    for (const batch of decodeChangelogBatches(bytes)) {
       cursor.position = Math.max(cursor.position, batch.lastOffset + 1);
       if (batch.marker !== undefined) log.seeMarker(batch.producerId, batch.baseOffset);
       const isVisible = counts(batch);

@@ -7,8 +7,8 @@ import { endTxnApi, newEndTxnRequest } from "../../../../src/protocol/messages/e
 import { initProducerIdApi, newInitProducerIdRequest } from "../../../../src/protocol/messages/init-producer-id.ts";
 import { type TxnOffsetCommitResponse, txnOffsetCommitApi } from "../../../../src/protocol/messages/txn-offset-commit.ts";
 import type { RecoveryLog, RecoveryModel, SentRecord, Write } from "../../checkers/recovery-model.ts";
+import { encodeChangelogBatch } from "../changelogs/changelog-batch.ts";
 import type { ClientPlace } from "../sim-clients.ts";
-import { encodeTableBatch } from "../tables/table-batch.ts";
 import { TxnChannel } from "../transactions/txn-channel.ts";
 import { sendBatches, type UnsentBatch } from "../transactions/txn-produce.ts";
 import { addPartitions, findCoordinators, GROUP, offsetCommitRequest, type ProducerName } from "../transactions/txn-requests.ts";
@@ -173,7 +173,7 @@ export class RecoveryWriter {
     sequence.next += records.length;
     this.#sequences.set(log, sequence);
     const contents = records.map(({ id, key }) => ({ id, key, timestampMs, valueBytes: random.nextInt(LARGEST_VALUE_BYTES) }));
-    const bytes = encodeTableBatch(contents, { ...producer, timestampMs, isTransactional: write.transactionalId !== null }, false);
+    const bytes = encodeChangelogBatch(contents, { ...producer, timestampMs, isTransactional: write.transactionalId !== null }, false);
     return { log, records, firstIndex: 0, count: records.length, bytes };
   }
 

@@ -1,6 +1,7 @@
 /** Uncompressed record batches with any keys, values and headers, written and read without the server's code. */
+
+import { varint } from "../changelogs/changelog-batch.ts";
 import { type BatchIdentity, forEachBatch, HEADER_BYTES, readHead, sealBatch } from "../sim-batch.ts";
-import { varint } from "../tables/table-batch.ts";
 
 export interface TextRecord {
   readonly key: string | null;

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { reportCosts } from "../../../../src/api/own/cost-report.ts";
 import { sumCosts } from "../../../../src/client/admin/costs.ts";
 import { sumTenantCosts } from "../../../../src/client/admin/tenant-costs.ts";
-import { TENANTS } from "../../../../src/metadata/tables/tenants.ts";
+import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";

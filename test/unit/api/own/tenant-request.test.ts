@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
 import type { HiddenTopic } from "../../../../src/metadata/cluster-metadata.ts";
-import { listTenants } from "../../../../src/metadata/tables/tenants.ts";
+import { listTenants } from "../../../../src/metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../../src/protocol/messages/create-topics.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";

@@ -1,6 +1,6 @@
 /** A broker with the tenants `shop` and `bank`. */
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
-import { TENANTS, type Tenant } from "../../../../src/metadata/tables/tenants.ts";
+import { TENANTS, type Tenant } from "../../../../src/metadata/maps/tenants.ts";
 import type { Ask } from "../../../conformance/kafka/security/acl-requests.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 

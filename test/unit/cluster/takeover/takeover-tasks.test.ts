@@ -5,8 +5,8 @@ import { type SideReason, TakeoverTasks } from "../../../../src/cluster/takeover
 import type { ProcessCondition } from "../../../../src/machine/neighbours.ts";
 import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { ClusterImage } from "../../../../src/metadata/image.ts";
+import { EMPTY_WAL_NOTES } from "../../../../src/metadata/maps/broker-notes.ts";
 import type { RecordBodies } from "../../../../src/metadata/records.ts";
-import { EMPTY_WAL_NOTES } from "../../../../src/metadata/tables/broker-notes.ts";
 import { NO_TAKEOVERS } from "../../../../src/metadata/takeovers/takeover-state.ts";
 import { CLUSTER_STORE, type SideListing } from "../../../../src/storage/wal/sides/wal-side.ts";
 import { makeImage } from "../../support/make-image.ts";

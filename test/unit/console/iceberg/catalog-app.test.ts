@@ -7,7 +7,7 @@ import type { ConsoleServices } from "../../../../src/console/console-services.t
 import { HttpAuthenticator } from "../../../../src/console/http-authenticator.ts";
 import { makeCatalogApp } from "../../../../src/console/iceberg/catalog-app.ts";
 import { answerRoute, ROUTES } from "../../../../src/console/iceberg/catalog-routes.ts";
-import { TABLE_POINTERS } from "../../../../src/metadata/tables/table-pointers.ts";
+import { TABLE_POINTERS } from "../../../../src/metadata/maps/table-pointers.ts";
 import { ALLOW_ALL, type Authorizer, nameOf, Operation } from "../../../../src/security/authorizer.ts";
 import { CredentialStore } from "../../../../src/security/credential-store.ts";
 import { OAuthExchange } from "../../../../src/security/sasl/oauth-exchange.ts";

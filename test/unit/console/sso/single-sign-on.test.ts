@@ -9,7 +9,7 @@ import { readConsoleAccess } from "../../../../src/config/security/console-acces
 import { readOidcSettings } from "../../../../src/config/security/oidc-settings.ts";
 import { ATTEMPT_MS, SingleSignOn } from "../../../../src/console/sso/single-sign-on.ts";
 import { SsoCookies } from "../../../../src/console/sso/sso-cookies.ts";
-import type { TableSource } from "../../../../src/metadata/tables/metadata-table.ts";
+import type { MapSource } from "../../../../src/metadata/maps/metadata-map.ts";
 import { ACLS, storedResourceName } from "../../../../src/security/acl-store.ts";
 import { UNKNOWN_GROUPS } from "../../../../src/security/sasl/token-groups.ts";
 import { type TokenClaims, TokenMint } from "../../../support/token-issuer.ts";
@@ -32,7 +32,7 @@ const SETTINGS = [
 ];
 
 /** It has one ACL, for the group "named". */
-const IMAGE: TableSource = {
+const IMAGE: MapSource = {
   getConfigsToken: () => IMAGE,
   getConfigs: () => new Map([[ACLS.layout.name(ACL), "1"]]),
   configuredResources: (type) => (type === ACLS.layout.type ? [storedResourceName(ACL)] : []).values(),

@@ -15,7 +15,7 @@ import {
   listEventKeys,
   listFailures,
   RECENT_MS,
-} from "../../../../src/metadata/events/event-tables.ts";
+} from "../../../../src/metadata/events/event-maps.ts";
 import { ImageDraft } from "../../../../src/metadata/image-draft.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { CLUSTER_STORE } from "../../../../src/storage/wal/sides/wal-side.ts";

@@ -4,8 +4,8 @@ import type { BrokerMetadata } from "../../../../src/controller/broker-metadata.
 import { ImageDraft } from "../../../../src/metadata/image-draft.ts";
 import { parcelKey, parcelPrefix } from "../../../../src/metadata/log/keys.ts";
 import { MetadataLog } from "../../../../src/metadata/log/metadata-log.ts";
+import { readEndedEpochs } from "../../../../src/metadata/maps/ended-epochs.ts";
 import type { MetadataRecord } from "../../../../src/metadata/records.ts";
-import { readEndedEpochs } from "../../../../src/metadata/tables/ended-epochs.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import type { KeptObject, ListPage } from "../../../../src/objectstore/object-store.ts";
 import { ScopedStore } from "../../../../src/objectstore/scoped-store.ts";

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import type { BrokerMetadata } from "../../../../src/controller/broker-metadata.ts";
 import { nodeKey } from "../../../../src/metadata/log/keys.ts";
+import { readEndedEpochs } from "../../../../src/metadata/maps/ended-epochs.ts";
 import { OwnResourceType } from "../../../../src/metadata/own-resources.ts";
-import { readEndedEpochs } from "../../../../src/metadata/tables/ended-epochs.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { type FolderPage, type KeptObject, listWholeFolder, type PutResult } from "../../../../src/objectstore/object-store.ts";
 import { type StoreTroubleCode, storeTrouble } from "../../../../src/objectstore/troubles.ts";

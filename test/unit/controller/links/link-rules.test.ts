@@ -10,7 +10,7 @@ import {
   type Link,
   type LinkedState,
   PRODUCER_ID_FLOOR,
-} from "../../../../src/metadata/links/link-tables.ts";
+} from "../../../../src/metadata/links/link-maps.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { DEADLINE_MS, drive, openCluster, startBroker } from "../cluster-harness.ts";

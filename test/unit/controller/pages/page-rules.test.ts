@@ -5,9 +5,9 @@ import { isOrphan } from "../../../../src/controller/gc/orphan-sweep.ts";
 import { signOff } from "../../../../src/controller/registration.ts";
 import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { parcelKey } from "../../../../src/metadata/log/keys.ts";
+import { endedEpochNote } from "../../../../src/metadata/maps/ended-epochs.ts";
+import { isSettled, listUnsweptEpochs, SETTLED_COUNTS } from "../../../../src/metadata/maps/settled-counts.ts";
 import { type PageMember, toReplacedMember } from "../../../../src/metadata/pages/page-members.ts";
-import { endedEpochNote } from "../../../../src/metadata/tables/ended-epochs.ts";
-import { isSettled, listUnsweptEpochs, SETTLED_COUNTS } from "../../../../src/metadata/tables/settled-counts.ts";
 import { JudgedCluster } from "./judged-cluster.ts";
 
 const DONE: ChangeOutcome = { kind: "done" };

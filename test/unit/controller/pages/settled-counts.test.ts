@@ -5,8 +5,8 @@ import type { Change, ChangeOutcome } from "../../../../src/controller/changes.t
 import { KeyLedger } from "../../../../src/controller/key-ledger.ts";
 import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { parseWriterKey } from "../../../../src/metadata/log/keys.ts";
-import { noteEpochSweeps, readEndedEpochs } from "../../../../src/metadata/tables/ended-epochs.ts";
-import { isSettled, SETTLED_COUNTS } from "../../../../src/metadata/tables/settled-counts.ts";
+import { noteEpochSweeps, readEndedEpochs } from "../../../../src/metadata/maps/ended-epochs.ts";
+import { isSettled, SETTLED_COUNTS } from "../../../../src/metadata/maps/settled-counts.ts";
 import { EndlessRetry } from "../../../../src/objectstore/endless-retry.ts";
 import { ScopedStore } from "../../../../src/objectstore/scoped-store.ts";
 import { mergedKey } from "../../../../src/storage/upload/object-keys.ts";

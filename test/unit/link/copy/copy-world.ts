@@ -5,7 +5,7 @@ import { GoneTopics } from "../../../../src/link/controller/gone-topics.ts";
 import { FollowingTimes } from "../../../../src/link/copy/following-times.ts";
 import { OwnedCopies } from "../../../../src/link/copy/owned-copies.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
-import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedTopic } from "../../../../src/metadata/links/link-tables.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedTopic } from "../../../../src/metadata/links/link-maps.ts";
 import { OwnResourceType } from "../../../../src/metadata/own-resources.ts";
 import { Ownership } from "../../../../src/partition/ownership.ts";
 import { PartitionLog } from "../../../../src/partition/partition-log.ts";

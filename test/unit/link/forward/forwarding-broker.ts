@@ -17,8 +17,8 @@ import {
   type Link,
   type LinkedTopic,
   PRODUCER_ID_FLOOR,
-} from "../../../../src/metadata/links/link-tables.ts";
-import type { MetadataTable } from "../../../../src/metadata/tables/metadata-table.ts";
+} from "../../../../src/metadata/links/link-maps.ts";
+import type { MetadataMap } from "../../../../src/metadata/maps/metadata-map.ts";
 import { patchOffsetAndEpoch, readStoredBatch, viewOf } from "../../../../src/partition/batch/batch-layout.ts";
 import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import {
@@ -168,7 +168,7 @@ export class ForwardingBroker extends ApiHarness {
     await this.runPromises();
   }
 
-  #set<Key, Value>({ layout }: MetadataTable<Key, Value>, key: Key, value: Value | undefined): void {
+  #set<Key, Value>({ layout }: MetadataMap<Key, Value>, key: Key, value: Value | undefined): void {
     const resource = `${layout.type}:${layout.resource(key)}`;
     const texts = new Map(this.metadata.configs.get(resource));
     if (value === undefined) texts.delete(layout.name(key));

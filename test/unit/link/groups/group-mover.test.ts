@@ -15,7 +15,7 @@ import {
   type Link,
   type LinkedGroup,
   type LinkedState,
-} from "../../../../src/metadata/links/link-tables.ts";
+} from "../../../../src/metadata/links/link-maps.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { settle } from "../../support/manual-clock.ts";
 

@@ -5,7 +5,7 @@ import { PermissionsTask } from "../../../../src/link/permissions/permissions-ta
 import { planPermissions } from "../../../../src/link/plan/plan-permissions.ts";
 import { planTenants } from "../../../../src/link/plan/plan-tenants.ts";
 import type { LinkSettings } from "../../../../src/metadata/links/link-edits.ts";
-import { type AclMode, LINKS } from "../../../../src/metadata/links/link-tables.ts";
+import { type AclMode, LINKS } from "../../../../src/metadata/links/link-maps.ts";
 import { listLinkedPermissions } from "../../../../src/metadata/links/linked-permissions.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";

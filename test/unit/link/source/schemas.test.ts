@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { randomUuid } from "../../../../src/base/random.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
-import { LINKED_TOPICS } from "../../../../src/metadata/links/link-tables.ts";
+import { LINKED_TOPICS } from "../../../../src/metadata/links/link-maps.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../../src/metadata/registry-notes.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { SchemaIds } from "../../../../src/registry/cluster/schema-ids.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { findYieldedPages, type PageRules, planPageIns, planPageOuts } from "../../../../src/maintenance/paging/page-plan.ts";
 import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { CowMap } from "../../../../src/metadata/cow-map.ts";
-import { ObjectTable } from "../../../../src/metadata/edits/object-table.ts";
+import { ObjectMap } from "../../../../src/metadata/edits/object-map.ts";
 import type { ObjectState, PartitionState, TopicState } from "../../../../src/metadata/entities.ts";
 import { ClusterImage } from "../../../../src/metadata/image.ts";
 import { type RangeEntry, RangeRun } from "../../../../src/metadata/range-run.ts";
@@ -63,7 +63,7 @@ function imageOf(topics: readonly TopicState[], formatLevel = NEWEST_FORMAT): Cl
       objects.set(object.key, { object, references });
     }
   }
-  const table = ObjectTable.EMPTY.edit();
+  const table = ObjectMap.EMPTY.edit();
   for (const state of objects.values()) table.set(state);
   const { parts } = makeImage({ brokers: [], formatLevel });
   return new ClusterImage({ ...parts, topicsById: live.done(), hiddenById: hidden.done(), objects: table.done() });

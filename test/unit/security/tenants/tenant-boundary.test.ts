@@ -1,7 +1,7 @@
 /** The boundary, as the authorizer applies it. */
 import { expect, test } from "bun:test";
 import type { AuthorizerSettings } from "../../../../src/config/security/authorizer-settings.ts";
-import { TENANTS, type Tenant } from "../../../../src/metadata/tables/tenants.ts";
+import { TENANTS, type Tenant } from "../../../../src/metadata/maps/tenants.ts";
 import { PatternType, Permission } from "../../../../src/security/acl.ts";
 import { AclAuthorizer } from "../../../../src/security/acl-authorizer.ts";
 import { ACLS, storedResourceName } from "../../../../src/security/acl-store.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { planOwnTopic } from "../../../../src/api/topics/topic-creation.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { buildPlainBatch } from "../../../../src/coordinator/plain-batch.ts";
-import { TENANTS } from "../../../../src/metadata/tables/tenants.ts";
+import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
 import { viewOf } from "../../../../src/partition/batch/batch-layout.ts";
 import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { DecodeError } from "../../../../src/protocol/codec-error.ts";

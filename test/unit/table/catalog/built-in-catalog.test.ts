@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
+import { TABLE_POINTERS } from "../../../../src/metadata/maps/table-pointers.ts";
 import { OwnResourceType } from "../../../../src/metadata/own-resources.ts";
-import { TABLE_POINTERS } from "../../../../src/metadata/tables/table-pointers.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { storeTrouble } from "../../../../src/objectstore/troubles.ts";
 import { RESERVED_MS } from "../../../../src/table/catalog/built-in-catalog.ts";

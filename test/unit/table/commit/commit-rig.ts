@@ -2,7 +2,7 @@
 import { drainMicrotasks } from "bun:jsc";
 import { withDeadline } from "../../../../src/base/waits/deadline.ts";
 import type { OutsideCatalogConfig } from "../../../../src/config/tables/table-config.ts";
-import { TABLE_POINTERS } from "../../../../src/metadata/tables/table-pointers.ts";
+import { TABLE_POINTERS } from "../../../../src/metadata/maps/table-pointers.ts";
 import { type PeerNetwork, unreachable } from "../../../../src/peer/peer-network.ts";
 import type { TableFields } from "../../../../src/protocol/tables/table-report.ts";
 import type { Catalog } from "../../../../src/table/catalog/catalog.ts";

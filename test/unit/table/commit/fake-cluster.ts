@@ -2,8 +2,8 @@
 import type { ConfigChange, ConfigOutcome } from "../../../../src/metadata/cluster-metadata.ts";
 import type { BrokerState, PartitionState, TopicState } from "../../../../src/metadata/entities.ts";
 import { ClusterImage, type ImageParts } from "../../../../src/metadata/image.ts";
+import { TABLE_BINDINGS } from "../../../../src/metadata/maps/table-bindings.ts";
 import { changeResource } from "../../../../src/metadata/resource-configs.ts";
-import { TABLE_BINDINGS } from "../../../../src/metadata/tables/table-bindings.ts";
 import type { SimProcess } from "../../../sim/world/process.ts";
 import { makeImage } from "../../support/make-image.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { findTopicTableError } from "../../../../src/config/tables/topic-table.ts";
-import { TABLE_BINDINGS } from "../../../../src/metadata/tables/table-bindings.ts";
-import { TENANTS } from "../../../../src/metadata/tables/tenants.ts";
+import { TABLE_BINDINGS } from "../../../../src/metadata/maps/table-bindings.ts";
+import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
 import { FIRST_SCHEMA } from "../../../../src/table/rows/kafka-columns.ts";
 import { CommitRig, MINUTE, type RigOptions, SECOND, TOPIC } from "./commit-rig.ts";
 

@@ -1,6 +1,6 @@
 /** The hold in a whole broker under the virtual clock, with a real table whose store fails on demand. */
 import { expect, test } from "bun:test";
-import { TABLE_HOLDS } from "../../../../src/metadata/tables/table-holds.ts";
+import { TABLE_HOLDS } from "../../../../src/metadata/maps/table-holds.ts";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../../bench/storage-cost/aging-broker.ts";
 import { deleteRecordsRaw, deleteTopicRaw } from "../../../support/raw-client.ts";
 import { configure, fill, labelsOf, pagesOf, stateOf } from "../../maintenance/paging/paged-broker.ts";

@@ -1,8 +1,8 @@
 /** How long records wait for their table, and what the question costs. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
-import { TABLE_BINDINGS } from "../../../../src/metadata/tables/table-bindings.ts";
-import { type HoldMark, TABLE_HOLDS } from "../../../../src/metadata/tables/table-holds.ts";
+import { TABLE_BINDINGS } from "../../../../src/metadata/maps/table-bindings.ts";
+import { type HoldMark, TABLE_HOLDS } from "../../../../src/metadata/maps/table-holds.ts";
 import { findLapsedEnd, updateMarks } from "../../../../src/table/hold/hold-marks.ts";
 import { TableHold } from "../../../../src/table/hold/table-hold.ts";
 import type { TableVersion } from "../../../../src/table/iceberg/tables.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
-import { readParcelBuckets } from "../../../../src/metadata/tables/parcel-buckets.ts";
+import { readParcelBuckets } from "../../../../src/metadata/maps/parcel-buckets.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ZoneStores } from "../../../../src/zones/parcels/zone-stores.ts";
 import { DEADLINE_MS, drive, startBroker } from "../../controller/cluster-harness.ts";

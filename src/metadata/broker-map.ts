@@ -1,0 +1,58 @@
+/** The brokers of an image that is being made, and what their processes have said of themselves (`MemberState`). */
+import { assert } from "../base/assert.ts";
+import { type BrokerState, ENTITY, type MemberState } from "./entities.ts";
+import type { ImageHash } from "./image-hash.ts";
+import type { RecordBodies } from "./records.ts";
+
+export class BrokerMap {
+  readonly byId: Map<number, BrokerState>;
+  /** By node id; with entries of replaced registrations. */
+  readonly members: Map<number, MemberState>;
+  readonly #hash: ImageHash;
+
+  constructor(byId: ReadonlyMap<number, BrokerState>, members: ReadonlyMap<number, MemberState>, hash: ImageHash) {
+    this.byId = new Map(byId);
+    this.members = new Map(members);
+    this.#hash = hash;
+  }
+
+  get(nodeId: number): BrokerState | undefined {
+    return this.byId.get(nodeId);
+  }
+
+  all(): Iterable<BrokerState> {
+    return this.byId.values();
+  }
+
+  set(broker: BrokerState): void {
+    const before = this.byId.get(broker.nodeId);
+    this.byId.set(broker.nodeId, broker);
+    this.#hash.replace(ENTITY.broker, before, broker);
+  }
+
+  setMember({ nodeId, brokerEpoch, member }: RecordBodies["broker-member"]): void {
+    assert(this.byId.get(nodeId)?.brokerEpoch === brokerEpoch, `member of broker ${nodeId} at epoch ${brokerEpoch}`);
+    const before = this.members.get(nodeId);
+    const after = { nodeId, brokerEpoch, member };
+    this.members.set(nodeId, after);
+    this.#hash.replace(ENTITY.member, before, after);
+  }
+
+  end({ nodeId, brokerEpoch }: RecordBodies["broker-ended"]): void {
+    const broker = this.byId.get(nodeId);
+    assert(broker !== undefined && broker.brokerEpoch === brokerEpoch, `the end of broker ${nodeId} at epoch ${brokerEpoch}`);
+    this.set({ ...broker, isFenced: true });
+  }
+
+  /** Its WALs stay known: the same volume may be used again. */
+  remove(nodeId: number): void {
+    const broker = this.byId.get(nodeId);
+    assert(broker?.isFenced === true, `broker ${nodeId} is removed before its end`);
+    this.byId.delete(nodeId);
+    this.#hash.replace(ENTITY.broker, broker, undefined);
+    const member = this.members.get(nodeId);
+    if (member === undefined) return;
+    this.members.delete(nodeId);
+    this.#hash.replace(ENTITY.member, member, undefined);
+  }
+}

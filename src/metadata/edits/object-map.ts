@@ -1,0 +1,68 @@
+/** The objects of an image, by key. Most of them have one reference, and are stored without a state around them to save memory. */
+import { CowMap, type CowMapEdit } from "../cow-map.ts";
+import type { ObjectState } from "../entities.ts";
+import type { SegmentObject } from "../range-run.ts";
+
+type Stored = ObjectState | SegmentObject;
+
+export class ObjectMap {
+  static readonly EMPTY = new ObjectMap(CowMap.empty());
+
+  readonly #map: CowMap<Stored>;
+
+  constructor(map: CowMap<Stored>) {
+    this.#map = map;
+  }
+
+  get size(): number {
+    return this.#map.size;
+  }
+
+  get(key: string): ObjectState | undefined {
+    const stored = this.#map.get(key);
+    return stored && toState(stored);
+  }
+
+  keys(): Generator<string> {
+    return this.#map.keys();
+  }
+
+  *values(): Generator<ObjectState> {
+    for (const stored of this.#map.values()) yield toState(stored);
+  }
+
+  edit(): ObjectMapEdit {
+    return new ObjectMapEdit(this.#map.edit());
+  }
+}
+
+export class ObjectMapEdit {
+  readonly #map: CowMapEdit<Stored>;
+
+  constructor(map: CowMapEdit<Stored>) {
+    this.#map = map;
+  }
+
+  get(key: string): ObjectState | undefined {
+    const stored = this.#map.get(key);
+    return stored && toState(stored);
+  }
+
+  set(state: ObjectState): void {
+    const { object, references, replacedAtMs } = state;
+    this.#map.set(object.key, references === 1 && replacedAtMs === undefined ? object : state);
+  }
+
+  delete(key: string): void {
+    this.#map.delete(key);
+  }
+
+  /** The next version. The edit must not be used afterwards. */
+  done(): ObjectMap {
+    return new ObjectMap(this.#map.done());
+  }
+}
+
+function toState(stored: Stored): ObjectState {
+  return "object" in stored ? stored : { object: stored, references: 1 };
+}

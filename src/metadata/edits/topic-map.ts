@@ -1,0 +1,185 @@
+/** The topics and hidden forks of the next image while it is made. Keeps the hash of topics, partitions and ranges. */
+import { assert } from "../../base/assert.ts";
+import type { HiddenState } from "../cluster-metadata.ts";
+import type { CowMapEdit } from "../cow-map.ts";
+import { countRangesOf, ENTITY, type HiddenFork, type PartitionState, type TopicState } from "../entities.ts";
+import type { ImageParts } from "../image.ts";
+import type { ImageHash } from "../image-hash.ts";
+import type { RangeEntry } from "../range-run.ts";
+import { DottedNamesEdit } from "./dotted-names.ts";
+
+type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "dotted" | "hiddenById" | "rangeCount" | "changedPartitions">;
+
+export class TopicMap {
+  /** Without hidden forks. */
+  readonly changedIds = new Set<string>();
+  readonly dotted: DottedNamesEdit;
+  readonly #hash: ImageHash;
+  readonly #topics: CowMapEdit<TopicState>;
+  readonly #idsByName: CowMapEdit<string>;
+  readonly #hidden: CowMapEdit<TopicState>;
+  /** Partition arrays that belong to this draft alone. */
+  readonly #ownedPartitions = new Map<string, PartitionState[]>();
+  readonly #changedPartitions = new Map<string, Set<number>>();
+  #rangeCount: number;
+
+  constructor({ topicsById, topicIdsByName, dotted, hiddenById, rangeCount }: TopicParts, hash: ImageHash) {
+    this.#rangeCount = rangeCount;
+    this.#hash = hash;
+    this.#topics = topicsById.edit();
+    this.#idsByName = topicIdsByName.edit();
+    this.dotted = new DottedNamesEdit(dotted);
+    this.#hidden = hiddenById.edit();
+  }
+
+  done(): TopicParts {
+    return {
+      topicsById: this.#topics.done(),
+      topicIdsByName: this.#idsByName.done(),
+      dotted: this.dotted.done(),
+      hiddenById: this.#hidden.done(),
+      rangeCount: this.#rangeCount,
+      changedPartitions: this.#changedPartitions,
+    };
+  }
+
+  get(topicId: string): TopicState | undefined {
+    return this.#topics.get(topicId);
+  }
+
+  getOrHidden(topicId: string): TopicState | undefined {
+    return this.#topics.get(topicId) ?? this.#hidden.get(topicId);
+  }
+
+  getByName(name: string): TopicState | undefined {
+    const topicId = this.#idsByName.get(name);
+    return topicId === undefined ? undefined : this.#topics.get(topicId);
+  }
+
+  all(): Iterable<TopicState> {
+    return this.#topics.values();
+  }
+
+  hidden(): Iterable<HiddenFork> {
+    return this.#hidden.values() as Iterable<HiddenFork>;
+  }
+
+  *allAndHidden(): Generator<TopicState> {
+    yield* this.#topics.values();
+    yield* this.#hidden.values();
+  }
+
+  /** A topic or a hidden fork. */
+  require(topicId: string): TopicState {
+    const topic = this.getOrHidden(topicId);
+    assert(topic !== undefined, "no topic", topicId);
+    return topic;
+  }
+
+  requirePartition(topicId: string, index: number): PartitionState {
+    const partition = this.require(topicId).partitions[index];
+    assert(partition !== undefined, "no partition", topicId, index);
+    return partition;
+  }
+
+  /** It has no partitions yet. */
+  add(topic: TopicState): void {
+    const { topicId, name, hidden } = topic;
+    assert(this.getOrHidden(topicId) === undefined, `topic id ${topicId} exists`);
+    if (hidden === undefined) {
+      assert(this.#idsByName.get(name) === undefined, `topic ${name} exists`);
+      this.#idsByName.set(name, topicId);
+    }
+    this.#rehash(undefined, topic);
+    this.#put(topic);
+  }
+
+  /** For all but its partitions. */
+  set(topic: TopicState): void {
+    this.#rehash(this.require(topic.topicId), topic);
+    this.#put(topic);
+  }
+
+  /** The topic is deleted, and its name is free. */
+  hide(topicId: string, hidden: HiddenState): void {
+    const topic = this.require(topicId);
+    this.set({ ...topic, hidden });
+    this.#topics.delete(topicId);
+    this.#idsByName.delete(topic.name);
+    this.changedIds.add(topicId);
+  }
+
+  /** The caller releases what its partitions refer to. */
+  remove(topic: TopicState): void {
+    const { topicId, name, hidden, partitions } = topic;
+    partitions.forEach((partition, index) => {
+      this.#rangeCount -= countRangesOf(partition);
+      this.rehashRanges(topicId, index, partition.ranges, []);
+      this.#hash.replace(ENTITY.partition, { topicId, index, value: partition }, undefined);
+    });
+    this.#rehash(topic, undefined);
+    this.#ownedPartitions.delete(topicId);
+    if (hidden !== undefined) {
+      this.#hidden.delete(topicId);
+      return;
+    }
+    this.#topics.delete(topicId);
+    this.#idsByName.delete(name);
+    this.changedIds.add(topicId);
+  }
+
+  /** The partitions have no ranges yet. */
+  addPartitions(topicId: string, added: readonly PartitionState[]): void {
+    const partitions = this.#ownPartitions(topicId);
+    for (const partition of added) {
+      this.#hash.replace(ENTITY.partition, undefined, { topicId, index: partitions.length, value: partition });
+      partitions.push(partition);
+    }
+    this.set({ ...this.require(topicId), partitionCount: partitions.length });
+  }
+
+  /** The caller passes the ranges that have changed to `rehashRanges`. */
+  setPartition(topicId: string, index: number, partition: PartitionState): void {
+    const partitions = this.#ownPartitions(topicId);
+    this.#hash.replace(ENTITY.partition, { topicId, index, value: partitions[index]! }, { topicId, index, value: partition });
+    this.#rangeCount += countRangesOf(partition) - countRangesOf(partitions[index]!);
+    partitions[index] = partition;
+    this.#changedPartitions.getOrInsertComputed(topicId, () => new Set()).add(index);
+  }
+
+  rehashRanges(topicId: string, index: number, removed: Iterable<RangeEntry>, added: Iterable<RangeEntry>): void {
+    for (const value of removed) this.#hash.replace(ENTITY.range, { topicId, index, value }, undefined);
+    for (const value of added) this.#hash.replace(ENTITY.range, undefined, { topicId, index, value });
+  }
+
+  #ownPartitions(topicId: string): PartitionState[] {
+    let partitions = this.#ownedPartitions.get(topicId);
+    if (partitions === undefined) {
+      const topic = this.require(topicId);
+      partitions = topic.partitions.slice();
+      this.#ownedPartitions.set(topicId, partitions);
+      this.#put({ ...topic, partitions });
+    }
+    return partitions;
+  }
+
+  #put(topic: TopicState): void {
+    if (topic.hidden !== undefined) {
+      this.#hidden.set(topic.topicId, topic);
+      return;
+    }
+    this.#topics.set(topic.topicId, topic);
+    this.changedIds.add(topic.topicId);
+  }
+
+  #rehash(before: TopicState | undefined, after: TopicState | undefined): void {
+    const forkOf = (topic: TopicState | undefined) => topic?.fork && { topicId: topic.topicId, fork: topic.fork };
+    const hiddenOf = (topic: TopicState | undefined) => topic?.hidden && { topicId: topic.topicId, hidden: topic.hidden };
+    const retentionOf = (topic: TopicState | undefined) => topic?.retention && { topicId: topic.topicId, retention: topic.retention };
+    this.dotted.replace(before, after);
+    this.#hash.replace(ENTITY.topic, before, after);
+    this.#hash.replace(ENTITY.retention, retentionOf(before), retentionOf(after));
+    this.#hash.replace(ENTITY.fork, forkOf(before), forkOf(after));
+    this.#hash.replace(ENTITY.hidden, hiddenOf(before), hiddenOf(after));
+  }
+}

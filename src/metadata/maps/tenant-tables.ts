@@ -1,0 +1,35 @@
+/**
+ * The names of the Iceberg tables of tenants. All tables share a namespace, so the tenant `shop` has every name that begins with `shop_`,
+ * and no other one. A tenant's name has no underscore, so no table's name fits two tenants.
+ */
+import { readTableMode, readTableName, TABLE_NAME_SETTING } from "../../config/tables/topic-table.ts";
+import type { ImageView } from "../cluster-metadata.ts";
+import type { ConfigSource } from "./metadata-map.ts";
+import { TABLE_BINDINGS } from "./table-bindings.ts";
+import { findTenantOfName, TENANTS, tryReadTenantName } from "./tenants.ts";
+
+const tryReadOwner = (table: string): string | undefined => /^([^_]+)_/.exec(table)?.[1];
+
+/** Why the topic cannot get a table of this name. It does not depend on which tables exist. */
+export function findForeignTableName(source: ConfigSource, topic: string, table: string): { cause: string; remedy: string } | undefined {
+  const own = findTenantOfName(source, topic)?.name;
+  const owner = TENANTS.get(source, tryReadOwner(table) ?? "")?.name;
+  if (own === owner) return undefined;
+  if (own !== undefined) {
+    return { cause: `The tables of the tenant ${own} begin with ${own}_`, remedy: `Set ${TABLE_NAME_SETTING} to such a name` };
+  }
+  return { cause: `Tables that begin with ${owner}_ are reserved for a tenant`, remedy: `Set ${TABLE_NAME_SETTING} to another name` };
+}
+
+/** A table whose name would belong to a new tenant, although its topic would not. */
+export function findTableInTheWay(
+  image: ConfigSource & Pick<ImageView, "topics">,
+  tenant: string,
+): { table: string; topic: string } | undefined {
+  for (const topic of image.topics()) {
+    const names = [TABLE_BINDINGS.get(image, topic.topicId)?.name, readTableMode(topic.configs) && readTableName(topic)];
+    const table = names.find((name) => name !== undefined && tryReadOwner(name) === tenant);
+    if (table !== undefined && tryReadTenantName(topic.name) !== tenant) return { table, topic: topic.name };
+  }
+  return undefined;
+}

@@ -1,0 +1,99 @@
+/**
+ * The `TakeoverState` of an image that is being made. Guards: side numbers rise, the side of a WAL does not change once a takeover has
+ * begun, and a retired WAL stays retired.
+ */
+import { assert } from "../../base/assert.ts";
+import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
+import { ENTITY } from "../entities.ts";
+import type { ImageHash } from "../image-hash.ts";
+import type { RecordBodies, TakeoverRecord } from "../records.ts";
+import type { RemoteWal, Suspicion, TakeoverState } from "./takeover-state.ts";
+
+export class TakeoverMap {
+  /** Replaced with each change. Most slots make none, and share it with the image before. */
+  state: TakeoverState;
+  readonly #hash: ImageHash;
+  readonly #slot: number;
+
+  constructor(state: TakeoverState, hash: ImageHash, slot: number) {
+    this.state = state;
+    this.#hash = hash;
+    this.#slot = slot;
+  }
+
+  apply(record: TakeoverRecord): void {
+    switch (record.type) {
+      case "side-listed":
+        this.#listSide(record);
+        return;
+      case "broker-suspected": {
+        const { type: _, ...accusation } = record;
+        assert(!this.state.suspicions.has(record.nodeId), `broker ${record.nodeId} is suspected twice`);
+        this.#setSuspicion(record.nodeId, { ...accusation, slot: this.#slot });
+        return;
+      }
+      case "suspicion-closed":
+        this.closeSuspicion(record.nodeId);
+        return;
+      case "takeover-begun": {
+        const remoteWal = this.#requireInUse(record.walId);
+        const attempt = { count: (remoteWal.attempt?.count ?? 0) + 1, brokerEpoch: this.#slot, recoveringBroker: record.recoveringBroker };
+        this.#setRemoteWal(record.walId, { ...remoteWal, attempt });
+        return;
+      }
+      case "wal-retired":
+        this.#setRemoteWal(record.walId, { ...this.#requireInUse(record.walId), retiredSlot: this.#slot });
+        return;
+      case "wal-removed": {
+        const remoteWal = this.state.remoteWals.get(record.walId);
+        assert(remoteWal === undefined || remoteWal.retiredSlot !== undefined, `WAL ${record.walId} is removed before it is retired`);
+        this.#setRemoteWal(record.walId, undefined);
+        return;
+      }
+    }
+  }
+
+  /** Also when a registration is replaced or ends. */
+  closeSuspicion(nodeId: number): void {
+    if (this.state.suspicions.has(nodeId)) this.#setSuspicion(nodeId, undefined);
+  }
+
+  noteRemoved(nodeId: number): void {
+    const before = this.state.removedNodeId;
+    if (nodeId <= before) return;
+    this.#hash.replace(ENTITY.removedNodeId, before || undefined, nodeId || undefined);
+    this.state = { ...this.state, removedNodeId: nodeId };
+  }
+
+  #listSide({ walId, side }: RecordBodies["side-listed"]): void {
+    const before = this.state.remoteWals.has(walId) ? this.#requireInUse(walId) : undefined;
+    assert(side.number > (before?.side.number ?? 0), `side ${side.number} of WAL ${walId} after ${before?.side.number}`);
+    assert(before?.attempt === undefined, `WAL ${walId} changes sides during its takeover`);
+    const stores = new Set(before?.stores);
+    if (side.place.kind === "bucket" && side.place.store !== CLUSTER_STORE) stores.add(side.place.store);
+    this.#setRemoteWal(walId, { walId, side, listedSlot: this.#slot, stores: [...stores], attempt: undefined, retiredSlot: undefined });
+  }
+
+  #requireInUse(walId: string): RemoteWal {
+    const remoteWal = this.state.remoteWals.get(walId);
+    assert(remoteWal !== undefined && remoteWal.retiredSlot === undefined, `WAL ${walId} is retired, or has no remote side`);
+    return remoteWal;
+  }
+
+  #setRemoteWal(walId: string, remoteWal: RemoteWal | undefined): void {
+    this.#hash.replace(ENTITY.remoteWal, this.state.remoteWals.get(walId), remoteWal);
+    this.state = { ...this.state, remoteWals: withEntry(this.state.remoteWals, walId, remoteWal) };
+  }
+
+  #setSuspicion(nodeId: number, suspicion: Suspicion | undefined): void {
+    this.#hash.replace(ENTITY.suspicion, this.state.suspicions.get(nodeId), suspicion);
+    this.state = { ...this.state, suspicions: withEntry(this.state.suspicions, nodeId, suspicion) };
+  }
+}
+
+function withEntry<Key, Value>(map: ReadonlyMap<Key, Value>, key: Key, value: Value | undefined): ReadonlyMap<Key, Value> {
+  const copy = new Map(map);
+  if (value === undefined) copy.delete(key);
+  else copy.set(key, value);
+  return copy;
+}
