@@ -13,8 +13,8 @@ import { makeSystemWorld } from "../src/broker/system-world.ts";
 import { COMMIT, KAFKA_VERSION, VERSION } from "../src/broker/version.ts";
 import { buildBroker } from "../src/broker/wire-up.ts";
 import { NoticeWatch } from "../src/cloud/notice-watch.ts";
-import { CopyMetrics } from "../src/cluster/copies/copy-metrics.ts";
 import { Lease } from "../src/cluster/lease.ts";
+import { ReplicaMetrics } from "../src/cluster/replicas/replica-metrics.ts";
 import { loadConfig } from "../src/config/load-config.ts";
 import { STANDARD_AUTHORIZER } from "../src/config/security/authorizer-settings.ts";
 import { loadAddon } from "../src/native/load-addon.ts";
@@ -116,7 +116,7 @@ export async function collectMetrics(): Promise<readonly DeclaredMetric[]> {
   });
   for (const { name, help, labelNames } of new ExporterSeries().finish())
     recorder.observedSeries(name, `${help} Needs \`exporter.metrics.enable\`.`, labelNames);
-  new CopyMetrics(recorder, clock, () => []);
+  new ReplicaMetrics(recorder, clock, () => []);
   new BucketMeters(recorder);
   new LoopPauses({ clock, logger: silent, metrics: recorder, readCpuMs: Number });
   makeThreadJobs(config.uploadSizeBytes, recorder, fail);

@@ -16,8 +16,8 @@ import type { Relay } from "../zones/relay.ts";
 import type { StoreWatchers } from "./life/wire-store-checks.ts";
 import type { ServingParts } from "./parts.ts";
 import type { Services } from "./services.ts";
-import type { Copies } from "./wal/wire-copies.ts";
 import type { BrokerFencing } from "./wal/wire-fencing.ts";
+import type { Replicas } from "./wal/wire-replicas.ts";
 import type { Sides } from "./wal/wire-sides.ts";
 import type { Cluster } from "./wire-cluster.ts";
 import type { Coordinators } from "./wire-coordinators.ts";
@@ -35,7 +35,7 @@ export interface BrokerParts extends ServingParts {
   readonly services: Services;
   readonly storeChecks: StoreWatchers;
   readonly sides: Sides;
-  readonly copies: Pick<Copies, "uploadAll" | "listDependentWals">;
+  readonly copies: Pick<Replicas, "uploadAll" | "listDependentWals">;
   readonly lease: Lease | undefined;
   readonly fencing: BrokerFencing | undefined;
   readonly recovered: RecoveredOpening;

@@ -41,7 +41,7 @@ import { BunTransport } from "../server/bun-transport.ts";
 import { HeaderOnlyDevice } from "../storage/wal/header-only-device.ts";
 import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
 import { awaitWalDevice, openNativeWalDevice } from "../storage/wal/native-wal-device.ts";
-import { COPY_WRITE_DEPTH } from "../storage/wal/regions/copy-writer.ts";
+import { REPLICA_WRITE_DEPTH } from "../storage/wal/regions/replica-writer.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import { REGION_COUNT } from "../storage/wal/wal-format.ts";
 import { WORKER_SUBCOMMAND } from "../table/worker/worker-subcommand.ts";
@@ -174,7 +174,7 @@ function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOn
       const addon = loadAddon();
       await awaitWalDevice(addon, path);
       // Otherwise the broker's own commits would wait behind those of its copies.
-      const copiesDepth = config.walRemote?.kind === "peer" ? (REGION_COUNT - 1) * COPY_WRITE_DEPTH : 0;
+      const copiesDepth = config.walRemote?.kind === "peer" ? (REGION_COUNT - 1) * REPLICA_WRITE_DEPTH : 0;
       const options = { path, kind, writeDepth: WAL_WRITE_DEPTH + copiesDepth, writeMethod: config.walWriteMethod };
       if (existing !== undefined) return openNativeWalDevice(addon, { ...options, readOnly: isReadOnly });
       return openNativeWalDevice(addon, createSizeBytes === undefined ? options : { ...options, createSizeBytes });

@@ -5,13 +5,13 @@
 
 import { AccessWatch, readAuthorizerMode } from "../cluster/access-watch.ts";
 import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
-import type { CopyHolder } from "../cluster/copies/copies.ts";
 import { followMembers } from "../cluster/membership.ts";
 import { depart, releaseCopies } from "../cluster/moves/departure.ts";
 import { Leaving } from "../cluster/moves/leaving.ts";
 import { MoveQueue } from "../cluster/moves/move-queue.ts";
 import { PeerClusterAdmin } from "../cluster/peer-cluster-admin.ts";
 import { logRelayObstacles } from "../cluster/relay-obstacles.ts";
+import type { ReplicaHolder } from "../cluster/replicas/replicas.ts";
 import { OfflinePartitions } from "../cluster/takeover/offline-partitions.ts";
 import { Takeover } from "../cluster/takeover/takeover.ts";
 import { UploadWatch } from "../cluster/takeover/upload-watch.ts";
@@ -37,7 +37,7 @@ export interface Membership {
 /** Connects to the other brokers, and takes over those that die. */
 export function wireMembership(
   { config, world, metadata, peers, isShared, clusterStore, startedMs }: RegisteredParts,
-  holder: CopyHolder,
+  holder: ReplicaHolder,
 ): Membership {
   const { clock, logger, metrics, onBug } = world;
   const { nodeId } = config;
@@ -47,7 +47,7 @@ export function wireMembership(
   const fencer = new ProcessFencer({ ...world, rebooted: new RebootedWals(config, world, metadata) });
   const hasStandby = config.getBoolean("takeover.standby.enable");
   const waitMs = config.getNumber("takeover.wait.ms");
-  const sealCopy = (walId: string) => holder.sealCopy(walId);
+  const sealReplica = (walId: string) => holder.sealReplica(walId);
   let followed: Fitness["store"];
   const isYielding = (): boolean => followed?.isYielding === true;
   const takeover = new Takeover({
@@ -58,7 +58,7 @@ export function wireMembership(
     peers,
     fencer,
     offline,
-    sealCopy,
+    sealReplica,
     uploads: new UploadWatch({ store: clusterStore, clock, onBug }),
     nodeId,
     startedMs,
@@ -86,7 +86,7 @@ export interface Cluster extends Service {
   depart(withinMs: number, whenRelayed?: Promise<void>, beforeLeaving?: () => Promise<void>, isAwaited?: () => boolean): Promise<boolean>;
 }
 
-export function wireCluster(parts: ServingParts, membership: Membership, holder: CopyHolder): Cluster {
+export function wireCluster(parts: ServingParts, membership: Membership, holder: ReplicaHolder): Cluster {
   const { config, world, metadata, peers, isShared, owned } = parts;
   const { clock, logger, metrics, onBug } = world;
   const { nodeId } = config;

@@ -49,9 +49,9 @@ import { clearFormerWal, isDeviceNeeded, prepareEvacuator, refuseOldFormat, rene
 import { StepTimes } from "./step-times.ts";
 import { wireTables } from "./tables/wire-tables.ts";
 import { Undo } from "./undo.ts";
-import { type Copies, wireCopies } from "./wal/wire-copies.ts";
 import { wireFencing, wireLease } from "./wal/wire-fencing.ts";
 import { wireMirror } from "./wal/wire-mirror.ts";
+import { type Replicas, wireReplicas } from "./wal/wire-replicas.ts";
 import { chooseFirstSide, wireSides } from "./wal/wire-sides.ts";
 import { type Membership, wireCluster, wireMembership } from "./wire-cluster.ts";
 import { wireConsole } from "./wire-console.ts";
@@ -145,7 +145,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
     const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { walId, wasKnown }, start);
-    const copies = undo.add(await wireCopies(parts, device, header));
+    const copies = undo.add(await wireReplicas(parts, device, header));
     const membership = undo.add(wireMembership(parts, copies.holder));
     followConfigs(parts);
     const logins = undo.add(wireLogins(parts, kerberos));
@@ -249,7 +249,7 @@ async function register(found: FirstParts & StoreParts, cluster: OpenedCluster, 
 
 /** What steps 1 to 6 have constructed for the services. */
 interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease" | "sides" | "owned" | "fencing"> {
-  readonly copies: Copies;
+  readonly copies: Replicas;
   readonly membership: Membership;
   readonly logins: Logins;
   readonly mirror: Service | undefined;

@@ -63,7 +63,7 @@ function reportWal(evidence: Evidence, report: BrokerReport): Omit<WalReport, "w
   const { side } = remoteWal;
   const protection =
     side.place.kind === "peer"
-      ? judgeCopy(evidence, report, side.place.nodeId)
+      ? judgeReplica(evidence, report, side.place.nodeId)
       : judgeBucket(evidence, report, side.place.store, hasNoDevice);
   return { sides: [...device, describeRemote(evidence, side)], ...protection, takeover };
 }
@@ -73,7 +73,7 @@ function describeRemote({ image, objectStore }: Evidence, { number, place }: Sid
   return { kind: "bucket", number, place: findSideStore(place.store, objectStore).name, isClusterBucket: place.store === CLUSTER_STORE };
 }
 
-function judgeCopy({ image, reports }: Evidence, report: BrokerReport, holderId: number): Protection {
+function judgeReplica({ image, reports }: Evidence, report: BrokerReport, holderId: number): Protection {
   const weakened = (survives: Survival, degraded: string): Protection => ({ survives, caveat: null, degraded });
   if (!isAnswered(reports.get(holderId))) return weakened("process", `its holder, broker ${holderId}, is down`);
   if (!isAnswered(report)) return weakened("process", "only its copy may be left");

@@ -25,13 +25,13 @@ export interface RecoveringBrokerVerdict {
   /** The recovering broker only guesses that the broker has ended. Nothing happens unless the lock of its device is free. */
   readonly needsFreeLock?: boolean;
   /** The recovering broker holds the listed side, and has sealed it. */
-  readonly copy?: SealedCopy;
+  readonly copy?: SealedReplica;
   /** For how long that holder has waited for the broker already. */
   readonly waitedMs?: number;
 }
 
 /** A region of the holder's device. It has the layout of the owner's WAL, from its two header blocks on. */
-export interface SealedCopy {
+export interface SealedReplica {
   /** As `MemberInfo.walPlace`. */
   readonly devicePlace: string;
   readonly offsetBytes: number;

@@ -16,7 +16,7 @@ import { messageOf, mistake, Trouble } from "../base/trouble.ts";
 import { StepTimes } from "../broker/step-times.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
-import { saveCopies } from "../cluster/copies/found-copies.ts";
+import { saveReplicas } from "../cluster/replicas/found-replicas.ts";
 import type { Config } from "../config/config.ts";
 import { parseWal } from "../config/places.ts";
 import type { Relay } from "../controller/controller-link.ts";
@@ -197,9 +197,9 @@ export async function saveRemains(devicePlace: string, { image, clusterStore }: 
     if (read.kind !== "valid") return false;
     const { header } = read;
     const tools = { ...world, store: clusterStore };
-    const hadCopies = await saveCopies(device, header, image, tools);
+    const hadReplicas = await saveReplicas(device, header, image, tools);
     const hasEnded = hasRemoteSide(header) && !isInUse(image.getRemoteWal(header.walId));
-    return (hasEnded && (await new Rescue(tools).run({ device, header }, image))) || hadCopies;
+    return (hasEnded && (await new Rescue(tools).run({ device, header }, image))) || hadReplicas;
   } finally {
     await device.close();
   }

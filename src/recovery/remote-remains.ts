@@ -11,7 +11,7 @@ import type { Config } from "../config/config.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
-import { listUploadedCopies } from "../storage/wal/sides/uploaded-copy.ts";
+import { listUploadedReplicas } from "../storage/wal/sides/uploaded-replica.ts";
 import { describeSide } from "../storage/wal/sides/wal-side.ts";
 import { checkFromOutside } from "./outside-presence.ts";
 import { reachBucket } from "./wal-sources.ts";
@@ -42,7 +42,7 @@ export async function findRecoverable(step: RemainsStep, walId: string): Promise
   const found = { walId, nodeId: broker.nodeId, side: describeSide(remoteWal.side) };
   if (image.getWal(walId)?.walEpoch === 0) return found;
   if (place.kind === "peer") {
-    if ((await listUploadedCopies(cluster.clusterStore, walId, number)).length > 0) return { ...found, side: "its uploaded copy" };
+    if ((await listUploadedReplicas(cluster.clusterStore, walId, number)).length > 0) return { ...found, side: "its uploaded copy" };
     const holder = image.getBroker(place.nodeId);
     if (holder === undefined || !isRunning(holder) || !(await checkFromOutside(world)(holder, image.getMember(holder.nodeId)))) {
       const message = `the volume of broker ${place.nodeId} has a copy of WAL ${walId}; if that volume still exists, start a broker on it instead`;

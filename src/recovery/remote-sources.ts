@@ -5,9 +5,9 @@ import { Trouble } from "../base/trouble.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import type { EvacuationOrder } from "../machine/evacuation-order.ts";
 import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
-import { listUploadedCopies } from "../storage/wal/sides/uploaded-copy.ts";
+import { listUploadedReplicas } from "../storage/wal/sides/uploaded-replica.ts";
 import { describeSide } from "../storage/wal/sides/wal-side.ts";
-import { isSideGone, reachBucket, reachCopy, reachUploadedCopy, type SourceStep, type WalSource } from "./wal-sources.ts";
+import { isSideGone, reachBucket, reachReplica, reachUploadedReplica, type SourceStep, type WalSource } from "./wal-sources.ts";
 
 export interface RemoteStep extends SourceStep {
   readonly cluster: OpenedCluster;
@@ -38,11 +38,11 @@ export class RemoteSources {
     const { place, number } = side;
     if (place.kind === "bucket") return this.#once("bucket", () => reachBucket(step, number, place.store));
     const copy = step.order.verdict?.copy;
-    const sources = copy === undefined ? [] : await this.#once("region", () => reachCopy(step, copy));
+    const sources = copy === undefined ? [] : await this.#once("region", () => reachReplica(step, copy));
     if (sources[0]?.notesEnd === true && attempt === undefined) return sources;
     const store = step.cluster.clusterStore;
-    for (const uploaded of (await this.#try(() => listUploadedCopies(store, walId, number))) ?? []) {
-      sources.push(...(await this.#once(uploaded.name, () => reachUploadedCopy(step.world, store, uploaded, number))));
+    for (const uploaded of (await this.#try(() => listUploadedReplicas(store, walId, number))) ?? []) {
+      sources.push(...(await this.#once(uploaded.name, () => reachUploadedReplica(step.world, store, uploaded, number))));
     }
     return sources;
   }

@@ -13,7 +13,7 @@ import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import { parseWal } from "../config/places.ts";
 import type { TakeoverSource } from "../controller/changes.ts";
-import type { SealedCopy } from "../machine/evacuation-order.ts";
+import type { SealedReplica } from "../machine/evacuation-order.ts";
 import { findRemoteWalTrouble } from "../machine/network-file-system.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -25,7 +25,7 @@ import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
 import { formatWal } from "../storage/wal/open-wal.ts";
 import { BucketSeal, readSideHeader } from "../storage/wal/sides/bucket-seal.ts";
 import { SealedSide } from "../storage/wal/sides/sealed-side.ts";
-import { openUploadedCopy, type UploadedCopy } from "../storage/wal/sides/uploaded-copy.ts";
+import { openUploadedReplica, type UploadedReplica } from "../storage/wal/sides/uploaded-replica.ts";
 import { CLUSTER_STORE } from "../storage/wal/sides/wal-side.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import { hasRemoteSide, type WalHeader } from "../storage/wal/wal-format.ts";
@@ -102,7 +102,7 @@ async function reachAddress({ world, image, broker, undo }: SourceStep, sideNumb
 }
 
 /** The holder keeps the lock of its device, and writes nothing to this region any more. */
-export async function reachCopy({ world, broker, undo }: Omit<SourceStep, "config">, copy: SealedCopy): Promise<WalSource> {
+export async function reachReplica({ world, broker, undo }: Omit<SourceStep, "config">, copy: SealedReplica): Promise<WalSource> {
   const { devicePlace, offsetBytes, sideNumber } = copy;
   const device = closeOnce(await world.openWalDevice(parseWal(devicePlace, "the holder"), { isReadOnly: true }), undo);
   const region = {
@@ -116,15 +116,20 @@ export async function reachCopy({ world, broker, undo }: Omit<SourceStep, "confi
     const message = `${region.description} is not side ${sideNumber} of WAL ${broker.walId}`;
     throw new Trouble({ code: "wal-not-reachable", message, retryable: false });
   }
-  return showCopy(new SealedSide(region, header, world.crc32c), sideNumber);
+  return showReplica(new SealedSide(region, header, world.crc32c), sideNumber);
 }
 
 /** `store`: the cluster's folder. */
-export async function reachUploadedCopy({ crc32c }: World, store: ObjectStore, copy: UploadedCopy, sideNumber: number): Promise<WalSource> {
-  return showCopy(await openUploadedCopy(copy, { store, crc32c }), sideNumber);
+export async function reachUploadedReplica(
+  { crc32c }: World,
+  store: ObjectStore,
+  copy: UploadedReplica,
+  sideNumber: number,
+): Promise<WalSource> {
+  return showReplica(await openUploadedReplica(copy, { store, crc32c }), sideNumber);
 }
 
-function showCopy(side: SealedSide, number: number): WalSource {
+function showReplica(side: SealedSide, number: number): WalSource {
   const { header } = side;
   return { claim: { kind: "side", number }, header, notesEnd: header.side?.endLsn !== undefined, seal: async () => side };
 }

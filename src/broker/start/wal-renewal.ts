@@ -7,8 +7,8 @@
 
 import { longestPauseMs } from "../../base/backoff.ts";
 import { mistake, Trouble } from "../../base/trouble.ts";
-import { judgeCopy } from "../../cluster/copies/copy-standing.ts";
-import { saveCopies } from "../../cluster/copies/found-copies.ts";
+import { saveReplicas } from "../../cluster/replicas/found-replicas.ts";
+import { judgeReplica } from "../../cluster/replicas/replica-standing.ts";
 import type { Config } from "../../config/config.ts";
 import { getWalKind, isWalReachable } from "../../config/wal-kinds.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";
@@ -21,7 +21,7 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
 import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { formatWal } from "../../storage/wal/open-wal.ts";
-import { eraseCopies, listRegions, readCopyHeader } from "../../storage/wal/regions/regions.ts";
+import { eraseReplicas, listRegions, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
 import { hasRemoteSide, REGION_COUNT, type WalHeader } from "../../storage/wal/wal-format.ts";
 import { findBucketFormatTrouble } from "../wal/wanted-buckets.ts";
@@ -71,7 +71,7 @@ export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): vo
 export async function saveFoundCopies({ world, cluster, header }: RenewalStep, device: WalDevice, retry: StartRetry): Promise<void> {
   if (!header.regionBlocks) return;
   try {
-    const save = () => saveCopies(device, header, cluster.image, { ...world, store: cluster.clusterStore });
+    const save = () => saveReplicas(device, header, cluster.image, { ...world, store: cluster.clusterStore });
     await retry.run("uploading the copies of other WALs", save);
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
@@ -151,9 +151,9 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
   const tools = { ...world, store: cluster.clusterStore };
   await retry.run("comparing the device with the takeover of its WAL", async () => {
     if (hasRemoteSide(header)) await new Rescue(tools).run({ device, header }, image);
-    if (regionBlocks !== header.regionBlocks) await saveCopies(device, header, image, tools);
+    if (regionBlocks !== header.regionBlocks) await saveReplicas(device, header, image, tools);
   });
-  if (regionBlocks !== header.regionBlocks) await eraseCopies(device, regionBlocks);
+  if (regionBlocks !== header.regionBlocks) await eraseReplicas(device, regionBlocks);
   return formatWal(device, world.crc32c, world.random, regionBlocks === undefined ? { claimedBy } : { claimedBy, regionBlocks });
 }
 
@@ -171,8 +171,8 @@ function holdsRecords(image: ClusterImage, walId: string): boolean {
 /** The regions stay where they are while one of them has a copy that the log lists, or may yet list. */
 async function keepsRegions({ config, world, cluster, header }: RenewalStep, device: WalDevice): Promise<boolean> {
   for (const region of listRegions(device, header.regionBlocks)) {
-    const copy = await readCopyHeader(region, world.crc32c);
-    if (typeof copy === "string" || judgeCopy(cluster.image, copy).kind === "obsolete") continue;
+    const copy = await readReplicaHeader(region, world.crc32c);
+    if (typeof copy === "string" || judgeReplica(cluster.image, copy).kind === "obsolete") continue;
     if (config.walRemote === undefined) throw holdsCopy(copy.walId);
     return true;
   }

@@ -3,8 +3,8 @@
 import type { Fencing } from "../../api/services.ts";
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
-import type { PeerSides } from "../../cluster/copies/copies.ts";
 import { Lease } from "../../cluster/lease.ts";
+import type { PeerSides } from "../../cluster/replicas/replicas.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isRunning } from "../../metadata/broker-status.ts";

@@ -1,6 +1,6 @@
 /** Constructs what looks after the sides of a mirror or of `wal=express:` while the WAL is open. */
 
-import type { PeerSides } from "../../cluster/copies/copies.ts";
+import type { PeerSides } from "../../cluster/replicas/replicas.ts";
 import { BucketPreference } from "../../cluster/sides/bucket-preference.ts";
 import { guardDevice } from "../../cluster/sides/device-guard.ts";
 import { PeerPreference } from "../../cluster/sides/peer-preference.ts";

@@ -9,7 +9,7 @@ import { mistake, Trouble } from "../../base/trouble.ts";
 import type { DeviceInspection } from "../../native/addon.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
 import { formatWal } from "../../storage/wal/open-wal.ts";
-import { listRegions, readCopyHeader } from "../../storage/wal/regions/regions.ts";
+import { listRegions, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import { verifyWal } from "../../storage/wal/verify.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
 import { headerVersionOf, type WalHeader } from "../../storage/wal/wal-format.ts";
@@ -140,7 +140,9 @@ async function describeOwner(path: string, world: Pick<WalCommandWorld, "openDev
     if (read.kind === "blank") return "a WAL";
     const owner = read.header.claimedBy;
     const use = owner === undefined ? "not used by a broker yet" : `of cluster ${owner.clusterId} node ${owner.nodeId}`;
-    const copies = await Promise.all(listRegions(device, read.header.regionBlocks).map((region) => readCopyHeader(region, world.crc32c)));
+    const copies = await Promise.all(
+      listRegions(device, read.header.regionBlocks).map((region) => readReplicaHeader(region, world.crc32c)),
+    );
     const held = copies.flatMap((copy) => (typeof copy === "string" ? [] : `, and a copy of the WAL of node ${copy.claimedBy?.nodeId}`));
     return `WAL ${read.header.walId}, ${use}${held.join("")}`;
   } catch {

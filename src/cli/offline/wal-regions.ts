@@ -1,6 +1,6 @@
 /** What `weir wal inspect` and `weir wal verify` say about the regions of a device, and about the copies of other WALs in them. */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { type CopyHeader, listRegions, type Region, readCopyHeader } from "../../storage/wal/regions/regions.ts";
+import { listRegions, type Region, type ReplicaHeader, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import type { ScanOptions } from "../../storage/wal/scan.ts";
 import { verifyWal } from "../../storage/wal/verify.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
@@ -17,7 +17,7 @@ export async function describeRegions(
   if (!regionBlocks) return {};
   const regions: Row[] = [];
   for (const region of listRegions(device, regionBlocks)) {
-    const copy = await readCopyHeader(region, crc32c);
+    const copy = await readReplicaHeader(region, crc32c);
     const place = { region: region.index, offsetBytes: region.offsetBytes };
     if (typeof copy === "string") regions.push({ ...place, state: copy });
     else {
@@ -36,7 +36,7 @@ export async function verifyCopies(
 ): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const region of listRegions(device, regionBlocks)) {
-    const header = await readCopyHeader(region, parts.crc32c);
+    const header = await readReplicaHeader(region, parts.crc32c);
     if (header === "damaged") rows.push({ region: region.index, damage: "header", verdict: "damaged" });
     if (typeof header === "string") continue;
     const { log, damage } = await verifyWal({ ...parts, device: region, header });
@@ -52,6 +52,6 @@ export async function verifyCopies(
   return rows;
 }
 
-function nameCopy({ index }: Region, { claimedBy, walId, side }: CopyHeader): Row {
+function nameCopy({ index }: Region, { claimedBy, walId, side }: ReplicaHeader): Row {
   return { region: index, nodeId: claimedBy?.nodeId ?? null, walId, side: side.number };
 }

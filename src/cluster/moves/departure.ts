@@ -13,8 +13,8 @@ import type { Ownership } from "../../partition/ownership.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import type { CopyHolder } from "../copies/copies.ts";
 import { listPeers } from "../membership.ts";
+import type { ReplicaHolder } from "../replicas/replicas.ts";
 
 /** A broker that gives its partitions away. */
 export interface Giver {
@@ -40,7 +40,7 @@ export interface DepartureOptions extends Giver {
 }
 
 export interface ReleaseOptions extends Pick<DepartureOptions, "metadata" | "nodeId" | "clock"> {
-  readonly holder: Pick<CopyHolder, "releaseHolder">;
+  readonly holder: Pick<ReplicaHolder, "releaseHolder">;
 }
 
 /** Others may hand partitions to this broker meanwhile, and topics may be created. */

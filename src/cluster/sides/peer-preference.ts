@@ -56,13 +56,13 @@ export class PeerPreference implements SidePreference {
     if (elsewhere.length === 0) return "no broker serves on another machine and with another broker.rack";
     const ranked = elsewhere
       .filter((broker) => this.#isAvailable(broker))
-      .map((broker) => ({ broker, copyCount: listHeldBy(image.remoteWals(), broker.nodeId).length }))
-      .filter(({ copyCount }) => copyCount < REGION_COUNT - 1)
+      .map((broker) => ({ broker, replicaCount: listHeldBy(image.remoteWals(), broker.nodeId).length }))
+      .filter(({ replicaCount }) => replicaCount < REGION_COUNT - 1)
       .sort(
         (left, right) =>
           // A broker without a rack may be in this zone after all.
           Number(left.broker.rack === undefined) - Number(right.broker.rack === undefined) ||
-          left.copyCount - right.copyCount ||
+          left.replicaCount - right.replicaCount ||
           // Each owner begins behind its own node id, so owners that choose at the same moment spread out.
           Number(left.broker.nodeId < nodeId) - Number(right.broker.nodeId < nodeId),
       );

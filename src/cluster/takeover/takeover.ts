@@ -14,7 +14,7 @@ import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { findSignOff } from "../../controller/takeover-rules.ts";
-import type { EvacuationOrder, SealedCopy } from "../../machine/evacuation-order.ts";
+import type { EvacuationOrder, SealedReplica } from "../../machine/evacuation-order.ts";
 import { type EvacuationNews, type Evacuators, WAL_IN_USE_EXIT_CODE } from "../../machine/evacuator-process.ts";
 import type { Fencer } from "../../machine/fencer.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
@@ -59,7 +59,7 @@ export interface TakeoverOptions {
   readonly evacuators: Evacuators;
   readonly offline: Pick<OfflinePartitions, "update">;
   /** Makes this broker's copy of that WAL refuse its owner. Undefined: it has no such copy. */
-  readonly sealCopy: (walId: string) => Promise<SealedCopy | undefined>;
+  readonly sealReplica: (walId: string) => Promise<SealedReplica | undefined>;
   readonly uploads: Pick<UploadWatch, "isUploaded">;
   readonly nodeId: number;
   /** When this broker's start began, by the monotonic clock. */
@@ -255,13 +255,13 @@ export class Takeover {
   }
 
   async #takeOverSide(open: Case, { reason, verdict }: Extract<TakeoverTask, { kind: "side" }>): Promise<void> {
-    const { metadata, sealCopy, clock, logger, nodeId: ownId } = this.#options;
+    const { metadata, sealReplica, clock, logger, nodeId: ownId } = this.#options;
     const { nodeId, walId } = open.broker;
     if (reason === "lock") open.hasTriedLock = true;
     else this.#logStart(open, REASONS[reason]);
     const remoteWal = metadata.image.getRemoteWal(walId);
     const place = remoteWal?.side.place;
-    const copy = place?.kind === "peer" && place.nodeId === ownId ? await sealCopy(walId) : undefined;
+    const copy = place?.kind === "peer" && place.nodeId === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
     // An owner that had run since this broker's start would have left the copy. That start may have waited for it already.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;

@@ -4,7 +4,7 @@ import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { RemoteWal } from "../../metadata/takeovers/takeover-state.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import { listUploadedCopies } from "../../storage/wal/sides/uploaded-copy.ts";
+import { listUploadedReplicas } from "../../storage/wal/sides/uploaded-replica.ts";
 
 export interface UploadWatchOptions {
   /** The cluster's folder. */
@@ -44,7 +44,7 @@ export class UploadWatch {
     const { store, clock } = this.#options;
     search.nextMs = Number.POSITIVE_INFINITY;
     try {
-      search.isFound = (await listUploadedCopies(store, walId, sideNumber)).length > 0;
+      search.isFound = (await listUploadedReplicas(store, walId, sideNumber)).length > 0;
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
     }

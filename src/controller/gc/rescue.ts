@@ -15,7 +15,7 @@ import { parseSideKey, sidePrefix, walPrefix } from "../../storage/wal/sides/buc
 import { type LeftBatch, readLeftBatches } from "../../storage/wal/sides/bucket-remains.ts";
 import { RESCUED_PREFIX, rescuedKey } from "../../storage/wal/sides/rescued-keys.ts";
 import { type ReadableSide, type SurveyTools, surveySide } from "../../storage/wal/sides/side-survey.ts";
-import { listUploadedCopies, openUploadedCopy } from "../../storage/wal/sides/uploaded-copy.ts";
+import { listUploadedReplicas, openUploadedReplica } from "../../storage/wal/sides/uploaded-replica.ts";
 import { listWalEnds } from "../../storage/wal/sides/wal-ends.ts";
 import type { RecoveredEntry } from "../../storage/wal/wal.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
@@ -85,9 +85,9 @@ export class Rescue {
   }
 
   async #runOnCopies(store: ObjectStore, walId: string, sideNumber: number, image: RescueImage): Promise<void> {
-    for (const copy of await listUploadedCopies(store, walId, sideNumber)) {
+    for (const copy of await listUploadedReplicas(store, walId, sideNumber)) {
       try {
-        const device = await openUploadedCopy(copy, { ...this.#options, store });
+        const device = await openUploadedReplica(copy, { ...this.#options, store });
         await this.run({ device, header: device.header }, image);
       } catch (error) {
         // An interrupted sweep has rescued from it, and has deleted some of its parts.

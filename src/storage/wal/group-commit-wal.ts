@@ -321,8 +321,8 @@ export class GroupCommitWal implements Wal {
     return this.#notes.note(slot, slotHash);
   }
 
-  countCopyWrite(bytes: number): void {
-    this.#budget?.countCopyWrite(bytes);
+  countReplicaWrite(bytes: number): void {
+    this.#budget?.countReplicaWrite(bytes);
   }
 
   async close(): Promise<void> {

@@ -205,7 +205,7 @@ export interface Wal {
   noteMetadataSlot(slot: number, slotHash: string): Promise<void>;
 
   /** A write for another broker's copy begins on the same volume. It does not wait, and leaves less for this WAL. */
-  countCopyWrite(bytes: number): void;
+  countReplicaWrite(bytes: number): void;
 
   /** Writes what was appended, waits for it, closes the device. New reservations reject. */
   close(): Promise<void>;

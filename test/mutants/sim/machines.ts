@@ -7,14 +7,14 @@ import type { Edit, Mutant } from "../mutant.ts";
 const SEAL = "src/storage/wal/sides/bucket-seal.ts";
 const REMOTE_SIDES = "src/storage/wal/sides/remote-sides.ts";
 const SWEEP = "src/controller/gc/wal-sweep.ts";
-const HOLDER = "src/cluster/copies/region-holder.ts";
+const HOLDER = "src/cluster/replicas/region-holder.ts";
 const PLAN = "src/recovery/takeover-plan.ts";
 const RENEWAL = "src/broker/start/wal-renewal.ts";
 const FETCH = "src/api/fetch/fetch-wait.ts";
 
 const SCAN_WITHOUT_SEAL = {
   file: HOLDER,
-  find: '    await copy?.close(COPY_FAILURES.closed, "the holder has sealed it for a takeover");\n',
+  find: '    await copy?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");\n',
   replace: "",
 } satisfies Edit;
 
@@ -155,8 +155,8 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     minutes: 0.3,
     harm: "a holder that restarts uploads nothing and formats its whole device, with the only copy of a lost broker's WAL",
     file: RENEWAL,
-    find: "if (regionBlocks !== header.regionBlocks) await eraseCopies(",
-    replace: "await eraseCopies(",
+    find: "if (regionBlocks !== header.regionBlocks) await eraseReplicas(",
+    replace: "await eraseReplicas(",
     also: [{ file: RENEWAL, find: "if (!header.regionBlocks) return;", replace: "if (header !== undefined) return;" }],
   },
   {
@@ -199,7 +199,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     name: "holder-leaves-with-only-copy",
     scenario: "machines-peer-two-lost-holder-drains",
     harm: "a holder exits with 0 while a lost owner's records are only on its volume",
-    file: "src/cluster/copies/copy-uploads.ts",
+    file: "src/cluster/replicas/replica-uploads.ts",
     find: "this.#isListed(copy) && !this.#uploaded.has(copy)",
     replace: "copy === undefined",
   },

@@ -1,4 +1,4 @@
-// Watches: src/cluster/takeover src/cluster/sides src/cluster/copies src/storage/wal/sides test/chaos/hosts
+// Watches: src/cluster/takeover src/cluster/sides src/cluster/replicas src/storage/wal/sides test/chaos/hosts
 /** Short runs of each kind of WAL with a remote side on separate hosts. `bun test/chaos/hosts.ts all` is the full one. */
 import { describe } from "bun:test";
 import { testShortRun } from "../../chaos/hosts/short-run.ts";

@@ -85,7 +85,7 @@ export const MACHINE_FAILURES: readonly MachineFailure[] = [
     failure: "H answers a write during its scan, or accepts one after a restart.",
     closedBy: "H refuses A and waits for its writes before the scan. A copy is open only for the stream that began it.",
     bugs: ["copy-written-during-scan"],
-    test: ["test/unit/cluster/copies/region-holder.test.ts", "way 11"],
+    test: ["test/unit/cluster/replicas/region-holder.test.ts", "way 11"],
   },
   {
     failure: "H has a blank volume, or the side's bucket was emptied. C finds no commit and reports an empty tail.",

@@ -1,9 +1,9 @@
 /**
- * The regions of a device that holds copies of other brokers' WALs. The first region is the device's own WAL. Each of the others is free,
+ * The regions of a device that holds replicas of other brokers' WALs. The first region is the device's own WAL. Each of the others is free,
  * or is laid out like its owner's device: two header blocks, whose header has a `side`, and the data area at the owner's offsets.
  *
- * Invariant: a header in a region was written under the present layout. Whoever changes `regionBlocks` calls `eraseCopies` first. Otherwise
- * a header could outlive its commits, and an incomplete copy would be taken for the one that the metadata log lists.
+ * Invariant: a header in a region was written under the present layout. Whoever changes `regionBlocks` calls `eraseReplicas` first.
+ * Otherwise a header could outlive its commits, and an incomplete replica would be taken for the one that the metadata log lists.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { Trouble } from "../../../base/trouble.ts";
@@ -11,7 +11,7 @@ import { readHeader } from "../header-store.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
 import { encodeHeader, HEADER_COPIES, REGION_COUNT, type WalHeader } from "../wal-format.ts";
 
-export type CopyHeader = WalHeader & Required<Pick<WalHeader, "side">>;
+export type ReplicaHeader = WalHeader & Required<Pick<WalHeader, "side">>;
 
 /** Its offsets count from the region's start. Closing it leaves the device open. */
 export interface Region extends WalDevice {
@@ -20,7 +20,7 @@ export interface Region extends WalDevice {
   readonly offsetBytes: number;
 }
 
-/** The regions for copies. `regionBlocks`: as in the device's own header. */
+/** The regions for replicas. `regionBlocks`: as in the device's own header. */
 export function listRegions(device: WalDevice, regionBlocks: number | undefined): readonly Region[] {
   if (!regionBlocks) return [];
   const capacityBytes = regionBlocks * WAL_BLOCK_BYTES;
@@ -42,37 +42,37 @@ function viewRegion(device: WalDevice, index: number, capacityBytes: number): Re
   };
 }
 
-/** Of the region that a copy of this WAL needs. */
-export function getCopyBytes({ dataStartBlock, capacityBlocks }: WalHeader): number {
+/** Of the region that a replica of this WAL needs. */
+export function getReplicaBytes({ dataStartBlock, capacityBlocks }: WalHeader): number {
   return (dataStartBlock + capacityBlocks) * WAL_BLOCK_BYTES;
 }
 
-export function isCopyHeader(header: WalHeader): header is CopyHeader {
+export function isReplicaHeader(header: WalHeader): header is ReplicaHeader {
   return header.side !== undefined;
 }
 
-/** "damaged": no header can be read, which a crash during the beginning of a copy also causes. Rejects with a Trouble of the device. */
-export async function readCopyHeader(region: Region, crc32c: Crc32c): Promise<CopyHeader | "free" | "damaged"> {
+/** "damaged": no header can be read, which a crash during the beginning of a replica also causes. Rejects with a Trouble of the device. */
+export async function readReplicaHeader(region: Region, crc32c: Crc32c): Promise<ReplicaHeader | "free" | "damaged"> {
   try {
     const read = await readHeader(region, crc32c);
     if (read.kind === "blank") return "free";
-    return isCopyHeader(read.header) && getCopyBytes(read.header) <= region.capacityBytes ? read.header : "damaged";
+    return isReplicaHeader(read.header) && getReplicaBytes(read.header) <= region.capacityBytes ? read.header : "damaged";
   } catch (error) {
     if (error instanceof Trouble && error.code === "wal-header-damaged") return "damaged";
     throw error;
   }
 }
 
-/** Replaces both header blocks, so that no header of the region's former copy can win by its generation. */
-export function writeFirstHeader(region: Region, header: CopyHeader, crc32c: Crc32c): Promise<void> {
+/** Replaces both header blocks, so that no header of the region's former replica can win by its generation. */
+export function writeFirstHeader(region: Region, header: ReplicaHeader, crc32c: Crc32c): Promise<void> {
   const block = encodeHeader(header, crc32c);
   return region.write(Buffer.concat(Array.from({ length: HEADER_COPIES }, () => block)), 0);
 }
 
-export function eraseCopy(region: Region): Promise<void> {
+export function eraseReplica(region: Region): Promise<void> {
   return region.write(new Uint8Array(HEADER_COPIES * WAL_BLOCK_BYTES), 0);
 }
 
-export async function eraseCopies(device: WalDevice, regionBlocks: number | undefined): Promise<void> {
-  for (const region of listRegions(device, regionBlocks)) await eraseCopy(region);
+export async function eraseReplicas(device: WalDevice, regionBlocks: number | undefined): Promise<void> {
+  for (const region of listRegions(device, regionBlocks)) await eraseReplica(region);
 }

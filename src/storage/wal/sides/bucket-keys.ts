@@ -3,7 +3,7 @@
  *
  *   wal/<WAL id>/<side number>/header   one header block of `wal-format.ts`
  *   wal/<WAL id>/<side number>/<LSN>    whole consecutive commits from that LSN on; the end of the last one is the next key
- *   wal/<WAL id>/<side number>/copy.*   of a side on a peer, which its holder has uploaded (`uploaded-copy.ts`)
+ *   wal/<WAL id>/<side number>/copy.*   of a side on a peer, which its holder has uploaded (`uploaded-replica.ts`)
  *
  * An empty object is a fence: the side ends there. It is never deleted, because no clock bounds the sleep of a former owner.
  */

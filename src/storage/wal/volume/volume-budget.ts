@@ -142,7 +142,7 @@ export class VolumeBudget {
   }
 
   /** A write for another broker's copy. It does not wait. */
-  countCopyWrite(bytes: number): void {
+  countReplicaWrite(bytes: number): void {
     const nowMs = this.#clock.monotonicMs();
     this.#lastWriteMs = nowMs;
     if (this.#statedWrites.getWaitMs(nowMs) < COPY_DELAY_MS) this.#statedWrites.charge(nowMs, bytes);

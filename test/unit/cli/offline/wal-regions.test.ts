@@ -4,8 +4,8 @@ import { runWalCommand, type WalCommandArguments } from "../../../../src/cli/off
 import { formatWal } from "../../../../src/storage/wal/open-wal.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
 import { deviceOffsetOf } from "../../../../src/storage/wal/wal-format.ts";
-import { REGION_BLOCKS } from "../../cluster/copies/commit-chain.ts";
-import { CopyWorld, DEVICE_BYTES, HOLDER_ID, send } from "../../cluster/copies/copy-world.ts";
+import { REGION_BLOCKS } from "../../cluster/replicas/commit-chain.ts";
+import { CopyWorld, DEVICE_BYTES, HOLDER_ID, send } from "../../cluster/replicas/copy-world.ts";
 import { CLUSTER_ID, crc32c } from "../../storage/wal/wal-harness.ts";
 import { JournalingWalDevice } from "../../support/journaling-wal-device.ts";
 import { ManualClock } from "../../support/manual-clock.ts";

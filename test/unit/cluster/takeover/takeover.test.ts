@@ -98,7 +98,7 @@ class Watching {
       cannotEvacuate: () => false,
       metadata,
       peers,
-      sealCopy: async () => undefined,
+      sealReplica: async () => undefined,
       startedMs: 0,
       uploads: { isUploaded: () => false },
       waitMs: 1_250,

@@ -84,7 +84,7 @@ export class VolumeRig {
   /** From now on another broker's copy is written to the same volume. */
   holdCopy(perSecond: number, bytes: number): void {
     this.time.schedule(1000 / perSecond, () => {
-      this.#wal.countCopyWrite(bytes);
+      this.#wal.countReplicaWrite(bytes);
       void this.#serve(bytes, true);
       this.holdCopy(perSecond, bytes);
     });

@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import type { TransportConnection } from "../../../../src/base/transport.ts";
-import { COPY_FAILURES } from "../../../../src/cluster/copies/copies.ts";
-import { type CopyMessage, encodeCopyMessage } from "../../../../src/cluster/copies/copy-frames.ts";
-import { StreamSide } from "../../../../src/cluster/copies/stream-side.ts";
+import { encodeReplicaMessage, type ReplicaMessage } from "../../../../src/cluster/replicas/replica-frames.ts";
+import { REPLICA_FAILURES } from "../../../../src/cluster/replicas/replicas.ts";
+import { StreamSide } from "../../../../src/cluster/replicas/stream-side.ts";
 import { introduce } from "../../peer/sim-peers.ts";
 import { crc32c } from "../../storage/wal/wal-harness.ts";
 import { ManualClock, settle } from "../../support/manual-clock.ts";
@@ -12,12 +12,12 @@ import { RecordingLogger } from "../../support/recording-telemetry.ts";
 import { CommitChain } from "./commit-chain.ts";
 import { CopyWorld, send, watch } from "./copy-world.ts";
 
-const { unreachable } = COPY_FAILURES;
+const { unreachable } = REPLICA_FAILURES;
 
 /** A side that has begun, and whose holder is the test. */
 async function beginByHand() {
   const [chain, clock] = [new CommitChain(1), new ManualClock()];
-  const socket = { sent: [] as Uint8Array[], roomBytes: Number.POSITIVE_INFINITY, answer: (_: CopyMessage) => {}, drain: () => {} };
+  const socket = { sent: [] as Uint8Array[], roomBytes: Number.POSITIVE_INFINITY, answer: (_: ReplicaMessage) => {}, drain: () => {} };
   const write = (bytes: Uint8Array): number => {
     const taken = bytes.subarray(0, socket.roomBytes);
     socket.roomBytes -= taken.length;
@@ -30,7 +30,7 @@ async function beginByHand() {
     peers: {
       getState: () => undefined,
       openStream: async (_, events) => {
-        socket.answer = (message) => events.data(encodeCopyMessage(message));
+        socket.answer = (message) => events.data(encodeReplicaMessage(message));
         socket.drain = () => events.drained();
         return { write, terminate: () => {} } as TransportConnection;
       },
@@ -85,7 +85,7 @@ test("an answer confirms the time at which its request was sent, however late it
   expect(side.confirmedAtMs).toBe(400);
 });
 
-test.each<CopyMessage>([{ type: "durable", lsn: 1_000_000 }, { type: "confirmed" }, { type: "begun" }, { type: "confirm" }])(
+test.each<ReplicaMessage>([{ type: "durable", lsn: 1_000_000 }, { type: "confirmed" }, { type: "begun" }, { type: "confirm" }])(
   "an answer that nobody has asked for fails the side: %o",
   async (message) => {
     const { side, chain, socket } = await beginByHand();

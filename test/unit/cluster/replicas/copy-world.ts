@@ -3,15 +3,15 @@
 import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { Undo } from "../../../../src/broker/undo.ts";
 import type { World } from "../../../../src/broker/world.ts";
-import type { PeerSide } from "../../../../src/cluster/copies/copies.ts";
-import type { CopyImage } from "../../../../src/cluster/copies/copy-standing.ts";
-import { RegionHolder, type RegionHolderOptions } from "../../../../src/cluster/copies/region-holder.ts";
-import { StreamSides } from "../../../../src/cluster/copies/stream-sides.ts";
-import type { SealedCopy } from "../../../../src/machine/evacuation-order.ts";
+import { RegionHolder, type RegionHolderOptions } from "../../../../src/cluster/replicas/region-holder.ts";
+import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-standing.ts";
+import type { PeerSide } from "../../../../src/cluster/replicas/replicas.ts";
+import { StreamSides } from "../../../../src/cluster/replicas/stream-sides.ts";
+import type { SealedReplica } from "../../../../src/machine/evacuation-order.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import type { RemoteWal } from "../../../../src/metadata/takeovers/takeover-state.ts";
-import { reachCopy } from "../../../../src/recovery/wal-sources.ts";
+import { reachReplica } from "../../../../src/recovery/wal-sources.ts";
 import type { WalPosition } from "../../../../src/storage/types.ts";
 import { listRegions } from "../../../../src/storage/wal/regions/regions.ts";
 import { type ScanResult, WalScanner } from "../../../../src/storage/wal/scan.ts";
@@ -52,7 +52,7 @@ export class CopyWorld {
   readonly #remoteWals = new Map<string, RemoteWal>();
   readonly #brokers = new Map<number, BrokerState>();
   #listeners: (() => void)[] = [];
-  readonly #image: CopyImage = {
+  readonly #image: ReplicaImage = {
     clusterId: CLUSTER_ID,
     getRemoteWal: (walId) => this.#remoteWals.get(walId),
     getBroker: (nodeId) => this.#brokers.get(nodeId),
@@ -74,7 +74,7 @@ export class CopyWorld {
       metadata: { image: this.#image, onChange: (listener) => this.#listeners.push(listener) },
       regions: listRegions(this.device, REGION_BLOCKS),
       devicePlace: "file:/wal",
-      takesCopies: true,
+      takesReplicas: true,
       prewrites: false,
       rescue: async () => true,
       onClosed: () => {},
@@ -174,16 +174,16 @@ export class CopyWorld {
     this.sim.scheduler.post(undefined, 0, "test.step", () => {});
   }
 
-  seal({ chain }: Owner): SealedCopy | undefined {
-    return this.settle(this.holder.sealCopy(chain.walId)) as SealedCopy | undefined;
+  seal({ chain }: Owner): SealedReplica | undefined {
+    return this.settle(this.holder.sealReplica(chain.walId)) as SealedReplica | undefined;
   }
 
   /** What an evacuator reads, or the code of its Trouble. */
-  scan({ chain }: Owner, copy: SealedCopy | undefined, from: WalPosition, device: WalDevice = this.device): ScanResult {
+  scan({ chain }: Owner, copy: SealedReplica | undefined, from: WalPosition, device: WalDevice = this.device): ScanResult {
     const world = { crc32c, openWalDevice: async () => device } as unknown as World;
     const step = { world, image: this.#image as ClusterImage, broker: this.#brokers.get(chain.nodeId)!, undo: new Undo() };
     const { process, logger } = this.broker;
-    const scanned = reachCopy(step, copy!).then(async ({ header, seal }) =>
+    const scanned = reachReplica(step, copy!).then(async ({ header, seal }) =>
       new WalScanner({ device: await seal(from), header, crc32c, clock: process.clock, logger }).scan(from),
     );
     return this.settle(scanned) as ScanResult;

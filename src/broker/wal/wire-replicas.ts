@@ -1,11 +1,11 @@
-/** Constructs the holder of other brokers' copies and the maker of this broker's peer sides, right after the registration. */
+/** Constructs the holder of other brokers' replicas and the maker of this broker's peer sides, right after the registration. */
 
-import type { CopyHolder, PeerSides } from "../../cluster/copies/copies.ts";
-import { CopyMetrics } from "../../cluster/copies/copy-metrics.ts";
-import { CopyUploads } from "../../cluster/copies/copy-uploads.ts";
-import { rescueUntilDone } from "../../cluster/copies/found-copies.ts";
-import { RegionHolder } from "../../cluster/copies/region-holder.ts";
-import { StreamSides } from "../../cluster/copies/stream-sides.ts";
+import { rescueUntilDone } from "../../cluster/replicas/found-replicas.ts";
+import { RegionHolder } from "../../cluster/replicas/region-holder.ts";
+import { ReplicaMetrics } from "../../cluster/replicas/replica-metrics.ts";
+import { ReplicaUploads } from "../../cluster/replicas/replica-uploads.ts";
+import type { PeerSides, ReplicaHolder } from "../../cluster/replicas/replicas.ts";
+import { StreamSides } from "../../cluster/replicas/stream-sides.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";
 import { listRegions } from "../../storage/wal/regions/regions.ts";
@@ -14,15 +14,15 @@ import type { WalDevice } from "../../storage/wal/wal-device.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { RegisteredParts } from "../parts.ts";
 
-export interface Copies {
-  /** It refuses every copy if the device has no regions. */
-  readonly holder: CopyHolder;
+export interface Replicas {
+  /** It refuses every replica if the device has no regions. */
+  readonly holder: ReplicaHolder;
   readonly peerSides: PeerSides;
-  /** For the own WAL, which closes it. The writes of copies end first. */
+  /** For the own WAL, which closes it. The writes of replicas end first. */
   readonly device: WalDevice;
-  /** From now on the writes of copies count against the budget of that WAL's volume. */
-  shareVolumeWith(wal: Pick<Wal, "countCopyWrite">): void;
-  /** For a broker that stops. It resolves when the bucket has the copies that the metadata log still lists. */
+  /** From now on the writes of replicas count against the budget of that WAL's volume. */
+  shareVolumeWith(wal: Pick<Wal, "countReplicaWrite">): void;
+  /** For a broker that stops. It resolves when the bucket has the replicas that the metadata log still lists. */
   uploadAll(): Promise<void>;
   /** The WALs that may have records on this device alone. */
   listDependentWals(): readonly string[];
@@ -30,21 +30,21 @@ export interface Copies {
 }
 
 /** `header` is that of the device's own WAL. Rejects with a Trouble of the device. */
-export async function wireCopies(parts: RegisteredParts, device: WalDevice, header: WalHeader): Promise<Copies> {
+export async function wireReplicas(parts: RegisteredParts, device: WalDevice, header: WalHeader): Promise<Replicas> {
   const { config, world, metadata, peers, clusterStore } = parts;
   const { clock, random, crc32c, logger, metrics, onBug } = world;
   const tools = { clock, random, crc32c, logger, metrics, onBug, store: clusterStore };
   const rescue = new Rescue(tools);
   const closing = new AbortController();
   const regions = listRegions(device, header.regionBlocks);
-  let volume: Pick<Wal, "countCopyWrite"> | undefined;
-  const meters = regions.length === 0 ? undefined : new CopyMetrics(metrics, clock, () => holder.copies);
+  let volume: Pick<Wal, "countReplicaWrite"> | undefined;
+  const meters = regions.length === 0 ? undefined : new ReplicaMetrics(metrics, clock, () => holder.copies);
   const holder: RegionHolder = new RegionHolder({
     nodeId: config.nodeId,
     metadata,
-    regions: regions.map((region) => meters?.watch(region, (bytes) => volume?.countCopyWrite(bytes)) ?? region),
+    regions: regions.map((region) => meters?.watch(region, (bytes) => volume?.countReplicaWrite(bytes)) ?? region),
     devicePlace: world.describeProcess(config).walPlace,
-    takesCopies: config.walRemote?.kind === "peer",
+    takesReplicas: config.walRemote?.kind === "peer",
     prewrites: getWalKind(config.wal).filePath !== undefined,
     rescue: (copy) => rescueUntilDone(copy, { ...tools, rescue, metadata, signal: closing.signal }),
     onClosed: () => uploads.wake(),
@@ -54,7 +54,7 @@ export async function wireCopies(parts: RegisteredParts, device: WalDevice, head
     crc32c,
     logger,
   });
-  const uploads = new CopyUploads({ ...tools, nodeId: config.nodeId, metadata, listCopies: () => holder.copies });
+  const uploads = new ReplicaUploads({ ...tools, nodeId: config.nodeId, metadata, listReplicas: () => holder.copies });
   const close = (): Promise<void> => {
     closing.abort();
     uploads.close();
@@ -72,12 +72,12 @@ export async function wireCopies(parts: RegisteredParts, device: WalDevice, head
       volume = wal;
     },
     uploadAll: () => uploads.uploadAll(),
-    listDependentWals: () => [...uploads.listNeeded(), ...holder.copiesInRescue].map(({ header }) => header.walId),
+    listDependentWals: () => [...uploads.listNeeded(), ...holder.replicasInRescue].map(({ header }) => header.walId),
     close,
   };
 }
 
-function closeAfter(closeCopies: () => Promise<void>, device: WalDevice): WalDevice {
+function closeAfter(closeReplicas: () => Promise<void>, device: WalDevice): WalDevice {
   return {
     get description() {
       return device.description;
@@ -86,6 +86,6 @@ function closeAfter(closeCopies: () => Promise<void>, device: WalDevice): WalDev
     write: (bytes, offset) => device.write(bytes, offset),
     read: (offset, length) => device.read(offset, length),
     flush: () => device.flush(),
-    close: () => closeCopies().then(() => device.close()),
+    close: () => closeReplicas().then(() => device.close()),
   };
 }

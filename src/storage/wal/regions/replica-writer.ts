@@ -14,18 +14,18 @@ import type { Lsn } from "../../types.ts";
 import { Prewriter } from "../prewriter.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
 import { blocksFor, type CommitHeader, checksumOfCommitHeader, deviceOffsetOf, fitsAt, writtenBytesOf } from "../wal-format.ts";
-import type { CopyHeader } from "./regions.ts";
+import type { ReplicaHeader } from "./regions.ts";
 
-/** Device writes of one copy in flight. Commits that find both busy gather, which saves the volume's operations. */
-export const COPY_WRITE_DEPTH = 2;
-export const COPY_MEMORY_BYTES = 8 * 1024 * 1024;
+/** Device writes of one replica in flight. Commits that find both busy gather, which saves the volume's operations. */
+export const REPLICA_WRITE_DEPTH = 2;
+export const REPLICA_MEMORY_BYTES = 8 * 1024 * 1024;
 /** Two pieces are being written while two more arrive. */
 const PIECES_IN_MEMORY = 4;
 
-export interface CopyWriterOptions {
+export interface ReplicaWriterOptions {
   readonly device: Pick<WalDevice, "write">;
   /** It is durable in the region. */
-  readonly header: CopyHeader;
+  readonly header: ReplicaHeader;
   /** Page-aligned. Nobody else uses it until `stop` has resolved. */
   readonly memory: Uint8Array;
   readonly crc32c: Crc32c;
@@ -56,8 +56,8 @@ interface Arriving {
   lsn: number;
 }
 
-export class CopyWriter {
-  readonly #options: CopyWriterOptions;
+export class ReplicaWriter {
+  readonly #options: ReplicaWriterOptions;
   readonly #pieceBytes: number;
   readonly #prewriter: Prewriter | undefined;
   /** In LSN order. */
@@ -74,12 +74,12 @@ export class CopyWriter {
   #durableLsn: Lsn;
   #isStopped = false;
 
-  constructor(options: CopyWriterOptions) {
+  constructor(options: ReplicaWriterOptions) {
     const { device, header, memory, prewrites } = options;
     const { first } = header.side;
     this.#options = options;
     this.#pieceBytes = Math.floor(memory.length / PIECES_IN_MEMORY / WAL_BLOCK_BYTES) * WAL_BLOCK_BYTES;
-    assert(this.#pieceBytes > 0 && memory.length % WAL_BLOCK_BYTES === 0, `${memory.length} bytes are no memory for a copy`);
+    assert(this.#pieceBytes > 0 && memory.length % WAL_BLOCK_BYTES === 0, `${memory.length} bytes are no memory for a replica`);
     this.#completeLsn = first.lsn;
     this.#durableLsn = first.lsn;
     this.#chainChecksum = first.predecessorChecksum;
@@ -195,7 +195,7 @@ export class CopyWriter {
 
   #pump(): void {
     for (const piece of this.#pieces) {
-      if (this.#isStopped || this.#writes.size >= COPY_WRITE_DEPTH) return;
+      if (this.#isStopped || this.#writes.size >= REPLICA_WRITE_DEPTH) return;
       if (piece.state !== "waiting") continue;
       if (this.#prewriter?.isInTheWay((piece.lsn + piece.blocks) as Lsn)) return;
       this.#write(piece);

@@ -1,16 +1,16 @@
 /** Planted bugs of holders and peer sides that unit tests and scripted hosts must notice. */
 import type { Mutant } from "../mutant.ts";
 
-const HOLDER = "src/cluster/copies/region-holder.ts";
-const WRITER = "src/storage/wal/regions/copy-writer.ts";
-const HOLDER_TESTS = ["test/unit/cluster/copies/region-holder.test.ts"];
+const HOLDER = "src/cluster/replicas/region-holder.ts";
+const WRITER = "src/storage/wal/regions/replica-writer.ts";
+const HOLDER_TESTS = ["test/unit/cluster/replicas/region-holder.test.ts"];
 const START_TESTS = ["test/sim/machines/holder.test.ts"];
 
 export const COPY_RULES: readonly Mutant[] = [
   {
     name: "copy-seal-does-not-wait",
     harm: "a write of the owner lands in the copy during its scan",
-    file: "src/cluster/copies/held-copy.ts",
+    file: "src/cluster/replicas/held-replica.ts",
     find: "        await stopped;\n",
     replace: "",
     tests: HOLDER_TESTS,
@@ -19,7 +19,7 @@ export const COPY_RULES: readonly Mutant[] = [
     name: "copy-offered-while-open",
     harm: "the owner acknowledges records that the takeover has not read",
     file: HOLDER,
-    find: '    await copy?.close(COPY_FAILURES.closed, "the holder has sealed it for a takeover");\n',
+    find: '    await copy?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");\n',
     replace: "",
     tests: HOLDER_TESTS,
   },
@@ -27,8 +27,8 @@ export const COPY_RULES: readonly Mutant[] = [
     name: "copy-listed-side-begins-again",
     harm: "an empty copy takes the place of the listed one after a restart",
     file: HOLDER,
-    find: 'judgeCopy(metadata.image, header).kind !== "unlisted" || this.#findPlace(walId, side.number) !== undefined',
-    replace: 'judgeCopy(metadata.image, header).kind === "obsolete"',
+    find: 'judgeReplica(metadata.image, header).kind !== "unlisted" || this.#findPlace(walId, side.number) !== undefined',
+    replace: 'judgeReplica(metadata.image, header).kind === "obsolete"',
     tests: HOLDER_TESTS,
   },
   {
@@ -50,7 +50,7 @@ export const COPY_RULES: readonly Mutant[] = [
   {
     name: "copy-unlisted-is-freed",
     harm: "the log lists a copy that its holder has erased",
-    file: "src/cluster/copies/copy-standing.ts",
+    file: "src/cluster/replicas/replica-standing.ts",
     find: "remoteWal.side.number > side.number",
     replace: "remoteWal.side.number !== side.number",
     tests: HOLDER_TESTS,
@@ -75,8 +75,8 @@ export const COPY_RULES: readonly Mutant[] = [
     name: "copy-erased-at-start",
     harm: "a holder's restart destroys the only records of a lost broker",
     file: "src/broker/start/wal-renewal.ts",
-    find: "if (regionBlocks !== header.regionBlocks) await eraseCopies",
-    replace: "await eraseCopies",
+    find: "if (regionBlocks !== header.regionBlocks) await eraseReplicas",
+    replace: "await eraseReplicas",
     tests: START_TESTS,
   },
   {
@@ -91,7 +91,7 @@ export const COPY_RULES: readonly Mutant[] = [
     name: "copy-header-outlives-format",
     harm: "a takeover finds no commit on a formatted volume, and reports an empty tail",
     file: "src/broker/start/wal-renewal.ts",
-    find: "if (regionBlocks !== header.regionBlocks) await eraseCopies(device, regionBlocks);",
+    find: "if (regionBlocks !== header.regionBlocks) await eraseReplicas(device, regionBlocks);",
     replace: "",
     tests: START_TESTS,
   },

@@ -1,7 +1,7 @@
 /**
- * Implements `PeerSide`: the owner's end of the stream to a holder. The stream is never opened again, so the holder's copy has no hole.
+ * Implements `PeerSide`: the owner's end of the stream to a holder. The stream is never opened again, so the holder's replica has no hole.
  *
- * The holder answers nothing after it has sealed the copy. So every answer proves that the copy was open when its request was sent.
+ * The holder answers nothing after it has sealed the replica. So every answer proves that the replica was open when its request was sent.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -16,8 +16,8 @@ import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { describeSide, SIDE_SEALED, type SideCommit, type SideListing } from "../../storage/wal/sides/wal-side.ts";
 import { encodeHeader, usedBytesOf, type WalHeader } from "../../storage/wal/wal-format.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import { COPY_FAILURES, type PeerSide } from "./copies.ts";
-import { type CopyFrame, CopyFrameReader, type CopyMessage, encodeCopyMessage } from "./copy-frames.ts";
+import { encodeReplicaMessage, type ReplicaFrame, ReplicaFrameReader, type ReplicaMessage } from "./replica-frames.ts";
+import { type PeerSide, REPLICA_FAILURES } from "./replicas.ts";
 
 export interface StreamSideOptions {
   readonly listing: SideListing;
@@ -27,7 +27,7 @@ export interface StreamSideOptions {
   readonly crc32c: Crc32c;
   readonly logger: Logger;
   /** Sent before `begin`, so that the holder does not refuse for lack of a region that it could free. */
-  readonly discarded: CopyMessage | undefined;
+  readonly discarded: ReplicaMessage | undefined;
   readonly onDiscarded: () => void;
 }
 
@@ -43,7 +43,7 @@ interface Request extends PromiseWithResolvers<void> {
 const TICK_MS = 1_000;
 /** Ticks are counted instead of time, so a pause of this process is not taken for the holder's silence. */
 const SILENT_TICKS_MAX = 10;
-const KNOWN_CODES: ReadonlySet<string> = new Set([...Object.values(COPY_FAILURES), SIDE_SEALED]);
+const KNOWN_CODES: ReadonlySet<string> = new Set([...Object.values(REPLICA_FAILURES), SIDE_SEALED]);
 
 export class StreamSide implements PeerSide {
   readonly listing: SideListing;
@@ -51,7 +51,7 @@ export class StreamSide implements PeerSide {
   readonly #options: StreamSideOptions;
   readonly #holderId: number;
   readonly #sender = new FrameSender();
-  readonly #reader = new CopyFrameReader();
+  readonly #reader = new ReplicaFrameReader();
   /** Oldest first. */
   readonly #writes: Request[] = [];
   #beginning: Request | undefined;
@@ -102,19 +102,19 @@ export class StreamSide implements PeerSide {
     const beginning = this.#makeRequest(0);
     this.#beginning = beginning;
     this.#scheduleTick();
-    if (discarded !== undefined) this.#sender.send(encodeCopyMessage(discarded));
-    this.#sender.send(encodeCopyMessage({ type: "begin", header: encodeHeader(header, crc32c) }));
+    if (discarded !== undefined) this.#sender.send(encodeReplicaMessage(discarded));
+    this.#sender.send(encodeReplicaMessage({ type: "begin", header: encodeHeader(header, crc32c) }));
     const events = {
       data: (chunk: Uint8Array) => this.#read(chunk),
       drained: () => this.#sender.flush(),
-      ended: () => this.#fail(COPY_FAILURES.unreachable, "the connection was closed"),
+      ended: () => this.#fail(REPLICA_FAILURES.unreachable, "the connection was closed"),
     };
     peers.openStream(this.#holderId, events).then(
       (connection) => {
         this.#connection = connection;
         this.#sender.attach(connection);
       },
-      (error: unknown) => this.#fail(COPY_FAILURES.unreachable, messageOf(error)),
+      (error: unknown) => this.#fail(REPLICA_FAILURES.unreachable, messageOf(error)),
     );
     return beginning.promise;
   }
@@ -134,7 +134,7 @@ export class StreamSide implements PeerSide {
     return request.promise;
   }
 
-  /** A copy is a ring like the owner's device, and is overwritten in the same places. */
+  /** A replica is a ring like the owner's device, and is overwritten in the same places. */
   noteCut(): void {}
 
   trim(): void {}
@@ -160,7 +160,7 @@ export class StreamSide implements PeerSide {
     this.#failureListeners.length = 0;
     // Their callers have given up on them, and might take a rejection for a failure of the WAL.
     this.#writes.length = 0;
-    this.#fail(COPY_FAILURES.closed, "its owner has closed it");
+    this.#fail(REPLICA_FAILURES.closed, "its owner has closed it");
   }
 
   discard(): void {
@@ -189,14 +189,14 @@ export class StreamSide implements PeerSide {
     if (this.#nextConfirm === undefined || this.#confirming !== undefined || this.#headLsn === undefined) return;
     this.#confirming = { ...this.#nextConfirm, sentMs: this.#options.clock.monotonicMs(), endLsn: 0, bytes: 0 };
     this.#nextConfirm = undefined;
-    this.#sender.send(encodeCopyMessage({ type: "confirm" }));
+    this.#sender.send(encodeReplicaMessage({ type: "confirm" }));
   }
 
   #scheduleTick(): void {
     this.#timer = this.#options.clock.schedule(TICK_MS, () => {
       const isWaiting = this.#beginning !== undefined || this.#confirming !== undefined || this.#writes.length > 0;
       if (isWaiting && this.silentMs >= TICK_MS / 2 && ++this.#silentTicks >= SILENT_TICKS_MAX) {
-        return this.#fail(COPY_FAILURES.unreachable, `the holder has not answered for ${SILENT_TICKS_MAX * TICK_MS} ms`);
+        return this.#fail(REPLICA_FAILURES.unreachable, `the holder has not answered for ${SILENT_TICKS_MAX * TICK_MS} ms`);
       }
       this.#scheduleTick();
       // The failure is reported to the listeners.
@@ -214,11 +214,11 @@ export class StreamSide implements PeerSide {
       }
     } catch (error) {
       if (!(error instanceof DamagedBytes)) throw error;
-      this.#fail(COPY_FAILURES.unreachable, `the holder has sent ${error.message}`);
+      this.#fail(REPLICA_FAILURES.unreachable, `the holder has sent ${error.message}`);
     }
   }
 
-  #take(frame: CopyFrame): void {
+  #take(frame: ReplicaFrame): void {
     if (frame.type === "durable" && frame.lsn <= (this.#headLsn ?? -1)) {
       const count = this.#writes.findIndex(({ endLsn }) => endLsn > frame.lsn);
       for (const write of this.#writes.splice(0, count < 0 ? this.#writes.length : count)) this.#answer(write);
@@ -246,11 +246,11 @@ export class StreamSide implements PeerSide {
 
   #takeRefusal(code: string, reason: string): void {
     if (this.#beginning !== undefined) {
-      const level = code === COPY_FAILURES.draining ? "info" : "warn";
+      const level = code === REPLICA_FAILURES.draining ? "info" : "warn";
       const fields = { peer: this.#holderId, side: this.listing.number, code };
-      this.#options.logger[level]("wal.copy-refused", `broker ${this.#holderId} does not take a copy of this WAL: ${reason}`, fields);
+      this.#options.logger[level]("wal.copy-refused", `broker ${this.#holderId} does not take a replica of this WAL: ${reason}`, fields);
     }
-    this.#fail(KNOWN_CODES.has(code) ? code : COPY_FAILURES.closed, reason);
+    this.#fail(KNOWN_CODES.has(code) ? code : REPLICA_FAILURES.closed, reason);
   }
 
   #fail(code: string, reason: string): void {

@@ -1,8 +1,8 @@
 /**
- * A closed copy that its holder has uploaded to the cluster's bucket, so that any evacuation can read it without the holder.
+ * A closed replica that its holder has uploaded to the cluster's bucket, so that any evacuation can read it without the holder.
  *
  *   wal/<WAL id>/<side number>/copy.<id>.<LSN>       the blocks of the region from that LSN on, as they are, also if they are damaged
- *   wal/<WAL id>/<side number>/copy.<id>.end.<LSN>   the copy's header block, whose `side.first` is where the upload begins
+ *   wal/<WAL id>/<side number>/copy.<id>.end.<LSN>   the replica's header block, whose `side.first` is where the upload begins
  *
  * A part ends after 2,048 blocks, at the end of the data area, or at the LSN in the header's key. The header is written last. The id is
  * random, because a holder may upload a snapshot of its volume first and the real volume later. The sweep of `wal/` deletes all of it.
@@ -14,7 +14,7 @@ import { Trouble } from "../../../base/trouble.ts";
 import { listWholeFolder, type ObjectStore } from "../../../objectstore/object-store.ts";
 import type { WalPosition } from "../../types.ts";
 import { walBehind } from "../open-wal.ts";
-import type { CopyHeader } from "../regions/regions.ts";
+import type { ReplicaHeader } from "../regions/regions.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
 import { decodeHeader, deviceOffsetOf, encodeHeader } from "../wal-format.ts";
 import { sidePrefix } from "./bucket-keys.ts";
@@ -22,7 +22,7 @@ import { SealedSide } from "./sealed-side.ts";
 import { cutStretch, joinPieces, type Stretch } from "./side-pieces.ts";
 import { getToldEndLsn, type SurveyTools, surveySide } from "./side-survey.ts";
 
-export interface UploadedCopy {
+export interface UploadedReplica {
   /** What its keys begin with. */
   readonly name: string;
   readonly endLsn: number;
@@ -38,8 +38,8 @@ const PART_BLOCKS = 2_048;
 const PARALLEL_PARTS = 4;
 
 /** Rejects with a Trouble of the store. */
-export async function listUploadedCopies(store: ObjectStore, walId: string, sideNumber: number): Promise<readonly UploadedCopy[]> {
-  const copies: UploadedCopy[] = [];
+export async function listUploadedReplicas(store: ObjectStore, walId: string, sideNumber: number): Promise<readonly UploadedReplica[]> {
+  const copies: UploadedReplica[] = [];
   for await (const objects of listWholeFolder(store, sidePrefix(walId, sideNumber))) {
     for (const { key } of objects) {
       const [, name, endLsn] = /^(.*\/copy\.[\w-]+)\.end\.(\d+)$/.exec(key) ?? [];
@@ -50,12 +50,12 @@ export async function listUploadedCopies(store: ObjectStore, walId: string, side
 }
 
 /**
- * Uploads the copy from the committed position on, and answers the bytes. Undefined: the bucket has as much of it already. Rejects
- * with a Trouble of the device or the store, and with "wal-behind" if the copy has nothing to tell.
+ * Uploads the replica from the committed position on, and answers the bytes. Undefined: the bucket has as much of it already. Rejects
+ * with a Trouble of the device or the store, and with "wal-behind" if the replica has nothing to tell.
  */
-export async function uploadCopy(
+export async function uploadReplica(
   region: WalDevice,
-  header: CopyHeader,
+  header: ReplicaHeader,
   committed: WalPosition,
   tools: UploadTools,
 ): Promise<number | undefined> {
@@ -64,7 +64,7 @@ export async function uploadCopy(
   const survey = await surveySide({ device: region, header }, committed, tools);
   if (survey.isBehind && side.endLsn === undefined) throw walBehind(region, header, committed);
   const endLsn = Math.max(getToldEndLsn(survey), survey.scan.remainsEndLsn);
-  if ((await listUploadedCopies(store, walId, side.number)).some((copy) => copy.endLsn >= endLsn)) return undefined;
+  if ((await listUploadedReplicas(store, walId, side.number)).some((copy) => copy.endLsn >= endLsn)) return undefined;
   const copy = { name: `${sidePrefix(walId, side.number)}copy.${randomUuid(random)}`, endLsn };
   const shown = { ...header, side: { ...side, first: committed } };
   await forEachAtOnce(listParts(copy, shown), PARALLEL_PARTS, async ({ fromLsn, toLsn }) => {
@@ -72,7 +72,7 @@ export async function uploadCopy(
     await store.put(partKey(copy, fromLsn), bytes);
   });
   // The holder's volume may be given up next.
-  const uploaded = await surveySide({ device: showCopy(copy, shown, tools), header: shown }, committed, tools);
+  const uploaded = await surveySide({ device: showReplica(copy, shown, tools), header: shown }, committed, tools);
   if (JSON.stringify(uploaded.whole) !== JSON.stringify(survey.whole))
     throw new Trouble({ code: "wal-damaged", message: `${copy.name} differs from ${region.description}`, retryable: true });
   await store.put(headerKey(copy), encodeHeader(shown, crc32c));
@@ -80,14 +80,14 @@ export async function uploadCopy(
 }
 
 /** Rejects with a Trouble of the store, and with "wal-not-reachable". */
-export async function openUploadedCopy(copy: UploadedCopy, tools: Pick<UploadTools, "store" | "crc32c">): Promise<SealedSide> {
+export async function openUploadedReplica(copy: UploadedReplica, tools: Pick<UploadTools, "store" | "crc32c">): Promise<SealedSide> {
   const bytes = await tools.store.get(headerKey(copy));
   const read = bytes?.length === WAL_BLOCK_BYTES ? decodeHeader(bytes, tools.crc32c) : undefined;
   if (read?.kind !== "valid" || read.header.side === undefined) throw unreachable(headerKey(copy), tools.store);
-  return showCopy(copy, { ...read.header, side: read.header.side }, tools);
+  return showReplica(copy, { ...read.header, side: read.header.side }, tools);
 }
 
-function showCopy(copy: UploadedCopy, header: CopyHeader, { store, crc32c }: Pick<UploadTools, "store" | "crc32c">): SealedSide {
+function showReplica(copy: UploadedReplica, header: ReplicaHeader, { store, crc32c }: Pick<UploadTools, "store" | "crc32c">): SealedSide {
   const pieces = listParts(copy, header).map((part) => ({
     ...part,
     async read(start: number, lengthBytes: number): Promise<Uint8Array> {
@@ -99,15 +99,15 @@ function showCopy(copy: UploadedCopy, header: CopyHeader, { store, crc32c }: Pic
   return new SealedSide(joinPieces(`${copy.name} in ${store.description}`, header, pieces), header, crc32c);
 }
 
-function listParts({ endLsn }: UploadedCopy, header: CopyHeader): readonly Stretch[] {
+function listParts({ endLsn }: UploadedReplica, header: ReplicaHeader): readonly Stretch[] {
   return cutStretch({ fromLsn: header.side.first.lsn, toLsn: endLsn }, header, PART_BLOCKS);
 }
 
-function partKey({ name }: UploadedCopy, lsn: number): string {
+function partKey({ name }: UploadedReplica, lsn: number): string {
   return `${name}.${lsn}`;
 }
 
-function headerKey({ name, endLsn }: UploadedCopy): string {
+function headerKey({ name, endLsn }: UploadedReplica): string {
   return `${name}.end.${endLsn}`;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The holder's end of a stream from an owner. It passes commits to the copy's writer and answers for them. While the writer has no room,
+ * The holder's end of a stream from an owner. It passes commits to the replica's writer and answers for them. While the writer has no room,
  * the connection is not read, so the owner's commits wait in the owner's ring.
  *
  * Invariant: nothing is written, answered as durable or confirmed after `refuse`.
@@ -8,16 +8,16 @@ import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { FrameSender } from "../../peer/frame-sender.ts";
-import type { CopyWriter } from "../../storage/wal/regions/copy-writer.ts";
-import { COPY_FAILURES } from "./copies.ts";
-import { type CopyFrame, CopyFrameReader, type CopyMessage, encodeCopyMessage } from "./copy-frames.ts";
-import type { CopyOwner, HeldCopy } from "./held-copy.ts";
+import type { ReplicaWriter } from "../../storage/wal/regions/replica-writer.ts";
+import type { HeldReplica, ReplicaOwner } from "./held-replica.ts";
+import { encodeReplicaMessage, type ReplicaFrame, ReplicaFrameReader, type ReplicaMessage } from "./replica-frames.ts";
+import { REPLICA_FAILURES } from "./replicas.ts";
 
 export interface OwnerStreamOptions {
   readonly connection: TransportConnection;
   readonly clock: Clock;
   /** Undefined: the owner was refused. */
-  readonly begin: (headerBlock: Uint8Array, owner: CopyOwner) => HeldCopy | undefined;
+  readonly begin: (headerBlock: Uint8Array, owner: ReplicaOwner) => HeldReplica | undefined;
   readonly discard: (walId: string, numbers: readonly number[]) => void;
 }
 
@@ -26,12 +26,12 @@ const SILENCE_MS = 30_000;
 /** An owner that leaves so many answers unread loses its connection. */
 const WAITING_ANSWERS_MAX = 4096;
 
-export class OwnerStream implements ConnectionEvents, CopyOwner {
+export class OwnerStream implements ConnectionEvents, ReplicaOwner {
   readonly #options: OwnerStreamOptions;
   readonly #sender = new FrameSender();
-  readonly #reader: CopyFrameReader;
-  #copy: HeldCopy | undefined;
-  #writer: CopyWriter | undefined;
+  readonly #reader: ReplicaFrameReader;
+  #copy: HeldReplica | undefined;
+  #writer: ReplicaWriter | undefined;
   #answeredLsn = 0;
   #isPaused = false;
   #isRefused = false;
@@ -41,7 +41,7 @@ export class OwnerStream implements ConnectionEvents, CopyOwner {
   constructor(options: OwnerStreamOptions) {
     const { connection } = options;
     this.#options = options;
-    this.#reader = new CopyFrameReader((chunk) => connection.recycle?.(chunk));
+    this.#reader = new ReplicaFrameReader((chunk) => connection.recycle?.(chunk));
     this.#sender.attach(connection);
     this.#timer = this.#watchSilence();
   }
@@ -61,7 +61,7 @@ export class OwnerStream implements ConnectionEvents, CopyOwner {
     this.#hangUp("the owner's connection was closed");
   }
 
-  begun(writer: CopyWriter): void {
+  begun(writer: ReplicaWriter): void {
     this.#writer = writer;
     this.#answeredLsn = writer.durableLsn;
     this.#send({ type: "begun" });
@@ -100,7 +100,7 @@ export class OwnerStream implements ConnectionEvents, CopyOwner {
     this.#setPaused(!this.#isRefused && this.#writer?.roomBytes === 0);
   }
 
-  #take(frame: CopyFrame): void {
+  #take(frame: ReplicaFrame): void {
     const writer = this.#writer;
     let fault: string | undefined;
     if (frame.type === "entries" && writer !== undefined) fault = writer.add(frame.bytes);
@@ -112,9 +112,9 @@ export class OwnerStream implements ConnectionEvents, CopyOwner {
     if (fault !== undefined) this.#close(fault);
   }
 
-  #send(message: CopyMessage): void {
+  #send(message: ReplicaMessage): void {
     if (this.#isRefused) return;
-    this.#sender.send(encodeCopyMessage(message));
+    this.#sender.send(encodeReplicaMessage(message));
     if (this.#sender.waitingFrames > WAITING_ANSWERS_MAX) this.#hangUp("the owner does not read its answers");
   }
 
@@ -134,8 +134,8 @@ export class OwnerStream implements ConnectionEvents, CopyOwner {
   }
 
   #close(reason: string): void {
-    if (this.#copy === undefined) this.refuse(COPY_FAILURES.closed, reason);
-    else void this.#copy.close(COPY_FAILURES.closed, reason);
+    if (this.#copy === undefined) this.refuse(REPLICA_FAILURES.closed, reason);
+    else void this.#copy.close(REPLICA_FAILURES.closed, reason);
   }
 
   #hangUp(reason: string): void {

@@ -1,42 +1,43 @@
 /**
- * Implements `CopyHolder`: gives the regions of this broker's device to the copies of other brokers' WALs, and takes them back.
+ * Implements `ReplicaHolder`: gives the regions of this broker's device to the replicas of other brokers' WALs, and takes them back.
  *
  * Invariants:
- * - A region is freed only if no image can ever list its copy (`copy-standing.ts`), or if the owner says that none will.
- * - The copy of a WAL that has ended is freed only after its rescue.
- * - A copy begins with a side number that the log has not reached, and is never begun twice. So nobody can write to a listed copy except
+ * - A region is freed only if no image can ever list its replica (`replica-standing.ts`), or if the owner says that none will.
+ * - The replica of a WAL that has ended is freed only after its rescue.
+ * - A replica begins with a side number that the log has not reached, and is never begun twice. So nobody can write to a listed replica
+ * except
  *   through the stream that began it.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
-import type { SealedCopy } from "../../machine/evacuation-order.ts";
+import type { SealedReplica } from "../../machine/evacuation-order.ts";
 import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
-import { COPY_MEMORY_BYTES } from "../../storage/wal/regions/copy-writer.ts";
-import { type CopyHeader, getCopyBytes, isCopyHeader, type Region, readCopyHeader } from "../../storage/wal/regions/regions.ts";
+import { getReplicaBytes, isReplicaHeader, type Region, type ReplicaHeader, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
+import { REPLICA_MEMORY_BYTES } from "../../storage/wal/regions/replica-writer.ts";
 import { SIDE_SEALED } from "../../storage/wal/sides/wal-side.ts";
 import { decodeHeader } from "../../storage/wal/wal-format.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import { COPY_FAILURES, type CopyHolder } from "./copies.ts";
-import { type CopyImage, judgeCopy } from "./copy-standing.ts";
-import { type CopyOwner, HeldCopy } from "./held-copy.ts";
+import { HeldReplica, type ReplicaOwner } from "./held-replica.ts";
 import { OwnerStream } from "./owner-stream.ts";
+import { judgeReplica, type ReplicaImage } from "./replica-standing.ts";
+import { REPLICA_FAILURES, type ReplicaHolder } from "./replicas.ts";
 
 export interface RegionHolderOptions {
   readonly nodeId: number;
-  readonly metadata: { readonly image: CopyImage; onChange(listener: () => void): void };
+  readonly metadata: { readonly image: ReplicaImage; onChange(listener: () => void): void };
   /** Empty: the device has none. */
   readonly regions: readonly Region[];
-  /** As in `SealedCopy`. */
+  /** As in `SealedReplica`. */
   readonly devicePlace: string;
-  /** False: the regions are kept only for the copies that they still have. */
-  readonly takesCopies: boolean;
+  /** False: the regions are kept only for the replicas that they still have. */
+  readonly takesReplicas: boolean;
   /** As in `OpenWalOptions`. */
   readonly prewrites: boolean;
-  /** As `Rescue.run`, repeated until it has succeeded. False: this broker stops, and the copy must stay. */
-  readonly rescue: (copy: HeldCopy) => Promise<boolean>;
-  /** A copy has been closed. */
+  /** As `Rescue.run`, repeated until it has succeeded. False: this broker stops, and the replica must stay. */
+  readonly rescue: (copy: HeldReplica) => Promise<boolean>;
+  /** A replica has been closed. */
   readonly onClosed: () => void;
   readonly onBug: (error: unknown) => void;
   readonly allocateRing: (capacityBytes: number) => Uint8Array;
@@ -47,10 +48,10 @@ export interface RegionHolderOptions {
 
 interface Place {
   readonly region: Region;
-  copy: HeldCopy | undefined;
-  /** Its last copy has finished with the region and the memory. */
+  copy: HeldReplica | undefined;
+  /** Its last replica has finished with the region and the memory. */
   whenFree: Promise<void>;
-  /** Allocated for the region's first copy, and kept. */
+  /** Allocated for the region's first replica, and kept. */
   memory: Uint8Array | undefined;
 }
 
@@ -59,11 +60,11 @@ interface Refusal {
   readonly reason: string;
 }
 
-export class RegionHolder implements CopyHolder {
+export class RegionHolder implements ReplicaHolder {
   readonly #options: RegionHolderOptions;
   readonly #places: readonly Place[];
   readonly #releaseWaiters = new Set<() => void>();
-  readonly #inRescue = new Set<HeldCopy>();
+  readonly #inRescue = new Set<HeldReplica>();
   #isDraining = false;
   #isClosed = false;
 
@@ -72,28 +73,29 @@ export class RegionHolder implements CopyHolder {
     this.#places = options.regions.map((region) => ({ region, copy: undefined, whenFree: Promise.resolve(), memory: undefined }));
   }
 
-  get copies(): readonly HeldCopy[] {
+  get copies(): readonly HeldReplica[] {
     return this.#places.flatMap(({ copy }) => copy ?? []);
   }
 
   /** They are of WALs that have ended, and may have records that are nowhere else. */
-  get copiesInRescue(): readonly HeldCopy[] {
+  get replicasInRescue(): readonly HeldReplica[] {
     return [...this.#inRescue];
   }
 
-  /** Finds the copies that former processes have left. Call it once, before `accept`. Rejects with a Trouble of the device. */
+  /** Finds the replicas that former processes have left. Call it once, before `accept`. Rejects with a Trouble of the device. */
   async start(): Promise<void> {
     const { metadata, nodeId, crc32c, logger } = this.#options;
     for (const place of this.#places) {
-      const header = await readCopyHeader(place.region, crc32c);
+      const header = await readReplicaHeader(place.region, crc32c);
       if (typeof header === "string") continue;
-      place.copy = this.#makeCopy(place, header);
-      if (judgeCopy(metadata.image, header).kind === "obsolete") continue;
-      logger.info("wal.copy-found", "the device has a copy of another broker's WAL, which takes no more writes", place.copy.logFields);
+      place.copy = this.#makeReplica(place, header);
+      if (judgeReplica(metadata.image, header).kind === "obsolete") continue;
+      logger.info("wal.copy-found", "the device has a replica of another broker's WAL, which takes no more writes", place.copy.logFields);
     }
     for (const { walId, side } of listHeldBy(metadata.image.remoteWals(), nodeId)) {
       if (this.#findPlace(walId, side.number) !== undefined) continue;
-      const message = "the metadata log lists a copy on this broker, and the device does not have it; that WAL is only on its own device";
+      const message =
+        "the metadata log lists a replica on this broker, and the device does not have it; that WAL is only on its own device";
       logger.error("wal.copy-missing", message, { walId, side: side.number });
     }
     if (this.#places.length > 0) metadata.onChange(() => this.#review());
@@ -110,12 +112,12 @@ export class RegionHolder implements CopyHolder {
     });
   }
 
-  async sealCopy(walId: string): Promise<SealedCopy | undefined> {
+  async sealReplica(walId: string): Promise<SealedReplica | undefined> {
     const { metadata, devicePlace } = this.#options;
     const sideNumber = metadata.image.getRemoteWal(walId)?.side.number ?? 0;
     const place = this.#findPlace(walId, sideNumber);
     const copy = place?.copy;
-    await copy?.close(COPY_FAILURES.closed, "the holder has sealed it for a takeover");
+    await copy?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");
     return copy === undefined || place?.copy !== copy ? undefined : { devicePlace, offsetBytes: copy.region.offsetBytes, sideNumber };
   }
 
@@ -135,18 +137,18 @@ export class RegionHolder implements CopyHolder {
     });
   }
 
-  /** Resolves when nothing is being written to a region, so that the device may be closed. The copies stay on it. */
+  /** Resolves when nothing is being written to a region, so that the device may be closed. The replicas stay on it. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all(this.#places.map(({ copy, whenFree }) => copy?.close(COPY_FAILURES.closed, "the holder stops") ?? whenFree));
+    await Promise.all(this.#places.map(({ copy, whenFree }) => copy?.close(REPLICA_FAILURES.closed, "the holder stops") ?? whenFree));
   }
 
-  #begin(ownerId: number, headerBlock: Uint8Array, owner: CopyOwner): HeldCopy | undefined {
+  #begin(ownerId: number, headerBlock: Uint8Array, owner: ReplicaOwner): HeldReplica | undefined {
     const { crc32c, allocateRing, prewrites, logger } = this.#options;
     const decoded = decodeHeader(headerBlock, crc32c);
-    const header = decoded.kind === "valid" && isCopyHeader(decoded.header) ? decoded.header : undefined;
+    const header = decoded.kind === "valid" && isReplicaHeader(decoded.header) ? decoded.header : undefined;
     if (header === undefined || header.side.endLsn !== undefined) {
-      owner.refuse(COPY_FAILURES.closed, "the header of the copy is not valid");
+      owner.refuse(REPLICA_FAILURES.closed, "the header of the replica is not valid");
       return undefined;
     }
     const place = this.#findRefusal(ownerId, header) ?? this.#choosePlace(header);
@@ -154,44 +156,48 @@ export class RegionHolder implements CopyHolder {
       owner.refuse(place.code, place.reason);
       return undefined;
     }
-    place.memory ??= allocateRing(COPY_MEMORY_BYTES);
-    place.copy = this.#makeCopy(place, header);
+    place.memory ??= allocateRing(REPLICA_MEMORY_BYTES);
+    place.copy = this.#makeReplica(place, header);
     place.copy.begin(owner, place.memory, prewrites);
-    logger.info("wal.copy-begun", `this broker holds a copy of the WAL of broker ${ownerId}`, place.copy.logFields);
+    logger.info("wal.copy-begun", `this broker holds a replica of the WAL of broker ${ownerId}`, place.copy.logFields);
     return place.copy;
   }
 
-  #findRefusal(ownerId: number, header: CopyHeader): Refusal | undefined {
-    const { metadata, takesCopies } = this.#options;
+  #findRefusal(ownerId: number, header: ReplicaHeader): Refusal | undefined {
+    const { metadata, takesReplicas } = this.#options;
     const { walId, side } = header;
-    if (!takesCopies) return { code: COPY_FAILURES.noHolder, reason: "its `wal` has no `peer:`, so its device has no regions for copies" };
-    if (this.#isDraining || this.#isClosed) return { code: COPY_FAILURES.draining, reason: "it is stopping" };
+    if (!takesReplicas)
+      return { code: REPLICA_FAILURES.noHolder, reason: "its `wal` has no `peer:`, so its device has no regions for replicas" };
+    if (this.#isDraining || this.#isClosed) return { code: REPLICA_FAILURES.draining, reason: "it is stopping" };
     if (header.claimedBy?.nodeId !== ownerId || metadata.image.getBroker(ownerId)?.walId !== walId) {
-      return { code: COPY_FAILURES.closed, reason: `${walId} is not the WAL of broker ${ownerId}` };
+      return { code: REPLICA_FAILURES.closed, reason: `${walId} is not the WAL of broker ${ownerId}` };
     }
-    if (judgeCopy(metadata.image, header).kind !== "unlisted" || this.#findPlace(walId, side.number) !== undefined) {
-      return { code: COPY_FAILURES.closed, reason: `side ${side.number} cannot begin any more` };
+    if (judgeReplica(metadata.image, header).kind !== "unlisted" || this.#findPlace(walId, side.number) !== undefined) {
+      return { code: REPLICA_FAILURES.closed, reason: `side ${side.number} cannot begin any more` };
     }
     return undefined;
   }
 
-  #choosePlace(header: CopyHeader): Place | Refusal {
-    const [neededBytes, regionBytes] = [getCopyBytes(header), this.#places[0]?.region.capacityBytes ?? 0];
+  #choosePlace(header: ReplicaHeader): Place | Refusal {
+    const [neededBytes, regionBytes] = [getReplicaBytes(header), this.#places[0]?.region.capacityBytes ?? 0];
     if (neededBytes > regionBytes) {
       const remedy = `give all brokers devices of one size, or set wal.region.bytes=${regionBytes} on those with larger devices`;
-      return { code: COPY_FAILURES.tooLarge, reason: `the WAL has ${neededBytes} bytes, and its regions have ${regionBytes}; ${remedy}` };
+      return {
+        code: REPLICA_FAILURES.tooLarge,
+        reason: `the WAL has ${neededBytes} bytes, and its regions have ${regionBytes}; ${remedy}`,
+      };
     }
-    const reason = `its ${this.#places.length} regions for copies are in use; give each zone about the same number of brokers`;
-    return this.#places.find(({ copy }) => copy === undefined) ?? { code: COPY_FAILURES.noFreeRegion, reason };
+    const reason = `its ${this.#places.length} regions for replicas are in use; give each zone about the same number of brokers`;
+    return this.#places.find(({ copy }) => copy === undefined) ?? { code: REPLICA_FAILURES.noFreeRegion, reason };
   }
 
-  #makeCopy({ region, whenFree }: Place, header: CopyHeader): HeldCopy {
+  #makeReplica({ region, whenFree }: Place, header: ReplicaHeader): HeldReplica {
     const { crc32c, logger } = this.#options;
     const onClosed = (): void => {
       this.#options.onClosed();
       this.#wakeIfReleased();
     };
-    return new HeldCopy({ region, header, crc32c, logger, whenFree, onClosed });
+    return new HeldReplica({ region, header, crc32c, logger, whenFree, onClosed });
   }
 
   #findPlace(walId: string, sideNumber: number): Place | undefined {
@@ -202,14 +208,14 @@ export class RegionHolder implements CopyHolder {
     for (const place of this.#places) {
       const header = place.copy?.header;
       if (header?.walId !== walId || header.claimedBy?.nodeId !== ownerId || !numbers.includes(header.side.number)) continue;
-      if (judgeCopy(this.#options.metadata.image, header).kind === "unlisted") this.#free(place, "its owner has discarded it");
+      if (judgeReplica(this.#options.metadata.image, header).kind === "unlisted") this.#free(place, "its owner has discarded it");
     }
   }
 
   /** After each change of the image. */
   #review(): void {
     for (const place of this.#places) {
-      const standing = place.copy && judgeCopy(this.#options.metadata.image, place.copy.header);
+      const standing = place.copy && judgeReplica(this.#options.metadata.image, place.copy.header);
       if (standing?.kind === "obsolete" && standing.hasWalEnded) this.#rescueAndFree(place, standing.reason).catch(this.#options.onBug);
       else if (standing?.kind === "obsolete") this.#free(place, standing.reason);
       else if (standing?.kind === "listed" && standing.isOwnerFenced) void place.copy?.close(SIDE_SEALED, "its owner's epoch has ended");
@@ -221,7 +227,7 @@ export class RegionHolder implements CopyHolder {
     const copy = place.copy!;
     if (this.#inRescue.has(copy)) return;
     this.#inRescue.add(copy);
-    await copy.close(COPY_FAILURES.closed, reason);
+    await copy.close(REPLICA_FAILURES.closed, reason);
     if (!(await this.#options.rescue(copy))) return;
     this.#inRescue.delete(copy);
     if (place.copy === copy) this.#free(place, reason);
@@ -231,7 +237,7 @@ export class RegionHolder implements CopyHolder {
   #free(place: Place, reason: string): void {
     const { copy } = place;
     if (copy === undefined || this.#isClosed) return;
-    assert(judgeCopy(this.#options.metadata.image, copy.header).kind !== "listed", "a listed copy is freed", copy.header.walId);
+    assert(judgeReplica(this.#options.metadata.image, copy.header).kind !== "listed", "a listed replica is freed", copy.header.walId);
     place.copy = undefined;
     place.whenFree = copy.free(reason);
   }

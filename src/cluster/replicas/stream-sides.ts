@@ -2,8 +2,8 @@
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { SideListing } from "../../storage/wal/sides/wal-side.ts";
-import type { PeerSide, PeerSides } from "./copies.ts";
-import { type CopyMessage, encodeCopyMessage } from "./copy-frames.ts";
+import { encodeReplicaMessage, type ReplicaMessage } from "./replica-frames.ts";
+import type { PeerSide, PeerSides } from "./replicas.ts";
 import { StreamSide, type StreamSideOptions } from "./stream-side.ts";
 
 export interface StreamSidesOptions extends Pick<StreamSideOptions, "peers" | "bandwidth" | "clock" | "crc32c" | "logger"> {
@@ -51,7 +51,7 @@ export class StreamSides implements PeerSides {
     for (const [holderId, numbers] of this.#discarded) if (numbers.every((number) => number < listed)) this.#discarded.delete(holderId);
   }
 
-  #listDiscarded(holderId: number): CopyMessage | undefined {
+  #listDiscarded(holderId: number): ReplicaMessage | undefined {
     const numbers = this.#discarded.get(holderId);
     return numbers && { type: "discard", walId: this.#options.walId, numbers };
   }
@@ -62,7 +62,7 @@ export class StreamSides implements PeerSides {
     this.#discarded.set(holderId, numbers);
     peers.openStream(holderId, { data: () => {}, drained: () => {}, ended: () => {} }).then(
       (connection) => {
-        connection.write(encodeCopyMessage({ type: "discard", walId, numbers }));
+        connection.write(encodeReplicaMessage({ type: "discard", walId, numbers }));
         clock.schedule(DISCARD_MS, () => connection.terminate());
       },
       (error: unknown) => {

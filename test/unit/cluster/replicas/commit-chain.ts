@@ -1,6 +1,6 @@
 /** Makes the commits of an owner's WAL without a WAL. Their content is random, and has no entries. */
 import type { Lsn, WalPosition } from "../../../../src/storage/types.ts";
-import type { CopyHeader } from "../../../../src/storage/wal/regions/regions.ts";
+import type { ReplicaHeader } from "../../../../src/storage/wal/regions/regions.ts";
 import type { SideCommit } from "../../../../src/storage/wal/sides/wal-side.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
 import { blocksFor, COMMIT_HEADER_BYTES, type CommitHeader, DATA_START_BLOCK, sealCommit } from "../../../../src/storage/wal/wal-format.ts";
@@ -21,7 +21,7 @@ export class CommitChain {
     this.head = { lsn: firstLsn as Lsn, predecessorChecksum: 77, walEpoch: 1 };
   }
 
-  getHeader(sideNumber: number, changes: Partial<CopyHeader> = {}): CopyHeader {
+  getHeader(sideNumber: number, changes: Partial<ReplicaHeader> = {}): ReplicaHeader {
     return {
       walId: this.walId,
       generation: 4,

@@ -6,16 +6,16 @@ import { join } from "node:path";
 import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
-import type { CopyImage } from "../../../../src/cluster/copies/copy-standing.ts";
-import { RegionHolder } from "../../../../src/cluster/copies/region-holder.ts";
-import { StreamSides } from "../../../../src/cluster/copies/stream-sides.ts";
+import { RegionHolder } from "../../../../src/cluster/replicas/region-holder.ts";
+import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-standing.ts";
+import { StreamSides } from "../../../../src/cluster/replicas/stream-sides.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { NetworkPeers } from "../../../../src/peer/network-peers.ts";
 import { TlsTransport } from "../../../../src/peer/tls-transport.ts";
 import type { Lsn } from "../../../../src/storage/types.ts";
 import { openNativeWalDevice } from "../../../../src/storage/wal/native-wal-device.ts";
-import { COPY_MEMORY_BYTES } from "../../../../src/storage/wal/regions/copy-writer.ts";
 import { listRegions } from "../../../../src/storage/wal/regions/regions.ts";
+import { REPLICA_MEMORY_BYTES } from "../../../../src/storage/wal/regions/replica-writer.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
 import { blocksFor, DATA_START_BLOCK, deviceOffsetOf, sealCommit } from "../../../../src/storage/wal/wal-format.ts";
 import { CLUSTER_ID } from "../../storage/wal/wal-harness.ts";
@@ -46,7 +46,7 @@ test("small commits and commits above the holder's memory arrive byte for byte",
     const { walId } = chain;
     const owner = { walId, listeners: [{}], lastSequence: 1 };
     const image = { clusterId: CLUSTER_ID, getRemoteWal: () => ({ side: { number: 1 } }), getBroker: () => owner, remoteWals: () => [] };
-    const metadata = { image: image as unknown as CopyImage, onChange: () => {} };
+    const metadata = { image: image as unknown as ReplicaImage, onChange: () => {} };
     const regions = listRegions(device, REGION_BLOCKS);
     const allocateRing = (bytes: number): Uint8Array => addon.mapRing(bytes);
     const holder = new RegionHolder({
@@ -55,7 +55,7 @@ test("small commits and commits above the holder's memory arrive byte for byte",
       metadata,
       regions,
       devicePlace: "",
-      takesCopies: true,
+      takesReplicas: true,
       prewrites: true,
       allocateRing,
       rescue: async () => true,
@@ -73,7 +73,7 @@ test("small commits and commits above the holder's memory arrive byte for byte",
     const header = chain.getHeader(2, { capacityBlocks: CAPACITY_BLOCKS });
     await side.begin(header);
 
-    const large = COPY_MEMORY_BYTES + 1_000_001;
+    const large = REPLICA_MEMORY_BYTES + 1_000_001;
     const sizes = [...new Array<number>(40).fill(300), large, 5_000, large, 300];
     const wal = Buffer.alloc(sizes.reduce((blocks, bytes) => blocks + blocksFor(bytes), 0) * WAL_BLOCK_BYTES);
     let { lsn, predecessorChecksum } = chain.head;

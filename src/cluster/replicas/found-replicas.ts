@@ -1,20 +1,23 @@
-/** What is done with the copies on a device before they may be erased. The caller has the device's lock. */
+/** What is done with the replicas on a device before they may be erased. The caller has the device's lock. */
 import { Trouble } from "../../base/trouble.ts";
 import { mayHaveMore, Rescue, type RescueImage, type RescueOptions } from "../../controller/gc/rescue.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { EndlessRetry } from "../../objectstore/endless-retry.ts";
 import { toWalPosition } from "../../storage/types.ts";
-import { type CopyHeader, eraseCopy, listRegions, type Region, readCopyHeader } from "../../storage/wal/regions/regions.ts";
-import { type UploadTools, uploadCopy } from "../../storage/wal/sides/uploaded-copy.ts";
+import { eraseReplica, listRegions, type Region, type ReplicaHeader, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
+import { type UploadTools, uploadReplica } from "../../storage/wal/sides/uploaded-replica.ts";
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
-import { type CopyImage, judgeCopy } from "./copy-standing.ts";
-import type { HeldCopy } from "./held-copy.ts";
+import type { HeldReplica } from "./held-replica.ts";
+import { judgeReplica, type ReplicaImage } from "./replica-standing.ts";
 
-export type UploadImage = CopyImage & Pick<ClusterImage, "getWal">;
+export type UploadImage = ReplicaImage & Pick<ClusterImage, "getWal">;
 
-/** Uploads the listed copies, and rescues from those of ended WALs. `header`: of the device's own WAL. True: it has rescued records. Rejects with a Trouble. */
-export async function saveCopies(
+/**
+ * Uploads the listed replicas, and rescues from those of ended WALs. `header`: of the device's own WAL. True: it has rescued records.
+ * Rejects with a Trouble.
+ */
+export async function saveReplicas(
   device: WalDevice,
   header: WalHeader,
   image: UploadImage & RescueImage,
@@ -22,12 +25,12 @@ export async function saveCopies(
 ): Promise<boolean> {
   let hasRescued = false;
   for (const region of listRegions(device, header.regionBlocks)) {
-    const copy = await readCopyHeader(region, tools.crc32c);
+    const copy = await readReplicaHeader(region, tools.crc32c);
     if (typeof copy === "string") continue;
-    const standing = judgeCopy(image, copy);
+    const standing = judgeReplica(image, copy);
     if (standing.kind === "listed") await uploadListed(region, copy, image, tools);
     if (standing.kind === "obsolete" && standing.hasWalEnded && (await new Rescue(tools).run({ device: region, header: copy }, image))) {
-      await eraseCopy(region);
+      await eraseReplica(region);
       hasRescued = true;
     }
   }
@@ -41,17 +44,17 @@ export interface HolderRescue extends UploadTools {
 }
 
 /** For a running holder. False: `signal` was aborted first. */
-export async function rescueUntilDone({ region, header }: HeldCopy, step: HolderRescue): Promise<boolean> {
+export async function rescueUntilDone({ region, header }: HeldReplica, step: HolderRescue): Promise<boolean> {
   const { rescue, metadata, signal, clock, random, logger, crc32c } = step;
   const attempt = async (): Promise<void> => {
     if (!mayHaveMore(header, metadata.image)) return;
-    // The header on the device says where the copy ends.
-    const stored = await readCopyHeader(region, crc32c);
+    // The header on the device says where the replica ends.
+    const stored = await readReplicaHeader(region, crc32c);
     await rescue.run({ device: region, header: typeof stored === "string" ? header : stored }, metadata.image);
   };
   const retry = new EndlessRetry(clock, random, logger, { failing: "wal.copy-upload-failed", working: "wal.copy-freed" });
   try {
-    await retry.run(`comparing the copy of WAL ${header.walId} with its takeover`, signal, () => true, attempt);
+    await retry.run(`comparing the replica of WAL ${header.walId} with its takeover`, signal, () => true, attempt);
     return true;
   } catch (error) {
     if (signal.aborted) return false;
@@ -60,15 +63,18 @@ export async function rescueUntilDone({ region, header }: HeldCopy, step: Holder
 }
 
 /** Rejects with a Trouble of the device or the store. */
-export async function uploadListed(region: Region, header: CopyHeader, image: UploadImage, tools: UploadTools): Promise<void> {
+export async function uploadListed(region: Region, header: ReplicaHeader, image: UploadImage, tools: UploadTools): Promise<void> {
   const { walId, claimedBy, side } = header;
   const fields = { peer: claimedBy?.nodeId, walId, side: side.number };
   try {
-    const bytes = await uploadCopy(region, header, toWalPosition(image.getWal(walId)!.committed), tools);
+    const bytes = await uploadReplica(region, header, toWalPosition(image.getWal(walId)!.committed), tools);
     if (bytes === undefined) return;
-    tools.logger.info("wal.copy-uploaded", "a copy is in the object store, so a takeover does not need this device", { ...fields, bytes });
+    tools.logger.info("wal.copy-uploaded", "a replica is in the object store, so a takeover does not need this device", {
+      ...fields,
+      bytes,
+    });
   } catch (error) {
     if (!(error instanceof Trouble) || error.code !== "wal-behind") throw error;
-    tools.logger.error("wal.copy-missing", `the device has only an old state of a listed copy: ${error.message}`, fields);
+    tools.logger.error("wal.copy-missing", `the device has only an old state of a listed replica: ${error.message}`, fields);
   }
 }

@@ -1,7 +1,7 @@
 /** The frames between an owner and a holder: their bytes, any split into chunks, and seeded damage. */
 import { expect, test } from "bun:test";
 import type { TransportConnection } from "../../../../src/base/transport.ts";
-import { CopyFrameReader, type CopyMessage, encodeCopyMessage } from "../../../../src/cluster/copies/copy-frames.ts";
+import { encodeReplicaMessage, ReplicaFrameReader, type ReplicaMessage } from "../../../../src/cluster/replicas/replica-frames.ts";
 import { DamagedBytes } from "../../../../src/metadata/byte-codec.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
 import { deviceOffsetOf, encodeHeader, usedBytesOf } from "../../../../src/storage/wal/wal-format.ts";
@@ -11,7 +11,7 @@ import { CommitChain, REGION_BLOCKS } from "./commit-chain.ts";
 import { CopyWorld, MEMORY_BYTES } from "./copy-world.ts";
 
 /** Brokers of different releases exchange these bytes. */
-const RECORDED: readonly (readonly [CopyMessage, string])[] = [
+const RECORDED: readonly (readonly [ReplicaMessage, string])[] = [
   [{ type: "discard", walId: "w", numbers: [2, 300] }, "02060001770202ac02"],
   [{ type: "confirm" }, "030000"],
   [{ type: "begun" }, "040000"],
@@ -31,9 +31,9 @@ function split(bytes: Uint8Array, random: SeededRandom): Uint8Array[] {
 }
 
 /** A commit comes as its bytes. Each chunk is overwritten when the reader gives it back. */
-function readAll(bytes: Uint8Array, random: SeededRandom): (CopyMessage | Buffer)[] {
-  const reader = new CopyFrameReader((chunk) => chunk.fill(0xdb));
-  const frames: (CopyMessage | Buffer)[] = [];
+function readAll(bytes: Uint8Array, random: SeededRandom): (ReplicaMessage | Buffer)[] {
+  const reader = new ReplicaFrameReader((chunk) => chunk.fill(0xdb));
+  const frames: (ReplicaMessage | Buffer)[] = [];
   for (const chunk of split(bytes, random)) {
     reader.push(chunk);
     for (let frame = reader.next(700); frame !== undefined; frame = reader.next(1 + random.nextInt(3_000))) {
@@ -59,7 +59,7 @@ function damage(frames: readonly Uint8Array[], random: SeededRandom): Buffer {
 const onWire = ({ bytes }: { readonly bytes: Uint8Array }): Buffer => Buffer.from(bytes.subarray(0, usedBytesOf(bytes)));
 
 test("every message has its recorded bytes", () => {
-  for (const [message, hex] of RECORDED) expect(Buffer.from(encodeCopyMessage(message)).toString("hex")).toBe(hex);
+  for (const [message, hex] of RECORDED) expect(Buffer.from(encodeReplicaMessage(message)).toString("hex")).toBe(hex);
 });
 
 test("frames are the same however they are split, and damaged ones are read or refused", () => {
@@ -72,7 +72,7 @@ test("frames are the same however they are split, and damaged ones are read or r
         ? onWire(chain.seal(80 + random.nextInt(3) * random.nextInt(2_500)))
         : RECORDED[random.nextInt(RECORDED.length)]![0],
     );
-    const encoded = frames.map((frame) => (frame instanceof Buffer ? frame : encodeCopyMessage(frame as CopyMessage)));
+    const encoded = frames.map((frame) => (frame instanceof Buffer ? frame : encodeReplicaMessage(frame as ReplicaMessage)));
     expect(readAll(Buffer.concat(encoded), random)).toEqual(frames);
     try {
       readAll(damage(encoded, random), random);
@@ -95,10 +95,11 @@ test("whatever a stream brings, the holder stays inside the region, and its copy
     const header = chain.getHeader(number);
     const commits = Array.from({ length: 4 }, () => chain.next(80 + random.nextInt(random.chance(10) ? 40_000 : 5_000))).flat();
     const stream = world.holder.accept(chain.nodeId, connection);
-    stream.data(encodeCopyMessage({ type: "begin", header: encodeHeader(header, crc32c) }));
+    stream.data(encodeReplicaMessage({ type: "begin", header: encodeHeader(header, crc32c) }));
     world.list(owner, number);
     world.run(1);
-    for (const chunk of split(damage([...commits.map(onWire), encodeCopyMessage({ type: "confirm" })], random), random)) stream.data(chunk);
+    for (const chunk of split(damage([...commits.map(onWire), encodeReplicaMessage({ type: "confirm" })], random), random))
+      stream.data(chunk);
     world.run(1);
     stream.ended();
     const scanned = world.scan(owner, world.seal(owner), header.side.first);
@@ -124,7 +125,7 @@ test("a stream is not read while the holder's memory is full", () => {
     resume: () => void Object.assign(socket, { isPaused: false }),
   };
   const stream = world.holder.accept(chain.nodeId, connection as TransportConnection);
-  stream.data(encodeCopyMessage({ type: "begin", header: encodeHeader(chain.getHeader(2), crc32c) }));
+  stream.data(encodeReplicaMessage({ type: "begin", header: encodeHeader(chain.getHeader(2), crc32c) }));
   world.run(1);
   world.device.holds = true;
   let takenBytes = 0;

@@ -1,12 +1,12 @@
-/** What the metadata log says about a copy. The holder frees a region by this alone, or because the owner has discarded the side. */
+/** What the metadata log says about a replica. The holder frees a region by this alone, or because the owner has discarded the side. */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import type { CopyHeader } from "../../storage/wal/regions/regions.ts";
+import type { ReplicaHeader } from "../../storage/wal/regions/regions.ts";
 
-export type CopyImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "getBroker" | "remoteWals">;
+export type ReplicaImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "getBroker" | "remoteWals">;
 
-export type CopyStanding =
-  /** `isOwnerFenced`: the owner's epoch has ended, and the copy waits for its evacuation. */
+export type ReplicaStanding =
+  /** `isOwnerFenced`: the owner's epoch has ended, and the replica waits for its evacuation. */
   | { readonly kind: "listed"; readonly isOwnerFenced: boolean }
   /** Its owner may yet have it listed. */
   | { readonly kind: "unlisted" }
@@ -14,10 +14,10 @@ export type CopyStanding =
   | { readonly kind: "obsolete"; readonly reason: string; readonly hasWalEnded: boolean };
 
 /**
- * A copy begins only while the holder's image has its WAL. So an image without that WAL is not behind. The WAL was retired and removed, or
- * the copy is of another cluster.
+ * A replica begins only while the holder's image has its WAL. So an image without that WAL is not behind. The WAL was retired and removed,
+ * or the replica is of another cluster.
  */
-export function judgeCopy(image: CopyImage, { walId, claimedBy, side }: CopyHeader): CopyStanding {
+export function judgeReplica(image: ReplicaImage, { walId, claimedBy, side }: ReplicaHeader): ReplicaStanding {
   const remoteWal = claimedBy?.clusterId === image.clusterId ? image.getRemoteWal(walId) : undefined;
   if (claimedBy === undefined || remoteWal === undefined) return obsolete("the metadata log does not have its WAL", true);
   if (remoteWal.retiredSlot !== undefined) return obsolete("its WAL is retired", true);
@@ -29,6 +29,6 @@ export function judgeCopy(image: CopyImage, { walId, claimedBy, side }: CopyHead
   return isOwnerFenced ? obsolete("its owner's epoch has ended before it was listed") : { kind: "unlisted" };
 }
 
-function obsolete(reason: string, hasWalEnded = false): CopyStanding {
+function obsolete(reason: string, hasWalEnded = false): ReplicaStanding {
   return { kind: "obsolete", reason, hasWalEnded };
 }

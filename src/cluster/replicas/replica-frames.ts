@@ -1,15 +1,15 @@
 /**
- * What the owner of a WAL and the holder of its copy say to each other, on a stream of their own. The first byte of a frame is its type.
+ * What the owner of a WAL and the holder of its replica say to each other, on a stream of their own. The first byte of a frame is its type.
  *
  * A commit is sent as it is stored (`storage/wal/wal-format.ts`), without the zeros that pad it. Its magic begins with the type, and its
- * header has the length. So it goes from the owner's ring to the socket without a copy. Every other frame is a message: the type, the
+ * header has the length. So it goes from the owner's ring to the socket without a replica. Every other frame is a message: the type, the
  * length of the body in two bytes, little-endian, and the body in the encoding of `metadata/byte-codec.ts`.
  *
  * | type | from   | frame     | body                                        | meaning                                                   |
  * |------|--------|-----------|---------------------------------------------|-----------------------------------------------------------|
  * | 1    | owner  | begin     | header block                                | takes a region; once, and before the first commit         |
  * | 2    | owner  | discard   | WAL id string, count varint, number varints | the metadata log will never list these sides              |
- * | 3    | owner  | confirm   |                                             | asks whether the copy is still open                       |
+ * | 3    | owner  | confirm   |                                             | asks whether the replica is still open                       |
  * | 87   | owner  | commit    |                                             | follows the commit before it                              |
  * | 4    | holder | begun     |                                             | the header is durable                                     |
  * | 5    | holder | durable   | LSN varint                                  | all commits below it are durable                          |
@@ -24,7 +24,7 @@ import { readList } from "../../metadata/layout.ts";
 import { WAL_BLOCK_BYTES } from "../../storage/wal/wal-device.ts";
 import { COMMIT_HEADER_BYTES, type CommitHeader, decodeCommitHeader, mayBeginCommit } from "../../storage/wal/wal-format.ts";
 
-export type CopyMessage =
+export type ReplicaMessage =
   | { readonly type: "begin"; readonly header: Uint8Array }
   | { readonly type: "discard"; readonly walId: string; readonly numbers: readonly number[] }
   | { readonly type: "confirm" | "begun" | "confirmed" | "move" }
@@ -32,8 +32,8 @@ export type CopyMessage =
   | { readonly type: "refused"; readonly code: string; readonly reason: string };
 
 /** The `bytes` of a commit and of its entries are valid until the reader is called again. */
-export type CopyFrame =
-  | CopyMessage
+export type ReplicaFrame =
+  | ReplicaMessage
   | { readonly type: "commit"; readonly header: CommitHeader; readonly bytes: Uint8Array }
   /** A part of the commit. As many follow as its header announces. */
   | { readonly type: "entries"; readonly bytes: Uint8Array };
@@ -43,7 +43,7 @@ const PREFIX_BYTES = 3;
 const BODY_BYTES_MAX = 2 * WAL_BLOCK_BYTES;
 const REASON_LENGTH_MAX = 1000;
 
-export function encodeCopyMessage(message: CopyMessage): Uint8Array {
+export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
   const w = new ByteWriter(16);
   for (const byte of [TYPES.indexOf(message.type) + 1, 0, 0]) w.u8(byte);
   if (message.type === "begin") w.raw(message.header);
@@ -63,7 +63,7 @@ export function encodeCopyMessage(message: CopyMessage): Uint8Array {
   return frame;
 }
 
-function decodeMessage(type: CopyMessage["type"], body: Uint8Array): CopyMessage {
+function decodeMessage(type: ReplicaMessage["type"], body: Uint8Array): ReplicaMessage {
   const r = new ByteReader(body);
   switch (type) {
     case "begin":
@@ -81,7 +81,7 @@ function decodeMessage(type: CopyMessage["type"], body: Uint8Array): CopyMessage
 }
 
 /** Cuts frames out of the chunks of a connection. It gathers only messages and commit headers, so its memory is fixed. */
-export class CopyFrameReader {
+export class ReplicaFrameReader {
   readonly #recycle: (chunk: Uint8Array) => void;
   readonly #chunks: Uint8Array[] = [];
   /** Within the first chunk. */
@@ -101,7 +101,7 @@ export class CopyFrameReader {
   }
 
   /** Undefined: more bytes are needed. `maxEntryBytes` is positive. Throws DamagedBytes, and must not be called again then. */
-  next(maxEntryBytes: number): CopyFrame | undefined {
+  next(maxEntryBytes: number): ReplicaFrame | undefined {
     if (this.#missingBytes > 0) {
       const bytes = this.#take(Math.min(this.#missingBytes, maxEntryBytes));
       this.#missingBytes -= bytes?.length ?? 0;
@@ -111,7 +111,7 @@ export class CopyFrameReader {
     return mayBeginCommit(this.#gathered, 0) ? this.#nextCommit() : this.#nextMessage();
   }
 
-  #nextCommit(): CopyFrame | undefined {
+  #nextCommit(): ReplicaFrame | undefined {
     if (!this.#gather(COMMIT_HEADER_BYTES)) return undefined;
     const header = decodeCommitHeader(this.#gathered);
     if (header === undefined) throw new DamagedBytes("a commit without a valid header");
@@ -120,7 +120,7 @@ export class CopyFrameReader {
     return { type: "commit", header, bytes: this.#gathered.subarray(0, COMMIT_HEADER_BYTES) };
   }
 
-  #nextMessage(): CopyMessage | undefined {
+  #nextMessage(): ReplicaMessage | undefined {
     const type = TYPES[this.#gathered.readUInt8(0) - 1];
     const bodyBytes = this.#gathered.readUInt16LE(1);
     if (type === undefined) throw new DamagedBytes(`a frame of type ${this.#gathered[0]}`);

@@ -1,7 +1,7 @@
 /** The holder as its owners, the metadata log and an evacuator meet it. */
 import { describe, expect, test } from "bun:test";
-import { COPY_FAILURES } from "../../../../src/cluster/copies/copies.ts";
-import { encodeCopyMessage } from "../../../../src/cluster/copies/copy-frames.ts";
+import { encodeReplicaMessage } from "../../../../src/cluster/replicas/replica-frames.ts";
+import { REPLICA_FAILURES } from "../../../../src/cluster/replicas/replicas.ts";
 import { SIDE_SEALED } from "../../../../src/storage/wal/sides/wal-side.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
 import { deviceOffsetOf } from "../../../../src/storage/wal/wal-format.ts";
@@ -11,7 +11,7 @@ import { SeededRandom } from "../../support/seeded-random.ts";
 import { CAPACITY_BLOCKS, type CommitChain, REGION_BLOCKS } from "./commit-chain.ts";
 import { CopyWorld, DEVICE_BYTES, HOLDER_ID, send, watch } from "./copy-world.ts";
 
-const { closed, unreachable } = COPY_FAILURES;
+const { closed, unreachable } = REPLICA_FAILURES;
 const IGNORED = { data: () => {}, drained: () => {}, ended: () => {} };
 
 describe("writes", () => {
@@ -122,7 +122,7 @@ describe("the exact fence", () => {
     world.device.holds = true;
     const write = watch(send(owner.side, owner.chain.next()));
     world.sim.runUntil(() => world.device.heldWrites === 1);
-    const sealed = watch(world.holder.sealCopy(owner.chain.walId));
+    const sealed = watch(world.holder.sealReplica(owner.chain.walId));
     const confirmed = watch(owner.side.confirm());
     world.device.holds = false;
     world.run(100);
@@ -296,7 +296,7 @@ describe("a region", () => {
     const [listed, filling] = [world.addListedOwner(), world.addOwner()];
     world.begin(filling, 2);
     listed.side.discard();
-    const foreign = encodeCopyMessage({ type: "discard", walId: filling.chain.walId, numbers: [2] });
+    const foreign = encodeReplicaMessage({ type: "discard", walId: filling.chain.walId, numbers: [2] });
     world.settle(listed.broker.peers.openStream(HOLDER_ID, IGNORED).then((connection) => connection.write(foreign)));
     world.run(100);
     expect(world.held).toEqual(["1:2", "2:2"]);
@@ -332,14 +332,14 @@ describe("a beginning is refused", () => {
   test("when three copies are held", () => {
     const world = new CopyWorld();
     const owners = [1, 2, 3, 4].map(() => world.addOwner());
-    expect(owners.map((owner) => world.tryBegin(owner, 2))).toEqual([undefined, undefined, undefined, COPY_FAILURES.noFreeRegion]);
+    expect(owners.map((owner) => world.tryBegin(owner, 2))).toEqual([undefined, undefined, undefined, REPLICA_FAILURES.noFreeRegion]);
   });
 
   test("for a WAL that is larger than the regions, and the owner's log names both sizes and the setting", () => {
     const world = new CopyWorld();
     const owner = world.addOwner();
     const header = owner.chain.getHeader(2, { capacityBlocks: CAPACITY_BLOCKS + 1 });
-    expect(world.settle(world.open(owner, 2).begin(header))).toBe(COPY_FAILURES.tooLarge);
+    expect(world.settle(world.open(owner, 2).begin(header))).toBe(REPLICA_FAILURES.tooLarge);
     const { message } = owner.broker.logger.events.find(({ event }) => event === "wal.copy-refused")!;
     expect(message).toMatch(/broker 9 .* has 331776 bytes, and its regions have 327680; .*wal\.region\.bytes=327680/);
   });
@@ -352,8 +352,8 @@ describe("a beginning is refused", () => {
   });
 
   test("by a broker without `peer:`", () => {
-    const world = new CopyWorld({ takesCopies: false, regions: [] });
-    expect(world.tryBegin(world.addOwner(), 2)).toBe(COPY_FAILURES.noHolder);
+    const world = new CopyWorld({ takesReplicas: false, regions: [] });
+    expect(world.tryBegin(world.addOwner(), 2)).toBe(REPLICA_FAILURES.noHolder);
   });
 });
 
@@ -364,7 +364,7 @@ describe("a holder that drains", () => {
     let asked = 0;
     owner.side.onAskedToMove(() => asked++);
     const released = watch(world.holder.releaseHolder(new AbortController().signal));
-    expect(world.tryBegin(world.addOwner(), 2)).toBe(COPY_FAILURES.draining);
+    expect(world.tryBegin(world.addOwner(), 2)).toBe(REPLICA_FAILURES.draining);
     expect(world.settle(send(owner.side, owner.chain.next()))).toBeUndefined();
     expect([asked, released.state]).toEqual([1, "open"]);
     world.list(owner, 3, 5);

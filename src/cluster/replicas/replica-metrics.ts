@@ -2,26 +2,26 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Region } from "../../storage/wal/regions/regions.ts";
 import type { Counter, Histogram, Metrics } from "../../telemetry/telemetry.ts";
-import type { HeldCopy } from "./held-copy.ts";
+import type { HeldReplica } from "./held-replica.ts";
 
 const WRITE_SECONDS = [0.0001, 0.00025, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.1, 0.5, 2];
 
-export class CopyMetrics {
+export class ReplicaMetrics {
   readonly #clock: Clock;
   readonly #writtenBytes: Counter;
   readonly #writeSeconds: Histogram;
 
-  constructor(metrics: Metrics, clock: Clock, getCopies: () => readonly HeldCopy[]) {
+  constructor(metrics: Metrics, clock: Clock, getReplicas: () => readonly HeldReplica[]) {
     this.#clock = clock;
     metrics.observedGauge(
       "weir_wal_copies",
-      "Copies of other brokers' WALs on this broker's device, at most three",
-      () => getCopies().length,
+      "Replicas of other brokers' WALs on this broker's device, at most three",
+      () => getReplicas().length,
     );
     metrics.observedGauge(
       "weir_wal_copies_open",
-      "Copies that their owners write to; the others wait for a takeover, or for their owner's next side",
-      () => getCopies().filter(({ isOpen }) => isOpen).length,
+      "Replicas that their owners write to; the others wait for a takeover, or for their owner's next side",
+      () => getReplicas().filter(({ isOpen }) => isOpen).length,
     );
     this.#writtenBytes = metrics.counter("weir_wal_copy_written_bytes_total", "Bytes written to the device for other brokers' WALs");
     this.#writeSeconds = metrics.histogram(

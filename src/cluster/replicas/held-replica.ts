@@ -1,47 +1,47 @@
 /**
- * One copy in one region, from its header to its erasure. A copy is open only while the stream that began it lives. One that was found at
- * the start has no stream, so a seal needs no durable state.
+ * One replica in one region, from its header to its erasure. A replica is open only while the stream that began it lives. One that was
+ * found at the start has no stream, so a seal needs no durable state.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { writeNextHeader } from "../../storage/wal/header-store.ts";
-import { CopyWriter } from "../../storage/wal/regions/copy-writer.ts";
-import { type CopyHeader, eraseCopy, type Region, writeFirstHeader } from "../../storage/wal/regions/regions.ts";
+import { eraseReplica, type Region, type ReplicaHeader, writeFirstHeader } from "../../storage/wal/regions/regions.ts";
+import { ReplicaWriter } from "../../storage/wal/regions/replica-writer.ts";
 import type { LogFields, Logger } from "../../telemetry/telemetry.ts";
-import { COPY_FAILURES } from "./copies.ts";
+import { REPLICA_FAILURES } from "./replicas.ts";
 
-/** The holder's end of the owner's stream, as a copy uses it. */
-export interface CopyOwner {
+/** The holder's end of the owner's stream, as a replica uses it. */
+export interface ReplicaOwner {
   /** The header is durable. */
-  begun(writer: CopyWriter): void;
-  /** As in `CopyWriterOptions`. */
+  begun(writer: ReplicaWriter): void;
+  /** As in `ReplicaWriterOptions`. */
   progressed(): void;
   askToMove(): void;
   /** Nothing is written or answered after it. */
   refuse(code: string, reason: string): void;
 }
 
-export interface HeldCopyOptions {
+export interface HeldReplicaOptions {
   readonly region: Region;
-  readonly header: CopyHeader;
+  readonly header: ReplicaHeader;
   readonly crc32c: Crc32c;
   readonly logger: Logger;
-  /** The region's former copy has finished with it. */
+  /** The region's former replica has finished with it. */
   readonly whenFree: Promise<void>;
   readonly onClosed: () => void;
 }
 
-export class HeldCopy {
+export class HeldReplica {
   readonly region: Region;
-  readonly header: CopyHeader;
-  readonly #options: HeldCopyOptions;
-  #owner: CopyOwner | undefined;
-  #writer: CopyWriter | undefined;
+  readonly header: ReplicaHeader;
+  readonly #options: HeldReplicaOptions;
+  #owner: ReplicaOwner | undefined;
+  #writer: ReplicaWriter | undefined;
   /** The last of the steps that use the region. They run one after the other, and never reject with a Trouble. */
   #idle: Promise<void>;
 
-  constructor(options: HeldCopyOptions) {
+  constructor(options: HeldReplicaOptions) {
     this.#options = options;
     this.region = options.region;
     this.header = options.header;
@@ -57,17 +57,17 @@ export class HeldCopy {
     return { peer: claimedBy?.nodeId, walId, side: side.number, region: this.region.index };
   }
 
-  /** `memory` and `prewrites`: as in `CopyWriterOptions`. */
-  begin(owner: CopyOwner, memory: Uint8Array, prewrites: boolean): void {
+  /** `memory` and `prewrites`: as in `ReplicaWriterOptions`. */
+  begin(owner: ReplicaOwner, memory: Uint8Array, prewrites: boolean): void {
     const { region, header, crc32c } = this.#options;
-    assert(!this.isOpen && this.#writer === undefined, "a copy is begun twice", header.walId);
+    assert(!this.isOpen && this.#writer === undefined, "a replica is begun twice", header.walId);
     this.#owner = owner;
     this.#then(async () => {
       if (!this.isOpen) return;
       await writeFirstHeader(region, header, crc32c);
       if (!this.isOpen) return;
       const events = { onProgress: () => owner.progressed(), onFailed: (reason: string) => this.#fail(reason) };
-      this.#writer = new CopyWriter({ device: region, header, memory, crc32c, prewrites, ...events });
+      this.#writer = new ReplicaWriter({ device: region, header, memory, crc32c, prewrites, ...events });
       owner.begun(this.#writer);
     });
   }
@@ -77,8 +77,8 @@ export class HeldCopy {
   }
 
   /**
-   * The owner is refused before this returns. Resolves when no write to the region is in flight. The header then says where the copy ends,
-   * so a scan need not search behind that place, and knows that a break before it is damage. If that write fails, the scan searches.
+   * The owner is refused before this returns. Resolves when no write to the region is in flight. The header then says where the replica
+   * ends, so a scan need not search behind that place, and knows that a break before it is damage. If that write fails, the scan searches.
    */
   close(code: string, reason: string): Promise<void> {
     const { region, header, crc32c, logger, onClosed } = this.#options;
@@ -87,7 +87,7 @@ export class HeldCopy {
     this.#owner = undefined;
     const stopped = writer?.stop();
     owner.refuse(code, reason);
-    logger.info("wal.copy-closed", `a copy takes no more writes: ${reason}`, this.logFields);
+    logger.info("wal.copy-closed", `a replica takes no more writes: ${reason}`, this.logFields);
     if (writer !== undefined) {
       this.#then(async () => {
         await stopped;
@@ -98,11 +98,11 @@ export class HeldCopy {
     return this.#idle;
   }
 
-  /** Resolves when another copy may use the region. */
+  /** Resolves when another replica may use the region. */
   free(reason: string): Promise<void> {
-    void this.close(COPY_FAILURES.closed, reason);
-    this.#options.logger.info("wal.copy-freed", `the region of a copy is free again: ${reason}`, this.logFields);
-    return this.#then(() => eraseCopy(this.region));
+    void this.close(REPLICA_FAILURES.closed, reason);
+    this.#options.logger.info("wal.copy-freed", `the region of a replica is free again: ${reason}`, this.logFields);
+    return this.#then(() => eraseReplica(this.region));
   }
 
   #then(step: () => Promise<void>): Promise<void> {
@@ -114,7 +114,7 @@ export class HeldCopy {
   }
 
   #fail(reason: string): void {
-    this.#options.logger.warn("wal.copy-write-failed", `a write to the region of a copy has failed: ${reason}`, this.logFields);
-    void this.close(COPY_FAILURES.closed, "the holder's device has failed a write");
+    this.#options.logger.warn("wal.copy-write-failed", `a write to the region of a replica has failed: ${reason}`, this.logFields);
+    void this.close(REPLICA_FAILURES.closed, "the holder's device has failed a write");
   }
 }

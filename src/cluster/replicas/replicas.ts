@@ -1,10 +1,13 @@
-/** The two ends of a peer side, as the rest of a broker uses them. `README.md` has the rules, and `broker/wal/wire-copies.ts` constructs both. */
+/**
+ * The two ends of a peer side, as the rest of a broker uses them. `README.md` has the rules, and `broker/wal/wire-replicas.ts` constructs
+ * both.
+ */
 import type { Trouble } from "../../base/trouble.ts";
-import type { SealedCopy } from "../../machine/evacuation-order.ts";
+import type { SealedReplica } from "../../machine/evacuation-order.ts";
 import type { SideListing, WalSide } from "../../storage/wal/sides/wal-side.ts";
 
 /** The codes of the Troubles with which a peer side fails. There is also SIDE_SEALED, when the holder has seen the owner's fence. */
-export const COPY_FAILURES = {
+export const REPLICA_FAILURES = {
   /** The connection could not be made, or is lost, or the holder has been silent for 10 s. */
   unreachable: "wal-copy-unreachable",
   /** That broker does not have `peer:` in its `wal`. */
@@ -12,12 +15,12 @@ export const COPY_FAILURES = {
   tooLarge: "wal-copy-too-large",
   noFreeRegion: "wal-copy-no-region",
   draining: "wal-copy-draining",
-  /** The holder takes nothing more for this copy. It may have sealed it for a takeover, with which a change of sides then competes. */
+  /** The holder takes nothing more for this replica. It may have sealed it for a takeover, with which a change of sides then competes. */
   closed: "wal-copy-closed",
 } as const;
 
 /**
- * A copy of this broker's WAL on another broker. It lives as long as one connection. After the first failure, every open and later call
+ * A replica of this broker's WAL on another broker. It lives as long as one connection. After the first failure, every open and later call
  * rejects with the same Trouble. Writes must be single commits, from `header.side.first` on, and may follow `begin` only when it has resolved.
  */
 export interface PeerSide extends WalSide {
@@ -39,15 +42,15 @@ export interface PeerSides {
   readonly confirmedAtMs: number;
 }
 
-export interface CopyHolder {
+export interface ReplicaHolder {
   /**
    * Refuses the owner of that WAL from now on, and resolves when its writes in flight have ended. Undefined: this broker does not have the
-   * copy that the metadata log lists. It may be called again, and never rejects.
+   * replica that the metadata log lists. It may be called again, and never rejects.
    */
-  sealCopy(walId: string): Promise<SealedCopy | undefined>;
+  sealReplica(walId: string): Promise<SealedReplica | undefined>;
   /**
-   * For a drain. Refuses new copies, and asks the owners of the present ones to move. Resolves when no copy here is listed or being filled,
-   * or when `signal` is aborted. It never rejects.
+   * For a drain. Refuses new replicas, and asks the owners of the present ones to move. Resolves when no replica here is listed or being
+   * filled, or when `signal` is aborted. It never rejects.
    */
   releaseHolder(signal: AbortSignal): Promise<void>;
 }
