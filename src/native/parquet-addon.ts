@@ -50,8 +50,8 @@ export interface ChunkStatistics {
 /** Unsigned numbers of 32 bits. */
 export type NumberBytes = Buffer;
 
-/** The arguments that describe a set of keys. The number of slots is a power of two, and at least twice that of the keys. */
-export type KeySet = readonly [bytes: Uint8Array, ends: Uint32Array, slots: Uint32Array];
+/** The arguments that describe a set of keys. The number of positions is a power of two, and at least twice that of the keys. */
+export type KeySet = readonly [bytes: Uint8Array, ends: Uint32Array, positions: Uint32Array];
 
 export interface Footer {
   listColumns(): ParquetColumn[];
@@ -97,7 +97,7 @@ export interface ParquetAddon {
     withSchema(nodes: readonly SchemaNode[], boundBytes?: number): Writer;
     withSchemaOf(footer: Footer, boundBytes?: number): Writer;
   };
-  /** Fills the slots. Returns the indexes of the keys that occur again later, in no order. */
+  /** Fills the positions. Returns the indexes of the keys that occur again later, in no order. */
   indexKeys(...keys: KeySet): NumberBytes;
 }
 

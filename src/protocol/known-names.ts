@@ -4,13 +4,13 @@
  *
  * Each table has a fixed size and no chains: a new entry replaces the one in its place. So no client can make a look-up slow.
  */
-const SLOTS = 1024;
+const CELLS = 1024;
 export const MAX_NAME_BYTES = 128;
 const UUID_BYTES = 16;
 
-const names = new Array<string>(SLOTS).fill("");
-const uuids = new Array<string | undefined>(SLOTS).fill(undefined);
-const uuidBytes = new Uint8Array(SLOTS * UUID_BYTES);
+const names = new Array<string>(CELLS).fill("");
+const uuids = new Array<string | undefined>(CELLS).fill(undefined);
+const uuidBytes = new Uint8Array(CELLS * UUID_BYTES);
 
 /** The text of at most MAX_NAME_BYTES. Undefined: it is not ASCII. */
 export function findName(bytes: Uint8Array, start: number, end: number): string | undefined {
@@ -21,21 +21,21 @@ export function findName(bytes: Uint8Array, start: number, end: number): string 
     bits |= bytes[at]!;
   }
   if (bits > 0x7f) return undefined;
-  const slot = (hash ^ (hash >>> 10)) & (SLOTS - 1);
-  if (!spells(names[slot]!, bytes, start, end)) names[slot] = decodeText(bytes, start, end, "latin1");
-  return names[slot];
+  const cell = (hash ^ (hash >>> 10)) & (CELLS - 1);
+  if (!spells(names[cell]!, bytes, start, end)) names[cell] = decodeText(bytes, start, end, "latin1");
+  return names[cell];
 }
 
 /** 22 characters of base64url for the 16 bytes at `start`. */
 export function findUuid(bytes: Uint8Array, start: number): string {
-  const slot = ((bytes[start + 14]! << 8) | bytes[start + 15]!) & (SLOTS - 1);
-  const known = uuids[slot];
+  const cell = ((bytes[start + 14]! << 8) | bytes[start + 15]!) & (CELLS - 1);
+  const known = uuids[cell];
   let difference = 0;
-  for (let index = 0; index < UUID_BYTES; index++) difference |= uuidBytes[slot * UUID_BYTES + index]! ^ bytes[start + index]!;
+  for (let index = 0; index < UUID_BYTES; index++) difference |= uuidBytes[cell * UUID_BYTES + index]! ^ bytes[start + index]!;
   if (known !== undefined && difference === 0) return known;
-  for (let index = 0; index < UUID_BYTES; index++) uuidBytes[slot * UUID_BYTES + index] = bytes[start + index]!;
-  uuids[slot] = decodeText(bytes, start, start + UUID_BYTES, "base64url");
-  return uuids[slot];
+  for (let index = 0; index < UUID_BYTES; index++) uuidBytes[cell * UUID_BYTES + index] = bytes[start + index]!;
+  uuids[cell] = decodeText(bytes, start, start + UUID_BYTES, "base64url");
+  return uuids[cell];
 }
 
 export function decodeText(bytes: Uint8Array, start: number, end: number, encoding: "latin1" | "utf8" | "base64url"): string {

@@ -11,7 +11,7 @@ import type { Dispatcher, Rejection, RoutedRequest } from "./dispatcher.ts";
 import type { MemoryLease } from "./memory-gate.ts";
 import { releasePiece } from "./output-queue.ts";
 
-interface Slot {
+interface Turn {
   request: RoutedRequest | Rejection;
   readonly lease: MemoryLease;
   state: "waiting" | "running" | "answered";
@@ -36,7 +36,7 @@ export class RequestLine {
   readonly #dispatcher: Dispatcher;
   readonly #view: ConnectionView;
   readonly #events: RequestLineEvents;
-  readonly #slots: Slot[] = [];
+  readonly #turns: Turn[] = [];
   /** Index of the first slot that has not begun. */
   #nextToBegin = 0;
   #isSerialRunning = false;
@@ -51,34 +51,34 @@ export class RequestLine {
   }
 
   get length(): number {
-    return this.#slots.length;
+    return this.#turns.length;
   }
 
   /** A request waits for its admission, and the next one has arrived. */
   get isHeldUp(): boolean {
-    return this.#isAdmissionPending && this.#slots.length > this.#nextToBegin;
+    return this.#isAdmissionPending && this.#turns.length > this.#nextToBegin;
   }
 
   /** A request runs that may delete the user of this connection. Nothing else runs then. */
   get mayEndOwnLogin(): boolean {
-    const request = this.#isSerialRunning ? this.#slots[0]?.request : undefined;
+    const request = this.#isSerialRunning ? this.#turns[0]?.request : undefined;
     return request?.kind === "routed" && request.handler.kind === "serial" && request.handler.mayEndOwnLogin === true;
   }
 
   /** The lease is given back when the request is done. */
   add(request: RoutedRequest | Rejection, lease: MemoryLease): void {
-    this.#slots.push({ request, lease, state: "waiting", output: undefined });
+    this.#turns.push({ request, lease, state: "waiting", output: undefined });
     this.#advance();
   }
 
   /** The connection is gone: nothing begins or is sent any more; what runs gives its memory back when it ends. */
   close(): void {
     this.#isClosed = true;
-    for (const slot of this.#slots) {
-      if (slot.state === "waiting") slot.lease.release();
-      else if (slot.state === "answered") for (const piece of slot.output?.pieces ?? []) releasePiece(piece);
+    for (const turn of this.#turns) {
+      if (turn.state === "waiting") turn.lease.release();
+      else if (turn.state === "answered") for (const piece of turn.output?.pieces ?? []) releasePiece(piece);
     }
-    this.#slots.length = 0;
+    this.#turns.length = 0;
     this.#nextToBegin = 0;
   }
 
@@ -94,9 +94,9 @@ export class RequestLine {
   }
 
   #emitAnswered(): boolean {
-    const head = this.#slots[0];
+    const head = this.#turns[0];
     if (head?.state !== "answered") return false;
-    this.#slots.shift();
+    this.#turns.shift();
     this.#nextToBegin--;
     if (head.output !== undefined) this.#events.send(head.output);
     if (!this.#isClosed) this.#events.shortened();
@@ -104,9 +104,9 @@ export class RequestLine {
   }
 
   #beginNext(): boolean {
-    const slot = this.#slots[this.#nextToBegin];
-    if (slot === undefined || this.#isSerialRunning || this.#isAdmissionPending) return false;
-    const { request } = slot;
+    const turn = this.#turns[this.#nextToBegin];
+    if (turn === undefined || this.#isSerialRunning || this.#isAdmissionPending) return false;
+    const { request } = turn;
     const isAlone = this.#nextToBegin === 0;
     if (request.kind === "rejected") {
       if (isAlone) this.#events.rejected(request);
@@ -115,17 +115,17 @@ export class RequestLine {
     if (request.handler.kind === "serial" && !isAlone) return false;
     const decoded = this.#events.findRefusal(request) ?? this.#dispatcher.decode(request, this.#view);
     if (decoded.kind === "rejected") {
-      slot.request = decoded;
+      turn.request = decoded;
       if (isAlone) this.#events.rejected(decoded);
       return false;
     }
-    slot.state = "running";
+    turn.state = "running";
     this.#nextToBegin++;
-    this.#begin(slot, request, decoded.message);
+    this.#begin(turn, request, decoded.message);
     return true;
   }
 
-  #begin(slot: Slot, request: RoutedRequest, message: unknown): void {
+  #begin(turn: Turn, request: RoutedRequest, message: unknown): void {
     const { handler } = request;
     if (handler.api.key === fetchApi.key) this.#view.rack = (message as FetchRequest).rackId;
     const context = this.#dispatcher.contextOf(request, this.#view);
@@ -133,8 +133,8 @@ export class RequestLine {
       if (handler.kind === "serial") {
         this.#isSerialRunning = true;
         const answer = handler.handle(message, context);
-        if (answer instanceof Promise) this.#await(slot, request, answer);
-        else this.#answered(slot, request, answer);
+        if (answer instanceof Promise) this.#await(turn, request, answer);
+        else this.#answered(turn, request, answer);
         return;
       }
       const { admitted, answer } = handler.begin(message, context);
@@ -142,9 +142,9 @@ export class RequestLine {
         this.#isAdmissionPending = true;
         admitted.then(this.#admitted, this.#admitted);
       }
-      this.#await(slot, request, answer);
+      this.#await(turn, request, answer);
     } catch (error) {
-      this.#failed(slot, request, error);
+      this.#failed(turn, request, error);
     }
   }
 
@@ -155,34 +155,34 @@ export class RequestLine {
     if (wasHeldUp && !this.#isClosed) this.#events.shortened();
   };
 
-  #await(slot: Slot, request: RoutedRequest, answer: Promise<unknown>): void {
-    const fail = (error: unknown): void => this.#failed(slot, request, error);
+  #await(turn: Turn, request: RoutedRequest, answer: Promise<unknown>): void {
+    const fail = (error: unknown): void => this.#failed(turn, request, error);
     answer.then((response) => {
       try {
-        this.#answered(slot, request, response);
+        this.#answered(turn, request, response);
       } catch (error) {
         fail(error);
       }
     }, fail);
   }
 
-  #answered(slot: Slot, request: RoutedRequest, response: unknown): void {
+  #answered(turn: Turn, request: RoutedRequest, response: unknown): void {
     const output = response === undefined ? undefined : this.#dispatcher.encode(request, response);
-    slot.state = "answered";
-    slot.lease.release();
+    turn.state = "answered";
+    turn.lease.release();
     this.#dispatcher.recordAnswered(request);
     if (this.#isClosed) {
       for (const piece of output?.pieces ?? []) releasePiece(piece);
       return;
     }
-    slot.output = output;
+    turn.output = output;
     if (request.handler.kind === "serial") this.#isSerialRunning = false;
     this.#advance();
   }
 
-  #failed(slot: Slot, request: RoutedRequest, error: unknown): void {
-    if (slot.state === "running") slot.lease.release();
-    slot.state = "answered";
+  #failed(turn: Turn, request: RoutedRequest, error: unknown): void {
+    if (turn.state === "running") turn.lease.release();
+    turn.state = "answered";
     if (!this.#isClosed) this.#events.failed(request, error);
   }
 }

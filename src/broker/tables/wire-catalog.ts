@@ -5,7 +5,7 @@ import { FolderSweep } from "../../table/catalog/folder-sweep.ts";
 import { OutsideCatalog } from "../../table/catalog/outside/outside-catalog.ts";
 import { ReaderAccess, type ReaderAccessOptions } from "../../table/catalog/reader-access.ts";
 import { TableHome } from "../../table/catalog/table-home.ts";
-import { RequestSlots } from "../../table/files/request-slots.ts";
+import { RequestLimiter } from "../../table/files/request-limiter.ts";
 import type { OpenTableFiles } from "../../table/files/table-files.ts";
 import { TableStores } from "../../table/files/table-stores.ts";
 import type { RegisteredParts } from "../parts.ts";
@@ -23,18 +23,18 @@ export interface Catalogs extends Service {
 export function wireCatalog({ config, world, metadata }: Pick<RegisteredParts, "config" | "world" | "metadata">): Catalogs {
   const { clock, random, logger, onBug, openTableStore } = world;
   const { store, credentialsRole: role, catalog: outside, namespace } = config.table;
-  const slots = new RequestSlots(clock);
-  const stores = new TableStores({ store, clusterId: metadata.image.clusterId, slots, openTableStore });
+  const permits = new RequestLimiter(clock);
+  const stores = new TableStores({ store, clusterId: metadata.image.clusterId, permits, openTableStore });
   const { openFiles } = stores;
   const home = new TableHome(config.objectStore, store);
   const vend: ReaderAccessOptions["vend"] =
-    role === undefined || store.vend === undefined ? undefined : (request) => slots.run(() => store.vend!({ ...request, role }, world));
+    role === undefined || store.vend === undefined ? undefined : (request) => permits.run(() => store.vend!({ ...request, role }, world));
   const readerAccess = new ReaderAccess({ clock, access: store.access, vend });
   const builtIn = new BuiltInCatalog({ metadata, home, openFiles, readerAccess, clock, random, logger });
   const sweep = new FolderSweep({ metadata, catalog: builtIn, stores, home, clock, logger, onBug });
   const isBuiltIn = (location: string): boolean => builtIn.hasFolderOf(location);
   return {
-    catalog: outside === undefined ? builtIn : new OutsideCatalog({ ...world, config: outside, namespace, store, slots, isBuiltIn }),
+    catalog: outside === undefined ? builtIn : new OutsideCatalog({ ...world, config: outside, namespace, store, permits, isBuiltIn }),
     openFiles,
     builtIn,
     close() {

@@ -5,7 +5,7 @@ import type { OutsideCatalogConfig } from "../../config/tables/table-config.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { OutsideCatalog } from "../../table/catalog/outside/outside-catalog.ts";
-import { RequestSlots } from "../../table/files/request-slots.ts";
+import { RequestLimiter } from "../../table/files/request-limiter.ts";
 import { checkPermissions } from "./doctor-checks.ts";
 import { type Check, failedBy, ok } from "./doctor-rows.ts";
 
@@ -54,7 +54,7 @@ async function checkRole(store: StorePlace, role: string, world: TableWorld): Pr
 
 async function checkCatalog({ table }: Pick<Config, "table">, config: OutsideCatalogConfig, world: TableWorld): Promise<Check> {
   try {
-    const catalog = new OutsideCatalog({ ...world, ...table, config, slots: new RequestSlots(world.clock), isBuiltIn: () => false });
+    const catalog = new OutsideCatalog({ ...world, ...table, config, permits: new RequestLimiter(world.clock), isBuiltIn: () => false });
     await catalog.load(PROBE_NAME);
     return ok("table catalog", `${catalog.identity} accepts the login; the permission to create and change tables was not tried`);
   } catch (error) {

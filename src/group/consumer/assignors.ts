@@ -78,7 +78,7 @@ function compare(a: string, b: string): number {
 // --- uniform ---
 
 /** A member while its assignment is made. */
-interface Slot {
+interface Holder {
   readonly member: AssignorMember;
   readonly partitions: Map<string, Set<number>>;
   count: number;
@@ -93,28 +93,28 @@ export function assignUniform(members: readonly AssignorMember[], counts: Partit
   const first = members[0];
   if (first === undefined) return new Map();
   const isHomogeneous = members.every(({ topicIds }) => isSameSet(topicIds, first.topicIds));
-  const slots = members.map((member): Slot => ({ member, partitions: new Map(), count: 0 }));
-  const taken = keepBefore(slots, counts);
-  if (isHomogeneous) fillQuotas(slots, taken, first.topicIds, counts);
+  const holders = members.map((member): Holder => ({ member, partitions: new Map(), count: 0 }));
+  const taken = keepBefore(holders, counts);
+  if (isHomogeneous) fillQuotas(holders, taken, first.topicIds, counts);
   else {
-    placeByLoad(slots, taken, counts);
-    balance(slots);
+    placeByLoad(holders, taken, counts);
+    balance(holders);
   }
-  return localizeUniform(members, new Map(slots.map((slot) => [slot.member.memberId, toAssignment(slot)])), zones);
+  return localizeUniform(members, new Map(holders.map((holder) => [holder.member.memberId, toAssignment(holder)])), zones);
 }
 
 /** Everybody keeps what it had of what it subscribes to, each partition once. Gives back what is taken. */
-function keepBefore(slots: readonly Slot[], counts: PartitionCounts): Map<string, Set<number>> {
+function keepBefore(holders: readonly Holder[], counts: PartitionCounts): Map<string, Set<number>> {
   const taken = new Map<string, Set<number>>();
-  for (const slot of slots) {
-    for (const [topicId, partitions] of slot.member.before) {
-      if (!slot.member.topicIds.has(topicId)) continue;
+  for (const holder of holders) {
+    for (const [topicId, partitions] of holder.member.before) {
+      if (!holder.member.topicIds.has(topicId)) continue;
       const count = countOf(counts, topicId);
       const ofTopic = taken.getOrInsertComputed(topicId, () => new Set());
       for (const partition of partitions) {
         if (partition < 0 || partition >= count || ofTopic.has(partition)) continue;
         ofTopic.add(partition);
-        give(slot, topicId, partition);
+        give(holder, topicId, partition);
       }
     }
   }
@@ -123,7 +123,7 @@ function keepBefore(slots: readonly Slot[], counts: PartitionCounts): Map<string
 
 /** Every member subscribes to the same topics: each gets its share, whoever has more gives the rest away. */
 function fillQuotas(
-  slots: readonly Slot[],
+  holders: readonly Holder[],
   taken: ReadonlyMap<string, ReadonlySet<number>>,
   topicIds: ReadonlySet<string>,
   counts: PartitionCounts,
@@ -136,45 +136,45 @@ function fillQuotas(
     const ofTopic = taken.get(topicId);
     for (let partition = 0; partition < count; partition++) if (ofTopic?.has(partition) !== true) loose.push({ topicId, partition });
   }
-  const least = Math.floor(total / slots.length);
-  let extras = total % slots.length;
+  const least = Math.floor(total / holders.length);
+  let extras = total % holders.length;
   // Who has more than the least keeps one of the extras as long as there are any.
-  const keepsExtra = new Set<Slot>();
-  for (const slot of slots) {
-    if (slot.count <= least || extras === 0) continue;
-    keepsExtra.add(slot);
+  const keepsExtra = new Set<Holder>();
+  for (const holder of holders) {
+    if (holder.count <= least || extras === 0) continue;
+    keepsExtra.add(holder);
     extras -= 1;
   }
-  for (const slot of slots) {
-    const quota = least + (keepsExtra.has(slot) ? 1 : 0);
-    for (const partition of lastOf(slot, slot.count - quota)) {
-      remove(slot, partition.topicId, partition.partition);
+  for (const holder of holders) {
+    const quota = least + (keepsExtra.has(holder) ? 1 : 0);
+    for (const partition of lastOf(holder, holder.count - quota)) {
+      remove(holder, partition.topicId, partition.partition);
       loose.push(partition);
     }
   }
   let next = 0;
-  for (const slot of slots) {
+  for (const holder of holders) {
     let quota = least;
-    if (keepsExtra.has(slot)) quota += 1;
+    if (keepsExtra.has(holder)) quota += 1;
     else if (extras > 0) {
       quota += 1;
       extras -= 1;
     }
-    for (; slot.count < quota; next++) {
+    for (; holder.count < quota; next++) {
       const partition = loose[next];
       assert(partition !== undefined, "there are fewer partitions than quotas");
-      give(slot, partition.topicId, partition.partition);
+      give(holder, partition.topicId, partition.partition);
     }
   }
   assert(next === loose.length, "partitions are left over");
 }
 
 /** Topics with the fewest subscribers first: they have the least choice. */
-function placeByLoad(slots: readonly Slot[], taken: ReadonlyMap<string, ReadonlySet<number>>, counts: PartitionCounts): void {
-  const subscribers = subscribersOf(slots);
+function placeByLoad(holders: readonly Holder[], taken: ReadonlyMap<string, ReadonlySet<number>>, counts: PartitionCounts): void {
+  const subscribers = subscribersOf(holders);
   const topicIds = [...subscribers.keys()].sort((a, b) => (subscribers.get(a)?.length ?? 0) - (subscribers.get(b)?.length ?? 0));
   for (const topicId of topicIds) {
-    const heap = new SlotHeap(subscribers.get(topicId) ?? []);
+    const heap = new HolderHeap(subscribers.get(topicId) ?? []);
     const ofTopic = taken.get(topicId);
     for (let partition = 0; partition < countOf(counts, topicId); partition++) {
       if (ofTopic?.has(partition) === true) continue;
@@ -185,15 +185,15 @@ function placeByLoad(slots: readonly Slot[], taken: ReadonlyMap<string, Readonly
 }
 
 /** Moves partitions from members with more to members with at least two fewer, until there are none: the sum of squares falls with each. */
-function balance(slots: readonly Slot[]): void {
-  const subscribers = subscribersOf(slots);
+function balance(holders: readonly Holder[]): void {
+  const subscribers = subscribersOf(holders);
   const budget = { looks: MAX_CHAIN_LOOKS };
   for (let hasMoved = true; hasMoved; ) {
     hasMoved = false;
     for (const [topicId, of] of subscribers) {
       while (moveOne(topicId, of)) hasMoved = true;
     }
-    if (!hasMoved) hasMoved = moveAlongChains(slots, subscribers, budget);
+    if (!hasMoved) hasMoved = moveAlongChains(holders, subscribers, budget);
   }
 }
 
@@ -204,13 +204,17 @@ function balance(slots: readonly Slot[]): void {
 const MAX_CHAIN_LOOKS = 1_000_000;
 
 /** Who cannot give to a member with two fewer may give to one that can. */
-function moveAlongChains(slots: readonly Slot[], subscribers: ReadonlyMap<string, readonly Slot[]>, budget: { looks: number }): boolean {
+function moveAlongChains(
+  holders: readonly Holder[],
+  subscribers: ReadonlyMap<string, readonly Holder[]>,
+  budget: { looks: number },
+): boolean {
   let hasMoved = false;
   /** Whom a search that found nothing has reached: nothing is to be found from there. */
-  const settled = new Set<Slot>();
-  for (const slot of [...slots].sort((a, b) => b.count - a.count)) {
-    while (!settled.has(slot) && budget.looks > 0) {
-      const steps = findChain(slot, subscribers, settled, budget);
+  const settled = new Set<Holder>();
+  for (const holder of [...holders].sort((a, b) => b.count - a.count)) {
+    while (!settled.has(holder) && budget.looks > 0) {
+      const steps = findChain(holder, subscribers, settled, budget);
       for (const { from, topicId, to } of steps) {
         const partition = choosePartition(from, topicId);
         remove(from, topicId, partition);
@@ -223,19 +227,19 @@ function moveAlongChains(slots: readonly Slot[], subscribers: ReadonlyMap<string
 }
 
 interface ChainStep {
-  readonly from: Slot;
+  readonly from: Holder;
   readonly topicId: string;
-  readonly to: Slot;
+  readonly to: Holder;
 }
 
 /** From the last to the first, so that each gives before it is given; empty when nobody with two fewer is reached. */
 function findChain(
-  source: Slot,
-  subscribers: ReadonlyMap<string, readonly Slot[]>,
-  settled: Set<Slot>,
+  source: Holder,
+  subscribers: ReadonlyMap<string, readonly Holder[]>,
+  settled: Set<Holder>,
   budget: { looks: number },
 ): ChainStep[] {
-  const reachedBy = new Map<Slot, ChainStep | undefined>([[source, undefined]]);
+  const reachedBy = new Map<Holder, ChainStep | undefined>([[source, undefined]]);
   const seenTopics = new Set<string>();
   for (const from of reachedBy.keys()) {
     for (const topicId of from.partitions.keys()) {
@@ -253,16 +257,16 @@ function findChain(
       }
     }
   }
-  for (const slot of reachedBy.keys()) settled.add(slot);
+  for (const holder of reachedBy.keys()) settled.add(holder);
   return [];
 }
 
-function moveOne(topicId: string, subscribers: readonly Slot[]): boolean {
-  let most: Slot | undefined;
-  let least: Slot | undefined;
-  for (const slot of subscribers) {
-    if (slot.partitions.has(topicId) && (most === undefined || slot.count > most.count)) most = slot;
-    if (least === undefined || slot.count < least.count) least = slot;
+function moveOne(topicId: string, subscribers: readonly Holder[]): boolean {
+  let most: Holder | undefined;
+  let least: Holder | undefined;
+  for (const holder of subscribers) {
+    if (holder.partitions.has(topicId) && (most === undefined || holder.count > most.count)) most = holder;
+    if (least === undefined || holder.count < least.count) least = holder;
   }
   if (most === undefined || least === undefined || most.count - least.count < 2) return false;
   const partition = choosePartition(most, topicId);
@@ -272,10 +276,10 @@ function moveOne(topicId: string, subscribers: readonly Slot[]): boolean {
 }
 
 /** One that moves anyway, rather than one that the member had before. */
-function choosePartition(slot: Slot, topicId: string): number {
-  const before = new Set(slot.member.before.get(topicId));
+function choosePartition(holder: Holder, topicId: string): number {
+  const before = new Set(holder.member.before.get(topicId));
   let chosen: number | undefined;
-  for (const partition of slot.partitions.get(topicId) ?? []) {
+  for (const partition of holder.partitions.get(topicId) ?? []) {
     chosen = partition;
     if (!before.has(partition)) break;
   }
@@ -283,67 +287,67 @@ function choosePartition(slot: Slot, topicId: string): number {
   return chosen;
 }
 
-function subscribersOf(slots: readonly Slot[]): Map<string, Slot[]> {
-  const subscribers = new Map<string, Slot[]>();
-  for (const slot of slots) {
-    for (const topicId of slot.member.topicIds) {
-      subscribers.getOrInsert(topicId, []).push(slot);
+function subscribersOf(holders: readonly Holder[]): Map<string, Holder[]> {
+  const subscribers = new Map<string, Holder[]>();
+  for (const holder of holders) {
+    for (const topicId of holder.member.topicIds) {
+      subscribers.getOrInsert(topicId, []).push(holder);
     }
   }
   return subscribers;
 }
 
 /** The member with the fewest partitions on top; only the top ever gets more. */
-class SlotHeap {
-  readonly #slots: Slot[];
+class HolderHeap {
+  readonly #holders: Holder[];
 
-  constructor(slots: readonly Slot[]) {
+  constructor(holders: readonly Holder[]) {
     // A sorted array is a heap.
-    this.#slots = [...slots].sort((a, b) => a.count - b.count);
+    this.#holders = [...holders].sort((a, b) => a.count - b.count);
   }
 
-  get least(): Slot {
-    const least = this.#slots[0];
+  get least(): Holder {
+    const least = this.#holders[0];
     assert(least !== undefined, "a subscribed topic has no subscriber");
     return least;
   }
 
   /** The top has grown. */
   settleLeast(): void {
-    const slots = this.#slots;
+    const holders = this.#holders;
     for (let at = 0; ; ) {
       let least = at;
       for (const child of [2 * at + 1, 2 * at + 2]) {
-        if (child < slots.length && (slots[child] as Slot).count < (slots[least] as Slot).count) least = child;
+        if (child < holders.length && (holders[child] as Holder).count < (holders[least] as Holder).count) least = child;
       }
       if (least === at) return;
-      [slots[at], slots[least]] = [slots[least] as Slot, slots[at] as Slot];
+      [holders[at], holders[least]] = [holders[least] as Holder, holders[at] as Holder];
       at = least;
     }
   }
 }
 
-function give(slot: Slot, topicId: string, partition: number): void {
-  slot.partitions.getOrInsertComputed(topicId, () => new Set()).add(partition);
-  slot.count += 1;
+function give(holder: Holder, topicId: string, partition: number): void {
+  holder.partitions.getOrInsertComputed(topicId, () => new Set()).add(partition);
+  holder.count += 1;
 }
 
-function remove(slot: Slot, topicId: string, partition: number): void {
-  const partitions = slot.partitions.get(topicId);
+function remove(holder: Holder, topicId: string, partition: number): void {
+  const partitions = holder.partitions.get(topicId);
   assert(partitions?.delete(partition) === true, "a member does not have the partition that is taken from it");
-  if (partitions.size === 0) slot.partitions.delete(topicId);
-  slot.count -= 1;
+  if (partitions.size === 0) holder.partitions.delete(topicId);
+  holder.count -= 1;
 }
 
 /** The last `count` partitions of a member: what it was given last moves first. */
-function lastOf({ partitions }: Slot, count: number): LoosePartition[] {
+function lastOf({ partitions }: Holder, count: number): LoosePartition[] {
   if (count <= 0) return [];
   const all: LoosePartition[] = [];
   for (const [topicId, of] of partitions) for (const partition of of) all.push({ topicId, partition });
   return all.slice(-count);
 }
 
-function toAssignment({ partitions }: Slot): Assignment {
+function toAssignment({ partitions }: Holder): Assignment {
   if (partitions.size === 0) return NO_ASSIGNMENT;
   return new Map(Array.from(partitions, ([topicId, of]) => [topicId, [...of].sort((a, b) => a - b)]));
 }

@@ -11,7 +11,7 @@ import type { Turns } from "../../base/turns.ts";
 import type { KeyTables, SiftedRecords } from "../../native/addon.ts";
 
 export const SECRET_BYTES = 16;
-const SLOT_BYTES = 24;
+const CELL_BYTES = 24;
 const PAGE_BYTES = 4096;
 const PAGES_AT_ONCE = 16;
 /** With more, searches get long. */
@@ -27,9 +27,9 @@ export class KeyMap {
 
   /** Of at most `maxBytes`, and no larger than `keyCount` keys need. `secret` has `SECRET_BYTES` random bytes. */
   constructor(maxBytes: number, keyCount: number, secret: Uint8Array, tables: KeyTables) {
-    const slotCount = Math.max(16, Math.min(Math.floor(maxBytes / SLOT_BYTES), Math.ceil(keyCount / MAX_LOAD) + 1));
-    this.#capacity = Math.floor(slotCount * MAX_LOAD);
-    this.#table = new Uint8Array(slotCount * SLOT_BYTES);
+    const cellCount = Math.max(16, Math.min(Math.floor(maxBytes / CELL_BYTES), Math.ceil(keyCount / MAX_LOAD) + 1));
+    this.#capacity = Math.floor(cellCount * MAX_LOAD);
+    this.#table = new Uint8Array(cellCount * CELL_BYTES);
     this.#secret = secret;
     this.#tables = tables;
   }

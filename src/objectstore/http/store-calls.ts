@@ -9,7 +9,7 @@ import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { checkPrefix } from "../keys.ts";
 import type { BodyParts } from "../kinds/store-kind.ts";
 import type { KeptObject, StoreCallOptions } from "../object-store.ts";
-import { Slots } from "../slots.ts";
+import { Semaphore } from "../semaphore.ts";
 import { type StoreTroubleCode, type StoreTroubleContext, storeTrouble } from "../troubles.ts";
 import { BULK_BYTES, BulkRequests } from "./bulk-requests.ts";
 import { type Checksum, PIECE_BYTES, sumInPieces, sumWhole } from "./checksums.ts";
@@ -35,7 +35,10 @@ export interface AnswerFacts {
   readonly dateMs: number | undefined;
 }
 
-/** The runtime allows a process 256 fetches. The first store and that of the sides stay below it. Tables have `table/files/request-slots.ts`. */
+/**
+ * The runtime allows a process 256 fetches. The first store and that of the sides stay below it. Tables have
+ * `table/files/request-limiter.ts`.
+ */
 const MAX_CONCURRENT_REQUESTS = { first: 192, sides: 56 };
 /** Up to here, an awaited read stays on the event loop. */
 const AWAITED_READ_BYTES = 1024 * 1024;
@@ -54,7 +57,7 @@ export class StoreCalls {
   clockSkewMs: number | undefined;
   serverUrl: string | undefined;
   readonly #options: StoreCallsOptions;
-  readonly #slots: Slots;
+  readonly #permits: Semaphore;
   /** The signals of the calls that are awaited. */
   readonly #awaited = new WeakSet<AbortSignal>();
   readonly #progresses = new WeakMap<AbortSignal, Progress>();
@@ -66,7 +69,9 @@ export class StoreCalls {
     this.description = describe(prefix);
     this.bulk = options.transferJobs && new BulkRequests(options.transferJobs);
     this.#options = options;
-    this.#slots = new Slots(options.maxConcurrentRequests ?? MAX_CONCURRENT_REQUESTS[options.isForSides === true ? "sides" : "first"]);
+    this.#permits = new Semaphore(
+      options.maxConcurrentRequests ?? MAX_CONCURRENT_REQUESTS[options.isForSides === true ? "sides" : "first"],
+    );
   }
 
   /** Called for each request. Its result is called for the answer, also for a refusal. */
@@ -96,12 +101,12 @@ export class StoreCalls {
     if (this.#isAwaited(options)) this.#awaited.add(timeout.signal);
     let sent = false;
     try {
-      if (!this.#slots.tryTake()) await this.#slots.take(timeout.signal);
+      if (!this.#permits.tryTake()) await this.#permits.take(timeout.signal);
       try {
         sent = true;
         return await endingWith(timeout.signal, send(timeout.signal));
       } finally {
-        this.#slots.give();
+        this.#permits.give();
       }
     } catch (error) {
       throw classify({ ...this.getContext(operation, key, ""), error, sent, timedOut: timeout.expired, aborted: timeout.aborted });

@@ -35,7 +35,7 @@ export function tryGetConnectDecimal(parameters: ExactJson | ReadonlyMap<string,
 /** Each value has its own scale, so it becomes a string. Another struct of that name stays what it is. */
 export function toVariableDecimal(struct: Shape): Shape {
   if (!hasFields(struct, "scale:int", "value:binary") && !hasFields(struct, "scale:long", "value:binary")) return struct;
-  return deriveShape("string", struct, (column: BytesColumn, slot, [scale, value]) =>
-    putDecimalText(column, slot, (value as BytesColumn).values, (scale as FixedColumn).getFirstInteger()),
+  return deriveShape("string", struct, (column: BytesColumn, position, [scale, value]) =>
+    putDecimalText(column, position, (value as BytesColumn).values, (scale as FixedColumn).getFirstInteger()),
   );
 }

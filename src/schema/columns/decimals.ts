@@ -10,9 +10,9 @@ import type { PrimitiveType } from "./table-schema.ts";
 export interface DecimalMeaning {
   readonly type: PrimitiveType;
   /** The unscaled number, big-endian, in two's complement. */
-  putBytes(column: Column, slot: number, bytes: Uint8Array, start: number, end: number): void;
+  putBytes(column: Column, position: number, bytes: Uint8Array, start: number, end: number): void;
   /** A number of JSON. */
-  putNumber(column: Column, slot: number, text: string): void;
+  putNumber(column: Column, position: number, text: string): void;
 }
 
 /** A double holds so many bytes exactly. */
@@ -25,27 +25,27 @@ export function createDecimalMeaning(precision: number, scale: number): DecimalM
   if (!(precision >= 1 && precision <= MAX_PRECISION && scale >= 0 && scale <= precision)) {
     return {
       type: "string",
-      putBytes: (column: BytesColumn, slot, bytes, start, end) => putDecimalText(column, slot, bytes.subarray(start, end), scale),
-      putNumber: (column: BytesColumn, slot, text) => column.addText(slot, text),
+      putBytes: (column: BytesColumn, position, bytes, start, end) => putDecimalText(column, position, bytes.subarray(start, end), scale),
+      putNumber: (column: BytesColumn, position, text) => column.addText(position, text),
     };
   }
   const limit = 10n ** BigInt(precision);
   const safeLimit = Number(limit);
-  const put = (column: FixedColumn, slot: number, value: bigint | undefined): void => {
-    if (value !== undefined && value < limit && value > -limit) column.addBigInt(slot, value);
+  const put = (column: FixedColumn, position: number, value: bigint | undefined): void => {
+    if (value !== undefined && value < limit && value > -limit) column.addBigInt(position, value);
     else column.state.noteUnfit();
   };
   return {
     type: toDecimalType({ precision, scale }),
-    putBytes(column: FixedColumn, slot, bytes, start, end) {
-      if (end === start || end - start > SAFE_BYTES) return put(column, slot, tryReadUnscaled(bytes, start, end));
+    putBytes(column: FixedColumn, position, bytes, start, end) {
+      if (end === start || end - start > SAFE_BYTES) return put(column, position, tryReadUnscaled(bytes, start, end));
       let value = (bytes[start]! << 24) >> 24;
       for (let at = start + 1; at < end; at++) value = 256 * value + bytes[at]!;
-      if (Math.abs(value) >= safeLimit) return put(column, slot, undefined);
+      if (Math.abs(value) >= safeLimit) return put(column, position, undefined);
       const high = Math.floor(value / TWO_TO_32);
-      column.addWords(slot, (value - high * TWO_TO_32) | 0, high, high >> 31, high >> 31);
+      column.addWords(position, (value - high * TWO_TO_32) | 0, high, high >> 31, high >> 31);
     },
-    putNumber: (column: FixedColumn, slot, text) => put(column, slot, tryScale(text, scale, precision)),
+    putNumber: (column: FixedColumn, position, text) => put(column, position, tryScale(text, scale, precision)),
   };
 }
 
@@ -53,10 +53,10 @@ export function tryPrintDecimal(unscaled: Uint8Array, scale: number): string | u
   return (scale | 0) === scale ? tryShowDecimal(Buffer.from(unscaled), scale, MAX_DECIMAL_DIGITS) : undefined;
 }
 
-export function putDecimalText(column: BytesColumn, slot: number, unscaled: Uint8Array, scale: number): void {
+export function putDecimalText(column: BytesColumn, position: number, unscaled: Uint8Array, scale: number): void {
   const text = tryPrintDecimal(unscaled, scale);
   if (text === undefined) column.state.noteUnfit();
-  else column.addText(slot, text);
+  else column.addText(position, text);
 }
 
 function tryReadUnscaled(bytes: Uint8Array, start: number, end: number): bigint | undefined {

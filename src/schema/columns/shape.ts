@@ -12,7 +12,7 @@ import { MAX_COLUMNS, type PrimitiveType } from "./table-schema.ts";
 export type ShapeType = PrimitiveType | "struct" | "list" | "map";
 
 /** Reads one value at the cursor. Adding nothing makes a null. Throws a BadRecord or a SchemaError. */
-export type Read<Target extends Column = Column> = (cursor: Cursor, column: Target, slot: number) => void;
+export type Read<Target extends Column = Column> = (cursor: Cursor, column: Target, position: number) => void;
 
 export interface Shape {
   readonly type: ShapeType;
@@ -114,39 +114,39 @@ export class ShapeScope {
 /** The last place where a column could not hold its value. In Protobuf, neither a default nor a later part of the value may fill that null. */
 export class UnfitMark {
   #serial = -1;
-  #slot = -1;
+  #position = -1;
 
-  set({ state }: Column, slot: number): void {
+  set({ state }: Column, position: number): void {
     this.#serial = state.serial;
-    this.#slot = slot;
+    this.#position = position;
   }
 
-  isSet({ state }: Column, slot: number): boolean {
-    return this.#slot === slot && this.#serial === state.serial;
+  isSet({ state }: Column, position: number): boolean {
+    return this.#position === position && this.#serial === state.serial;
   }
 }
 
 /**
  * A primitive value that a record writes as a struct of primitive fields. Those are read into columns of their own, which `put` receives.
- * If the slot has a value already, the struct is merged with the earlier one, as in Protobuf.
+ * If the position has a value already, the struct is merged with the earlier one, as in Protobuf.
  */
 export function deriveShape<Target extends Column>(
   type: PrimitiveType,
   struct: Shape,
-  put: (column: Target, slot: number, fields: readonly Column[]) => void,
+  put: (column: Target, position: number, fields: readonly Column[]) => void,
 ): Shape {
   const unfit = new UnfitMark();
-  return createShape(type, (cursor, column: Target, slot) => {
+  return createShape(type, (cursor, column: Target, position) => {
     const { state } = column;
     struct.column ??= bindScratch(state, struct);
-    if (column.has(slot)) column.truncate(slot);
+    if (column.has(position)) column.truncate(position);
     else struct.column.truncate(0);
     const { sizeBytes } = state;
     struct.read(cursor, struct.column, 0);
     state.sizeBytes = sizeBytes;
-    if (unfit.isSet(column, slot)) return;
-    put(column, slot, (struct.column as StructColumn).children);
-    if (!column.has(slot)) unfit.set(column, slot);
+    if (unfit.isSet(column, position)) return;
+    put(column, position, (struct.column as StructColumn).children);
+    if (!column.has(position)) unfit.set(column, position);
   });
 }
 

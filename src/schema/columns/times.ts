@@ -9,7 +9,7 @@ import type { PrimitiveType } from "./table-schema.ts";
 /** What an integer of a record stands for. */
 export interface IntegerMeaning {
   readonly type: PrimitiveType;
-  put(column: FixedColumn, slot: number, low: number, high: number): void;
+  put(column: FixedColumn, position: number, low: number, high: number): void;
 }
 
 const DAY_SECONDS = 86_400;
@@ -22,15 +22,15 @@ const DATE_TEXT = /^(\d{4})-(\d\d)-(\d\d)$/;
 const TIMESTAMP_TEXT =
   /^(\d{4})-(\d\d)-(\d\d)[T ]([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:\.(\d+))?)?(?:Z|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?)$/i;
 
-export const LONG: IntegerMeaning = { type: "long", put: (column, slot, low, high) => column.addLong(slot, low, high) };
-export const DATE: IntegerMeaning = { type: "date", put: (column, slot, low, high) => putDays(column, slot, toNumber(low, high)) };
+export const LONG: IntegerMeaning = { type: "long", put: (column, position, low, high) => column.addLong(position, low, high) };
+export const DATE: IntegerMeaning = { type: "date", put: (column, position, low, high) => putDays(column, position, toNumber(low, high)) };
 
 /** A time of day is a long of microseconds in any unit of the record. So a later version with another unit can share the column. */
 export const TIME_MILLIS: IntegerMeaning = {
   type: "long",
-  put(column, slot, low, high) {
+  put(column, position, low, high) {
     const millis = toNumber(low, high);
-    if (Number.isSafeInteger(millis)) column.addProduct(slot, millis, 1000, 0);
+    if (Number.isSafeInteger(millis)) column.addProduct(position, millis, 1000, 0);
     else column.state.noteUnfit();
   },
 };
@@ -38,19 +38,19 @@ export const TIME_NANOS: IntegerMeaning = { type: "long", put: putNanos };
 
 export const TIMESTAMP_MILLIS: IntegerMeaning = {
   type: "timestamptz",
-  put(column, slot, low, high) {
+  put(column, position, low, high) {
     const millis = toNumber(low, high);
-    if (millis >= FIRST_SECOND * 1000 && millis < END_SECOND * 1000) column.addProduct(slot, millis, 1000, 0);
+    if (millis >= FIRST_SECOND * 1000 && millis < END_SECOND * 1000) column.addProduct(position, millis, 1000, 0);
     else column.state.noteUnfit();
   },
 };
 
 export const TIMESTAMP_MICROS: IntegerMeaning = {
   type: "timestamptz",
-  put(column, slot, low, high) {
+  put(column, position, low, high) {
     // The upper half and both bounds are exact doubles, and near a bound so is their difference.
     const upper = high * TWO_TO_32;
-    if (upper - FIRST_SECOND * 1e6 + (low >>> 0) >= 0 && upper - END_SECOND * 1e6 + (low >>> 0) < 0) column.addLong(slot, low, high);
+    if (upper - FIRST_SECOND * 1e6 + (low >>> 0) >= 0 && upper - END_SECOND * 1e6 + (low >>> 0) < 0) column.addLong(position, low, high);
     else column.state.noteUnfit();
   },
 };
@@ -67,25 +67,25 @@ export function toDays(year: number, month: number, day: number): number {
   return day <= 28 || millis < Date.UTC(year + 400, month, 1) ? millis / (1000 * DAY_SECONDS) - 146_097 : Number.NaN;
 }
 
-export function putDays(column: FixedColumn, slot: number, days: number): void {
-  if (days >= FIRST_DAY && days < END_DAY) column.addInt(slot, days | 0);
+export function putDays(column: FixedColumn, position: number, days: number): void {
+  if (days >= FIRST_DAY && days < END_DAY) column.addInt(position, days | 0);
   else column.state.noteUnfit();
 }
 
-export function putSeconds(column: FixedColumn, slot: number, seconds: number, nanos: number): void {
+export function putSeconds(column: FixedColumn, position: number, seconds: number, nanos: number): void {
   const fits = seconds >= FIRST_SECOND && seconds < END_SECOND && nanos >= 0 && nanos < 1e9;
-  if (fits) column.addProduct(slot, seconds, 1e6, Math.floor(nanos / 1000));
+  if (fits) column.addProduct(position, seconds, 1e6, Math.floor(nanos / 1000));
   else column.state.noteUnfit();
   if (nanos % 1000 !== 0) column.state.isPartial = true;
 }
 
-export function putDateText(column: FixedColumn, slot: number, text: string): void {
+export function putDateText(column: FixedColumn, position: number, text: string): void {
   const match = DATE_TEXT.exec(text);
-  putDays(column, slot, match === null ? Number.NaN : toDays(Number(match[1]), Number(match[2]), Number(match[3])));
+  putDays(column, position, match === null ? Number.NaN : toDays(Number(match[1]), Number(match[2]), Number(match[3])));
 }
 
 /** RFC 3339, which needs an offset. As Java and PostgreSQL print them, the seconds may be absent, and the offset may be `+0100` or `+01`. */
-export function putTimestampText(column: FixedColumn, slot: number, text: string): void {
+export function putTimestampText(column: FixedColumn, position: number, text: string): void {
   const match = TIMESTAMP_TEXT.exec(text);
   if (match === null) {
     column.state.noteUnfit();
@@ -94,14 +94,14 @@ export function putTimestampText(column: FixedColumn, slot: number, text: string
   const [, year, month, day, hour, minute, second = "0", fraction = "", sign, offsetHours, offsetMinutes = "0"] = match;
   const offset = sign === undefined ? 0 : (sign === "-" ? -1 : 1) * (60 * Number(offsetHours) + Number(offsetMinutes));
   const minutes = 1440 * toDays(Number(year), Number(month), Number(day)) + 60 * Number(hour) + Number(minute) - offset;
-  putSeconds(column, slot, 60 * minutes + Number(second), Number(fraction.slice(0, 9).padEnd(9, "0")));
+  putSeconds(column, position, 60 * minutes + Number(second), Number(fraction.slice(0, 9).padEnd(9, "0")));
   if (fraction.length > 9) column.state.isPartial = true;
 }
 
 /** Rounds down. */
-function putNanos(column: FixedColumn, slot: number, low: number, high: number): void {
+function putNanos(column: FixedColumn, position: number, low: number, high: number): void {
   const upper = Math.floor(high / 1000);
   const rest = toNumber(low, high - 1000 * upper);
-  column.addLong(slot, Math.floor(rest / 1000) | 0, upper);
+  column.addLong(position, Math.floor(rest / 1000) | 0, upper);
   if (rest % 1000 !== 0) column.state.isPartial = true;
 }

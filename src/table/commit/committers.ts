@@ -12,7 +12,7 @@ import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { TableVersion } from "../iceberg/tables.ts";
 import { type CommitImage, type CommitPorts, findCommitter, METADATA_DEADLINE_MS, readPartitions } from "./commit-ports.ts";
 import { loadOwnTable, writeBinding } from "./find-table.ts";
-import { SharedSlots } from "./shared-slots.ts";
+import { SharedLimits } from "./shared-limits.ts";
 import { type StatusRequest, TABLE_STATUS } from "./status-call.ts";
 import { TableCommitter } from "./table-committer.ts";
 import { toFacts, toFields } from "./table-fields.ts";
@@ -41,7 +41,7 @@ interface Entry {
 
 export class Committers {
   readonly #options: CommittersOptions;
-  readonly #slots: SharedSlots;
+  readonly #permits: SharedLimits;
   readonly #listing: TableListing;
   readonly #tasks: PeriodicTasks;
   /** By topic id. */
@@ -54,7 +54,7 @@ export class Committers {
 
   constructor(options: CommittersOptions) {
     this.#options = options;
-    this.#slots = new SharedSlots(options.config.workers);
+    this.#permits = new SharedLimits(options.config.workers);
     this.#tasks = new PeriodicTasks(options);
     this.#listing = new TableListing(options, async (nodeId, request) =>
       nodeId === options.nodeId ? this.report(request) : options.peers.request(nodeId, TABLE_STATUS, request, STATUS_DEADLINE_MS),
@@ -170,7 +170,7 @@ export class Committers {
     if (!hasRole || former?.name !== settings.name || former.mode !== settings.mode) this.#retire(entry);
     if (!hasRole) return;
     entry.counts ??= new TableCounts();
-    entry.committer ??= new TableCommitter(this.#options, this.#slots, { topicId, name: topic.name }, settings, entry.counts);
+    entry.committer ??= new TableCommitter(this.#options, this.#permits, { topicId, name: topic.name }, settings, entry.counts);
     if (Bun.deepEquals(entry.committer.settings, settings)) entry.committer.noteTopicChange();
     else entry.committer.reexamine(settings);
   }

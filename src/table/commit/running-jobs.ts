@@ -8,7 +8,7 @@ import type { JobResult, TableJob } from "../jobs/table-job.ts";
 import { findResultError } from "./check-result.ts";
 import { type CommitPorts, NEVER } from "./commit-ports.ts";
 import type { EndedJob } from "./draft.ts";
-import { type SharedSlots, withSlot } from "./shared-slots.ts";
+import { type SharedLimits, withPermit } from "./shared-limits.ts";
 
 interface RunningJob {
   readonly kind: TableJob["kind"];
@@ -20,13 +20,13 @@ interface RunningJob {
 
 export class RunningJobs {
   readonly #ports: CommitPorts;
-  readonly #slots: SharedSlots;
+  readonly #permits: SharedLimits;
   readonly #onEnd: () => void;
   readonly #running = new Set<RunningJob>();
 
-  constructor(ports: CommitPorts, slots: SharedSlots, onEnd: () => void) {
+  constructor(ports: CommitPorts, permits: SharedLimits, onEnd: () => void) {
     this.#ports = ports;
-    this.#slots = slots;
+    this.#permits = permits;
     this.#onEnd = onEnd;
   }
 
@@ -45,7 +45,7 @@ export class RunningJobs {
   }
 
   countFree(nodeId: number, kind: TableJob["kind"]): number {
-    return this.#slots.jobsPerTable[kind] - this.countAt(nodeId, kind);
+    return this.#permits.jobsPerTable[kind] - this.countAt(nodeId, kind);
   }
 
   /** `end` is called later, unless the job is given up by `abandonAll`. */
@@ -58,7 +58,7 @@ export class RunningJobs {
     const run = () => this.#run(nodeId, job, controller.signal);
     // The merge of an upsert table must not wait in line, because its partition is not converted meanwhile.
     const work =
-      job.kind === "merge" && job.table.mode === "append" ? withSlot(this.#slots.getMerges(nodeId), controller.signal, run) : run();
+      job.kind === "merge" && job.table.mode === "append" ? withPermit(this.#permits.getMerges(nodeId), controller.signal, run) : run();
     work
       .then((result) => ({ job, result, startedMs }), keepTrouble)
       .then((outcome) => {

@@ -14,7 +14,7 @@ import type { EndedJob } from "./draft.ts";
 import { findTable, type NamedTopic, toAheadStop } from "./find-table.ts";
 import { OpenTable } from "./open-table.ts";
 import { advance, FIRST_REQUEST_STATE, mayStartJobs, type RequestEvent } from "./request-state.ts";
-import { type SharedSlots, withSlot } from "./shared-slots.ts";
+import { type SharedLimits, withPermit } from "./shared-limits.ts";
 import { type TableCounts, TableJournal } from "./table-journal.ts";
 import { TableLag } from "./table-lag.ts";
 import { JOB_KINDS, TableRun } from "./table-run.ts";
@@ -48,7 +48,7 @@ export interface CommitterState {
 export class TableCommitter {
   readonly topic: NamedTopic;
   readonly #ports: CommitPorts;
-  readonly #slots: SharedSlots;
+  readonly #permits: SharedLimits;
   readonly #journal: TableJournal;
   readonly #startedMs: number;
   /** The first aborts when the role is lost, and the second when nothing may be written any more. */
@@ -66,10 +66,10 @@ export class TableCommitter {
   #freshUntilMs = 0;
   #requests = FIRST_REQUEST_STATE;
 
-  constructor(ports: CommitPorts, slots: SharedSlots, topic: NamedTopic, settings: TopicTable, counts: TableCounts) {
+  constructor(ports: CommitPorts, permits: SharedLimits, topic: NamedTopic, settings: TopicTable, counts: TableCounts) {
     this.topic = topic;
     this.#ports = ports;
-    this.#slots = slots;
+    this.#permits = permits;
     this.#settings = settings;
     this.#journal = new TableJournal(ports, topic.name, counts);
     this.#startedMs = ports.clock.monotonicMs();
@@ -79,7 +79,7 @@ export class TableCommitter {
       getLifetimes: () => this.#run?.lifetimes ?? this.#settings,
       onEnd: (trouble: Trouble | undefined) => this.#endSweep(trouble),
     };
-    new TableSweeper(ports, slots, topic.topicId, swept, this.#role.signal);
+    new TableSweeper(ports, permits, topic.topicId, swept, this.#role.signal);
     this.#wakeAfter(0);
   }
 
@@ -230,7 +230,7 @@ export class TableCommitter {
   async #makeRequests(): Promise<void> {
     const { clock, random } = this.#ports;
     this.#advance({ type: "requests-begun" });
-    const outcome = await withSlot(this.#slots.catalog, this.#life.signal, () => this.#request()).catch(keepTrouble);
+    const outcome = await withPermit(this.#permits.catalog, this.#life.signal, () => this.#request()).catch(keepTrouble);
     if (outcome === "conflict") this.#journal.noteConflict();
     const pauseMs = outcome === "done" ? 0 : drawRetryMs(outcome === "conflict" || outcome.retryable, this.#requests.failures + 1, random);
     this.#advance({ type: "requests-ended", outcome, nowMs: clock.monotonicMs(), pauseMs });
@@ -315,7 +315,7 @@ export class TableCommitter {
     };
     const onDoubt = (): void => this.#advance({ type: "found-stale" });
     this.#scanAtMs = 0;
-    const shared = { ports: this.#ports, slots: this.#slots, journal: this.#journal };
+    const shared = { ports: this.#ports, permits: this.#permits, journal: this.#journal };
     return new TableRun({ ...shared, getSettings: () => this.#settings, onJobEnd, onDoubt }, table);
   }
 

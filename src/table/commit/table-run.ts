@@ -17,7 +17,7 @@ import { Merges } from "./merges.ts";
 import { OpenTable } from "./open-table.ts";
 import { isPeerTrouble, RunningJobs } from "./running-jobs.ts";
 import { SchemaRequests } from "./schema-requests.ts";
-import type { SharedSlots } from "./shared-slots.ts";
+import type { SharedLimits } from "./shared-limits.ts";
 import type { TableJournal } from "./table-journal.ts";
 
 export const JOB_KINDS = ["convert", "merge"] as const;
@@ -28,7 +28,7 @@ const HISTORY_MARGIN_MS = 60_000;
 
 export interface RunOwner {
   readonly ports: CommitPorts;
-  readonly slots: SharedSlots;
+  readonly permits: SharedLimits;
   readonly journal: TableJournal;
   getSettings(): TopicTable;
   onJobEnd(): void;
@@ -50,11 +50,11 @@ export class TableRun {
   aheadOfLog: string | undefined;
 
   constructor(owner: RunOwner, table: OpenTable) {
-    const { ports, slots, journal } = owner;
+    const { ports, permits, journal } = owner;
     this.#owner = owner;
     this.#table = table;
     this.timer = new CommitTimer(ports.clock, owner.getSettings().intervalMs, table.version.committedAtMs);
-    this.jobs = new RunningJobs(ports, slots, () => owner.onJobEnd());
+    this.jobs = new RunningJobs(ports, permits, () => owner.onJobEnd());
     this.conversions = new Conversions(ports, table.jobTable.topicId, this.jobs, {
       onResult: (ended) => this.#takeConversion(ended),
       onFailure: (trouble) => this.#doubtAfter(trouble),

@@ -6,7 +6,7 @@ import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import type { Lifetimes, TableVersion } from "../iceberg/tables.ts";
 import type { CommitPorts } from "./commit-ports.ts";
-import { type SharedSlots, withSlot } from "./shared-slots.ts";
+import { type SharedLimits, withPermit } from "./shared-limits.ts";
 
 const HOUR_MS = 3_600_000;
 /** Both are shares of the hour. If the time has passed so recently, the former committer may have been interrupted. */
@@ -24,7 +24,7 @@ export interface SweptTable {
 
 export class TableSweeper {
   readonly #ports: CommitPorts;
-  readonly #slots: SharedSlots;
+  readonly #permits: SharedLimits;
   readonly #table: SweptTable;
   readonly #signal: AbortSignal;
   readonly #periodMs: number;
@@ -32,9 +32,9 @@ export class TableSweeper {
   #timer: TimerHandle | undefined;
 
   /** It ends with `signal`, whose reason is a Trouble. */
-  constructor(ports: CommitPorts, slots: SharedSlots, topicId: string, table: SweptTable, signal: AbortSignal) {
+  constructor(ports: CommitPorts, permits: SharedLimits, topicId: string, table: SweptTable, signal: AbortSignal) {
     this.#ports = ports;
-    this.#slots = slots;
+    this.#permits = permits;
     this.#table = table;
     this.#signal = signal;
     this.#periodMs = ports.tableSweepMs ?? HOUR_MS;
@@ -55,7 +55,7 @@ export class TableSweeper {
   async #run(): Promise<void> {
     const known = this.#table.getVersion();
     if (known === undefined) return this.#schedule(OPEN_WAIT_MS);
-    const trouble = await withSlot(this.#slots.sweeps, this.#signal, () => this.#maintain(known)).catch(keepTrouble);
+    const trouble = await withPermit(this.#permits.sweeps, this.#signal, () => this.#maintain(known)).catch(keepTrouble);
     if (this.#signal.aborted) return;
     this.#table.onEnd(trouble);
     const [leftMs, periodMs] = [this.#findLeftMs(), this.#periodMs];

@@ -8,7 +8,7 @@ import { normalizeUri } from "../../objectstore/kinds/uri-kinds.ts";
 import type { StoreCallOptions } from "../../objectstore/object-store.ts";
 import { deleteAll, type ListPage, type ObjectStore } from "../../objectstore/object-store.ts";
 import { parseFileName } from "./file-names.ts";
-import type { SlotOptions } from "./request-slots.ts";
+import type { LimiterOptions } from "./request-limiter.ts";
 import type { ListedFile, TableFiles } from "./table-files.ts";
 
 export interface FolderFilesOptions {
@@ -18,7 +18,7 @@ export interface FolderFilesOptions {
   /** As in `LocatedFolder`. */
   readonly folder: string;
   /** Makes one request. */
-  readonly use: <Result>(request: (store: ObjectStore) => Promise<Result>, options: SlotOptions) => Promise<Result>;
+  readonly use: <Result>(request: (store: ObjectStore) => Promise<Result>, options: LimiterOptions) => Promise<Result>;
 }
 
 /** A call with all its retries has this time, and a second more for each 512 KiB. */

@@ -11,14 +11,14 @@ import type { LocatedFolder } from "../../objectstore/kinds/uri-kind.ts";
 import { locateFolder, normalizeUri } from "../../objectstore/kinds/uri-kinds.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { FolderFiles } from "./folder-files.ts";
-import type { RequestSlots, SlotOptions } from "./request-slots.ts";
+import type { LimiterOptions, RequestLimiter } from "./request-limiter.ts";
 import type { OpenTableFiles } from "./table-files.ts";
 
 export interface TableStoresOptions {
   /** `table.store` */
   readonly store: StorePlace;
   readonly clusterId: string;
-  readonly slots: RequestSlots;
+  readonly permits: RequestLimiter;
   readonly openTableStore: (place: StorePlace) => Promise<ObjectStore>;
 }
 
@@ -79,9 +79,9 @@ export class TableStores {
     this.#others.clear();
   }
 
-  #use<Result>(located: LocatedFolder, request: (store: ObjectStore) => Promise<Result>, options: SlotOptions): Promise<Result> {
-    const { slots, store, openTableStore } = this.#options;
-    return slots.run(async () => {
+  #use<Result>(located: LocatedFolder, request: (store: ObjectStore) => Promise<Result>, options: LimiterOptions): Promise<Result> {
+    const { permits, store, openTableStore } = this.#options;
+    return permits.run(async () => {
       if (this.#own.isDropped) throw new Trouble({ code: "table-store-closed", message: "the broker stops", retryable: true });
       const open = located.place === store ? this.#own : this.#getOther(located);
       open.users++;

@@ -8,7 +8,7 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import { readTableName } from "../../config/tables/topic-table.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
-import { Slots } from "../../objectstore/slots.ts";
+import { Semaphore } from "../../objectstore/semaphore.ts";
 import type { Tables } from "../iceberg/tables.ts";
 
 export interface TableOffsetsOptions {
@@ -44,7 +44,7 @@ const TRUST_MS = 600_000;
 
 export class TableOffsets {
   readonly #options: TableOffsetsOptions;
-  readonly #slots = new Slots(LOADS_AT_ONCE);
+  readonly #permits = new Semaphore(LOADS_AT_ONCE);
   /** By topic id, the oldest first. */
   readonly #loads = new Map<string, Load>();
   readonly #loading = new Map<string, Promise<void>>();
@@ -83,13 +83,13 @@ export class TableOffsets {
 
   async #load(topic: TopicView): Promise<void> {
     const { tables, clock } = this.#options;
-    await this.#slots.take(NEVER);
+    await this.#permits.take(NEVER);
     const begun = { startedMs: clock.monotonicMs(), identity: this.#identify(topic) };
     const load: Load = await tables
       .load(readTableName(topic))
       .then((version) => ({ ...begun, offsets: version?.origin?.topicId === topic.topicId ? version.offsets : undefined }))
       .catch((error: unknown) => ({ ...begun, problem: keepTrouble(error).message }))
-      .finally(() => this.#slots.give());
+      .finally(() => this.#permits.give());
     this.#loads.delete(topic.topicId);
     this.#loads.set(topic.topicId, load);
   }

@@ -9,7 +9,7 @@ const FIRST_CAPACITY = 1024;
 /** Below this length, a loop is faster than a view and a copy. */
 const SHORT_KEY_BYTES = 48;
 /** A quarter full at most, so that most searches for other keys end at a free slot. */
-const SLOTS_PER_KEY = 4;
+const CELLS_PER_KEY = 4;
 
 export class NotedKeys implements KeyChanges {
   readonly #addon: ParquetAddon;
@@ -25,7 +25,7 @@ export class NotedKeys implements KeyChanges {
   }
 
   get sizeBytes(): number {
-    return this.#bytes.length + this.#ends.byteLength + this.#positions.byteLength + this.#countSlots() * Uint32Array.BYTES_PER_ELEMENT;
+    return this.#bytes.length + this.#ends.byteLength + this.#positions.byteLength + this.#countCells() * Uint32Array.BYTES_PER_ELEMENT;
   }
 
   note(bytes: Uint8Array, start: number, end: number, position: number): void {
@@ -64,13 +64,13 @@ export class NotedKeys implements KeyChanges {
     return concatPositions(found);
   }
 
-  #countSlots(): number {
-    return 2 ** Math.ceil(Math.log2(SLOTS_PER_KEY * Math.max(1, this.#count)));
+  #countCells(): number {
+    return 2 ** Math.ceil(Math.log2(CELLS_PER_KEY * Math.max(1, this.#count)));
   }
 
   #index(): { readonly keys: KeySet; readonly replaced: Uint32Array } {
     if (this.#indexed === undefined) {
-      const keys = [this.#bytes, this.#ends.subarray(0, this.#count), new Uint32Array(this.#countSlots())] as const;
+      const keys = [this.#bytes, this.#ends.subarray(0, this.#count), new Uint32Array(this.#countCells())] as const;
       this.#indexed = { keys, replaced: viewNumbers(this.#addon.indexKeys(...keys)) };
     }
     return this.#indexed;

@@ -14,15 +14,15 @@ import type { RecordView } from "./row-builder.ts";
 const MAX_TIMESTAMP_MS = 253_402_300_799_999;
 
 /** It is null outside the years 1970 to 9999. */
-export function addTimestamp(column: FixedColumn, slot: number, timestampMs: number): void {
-  if (timestampMs >= 0 && timestampMs <= MAX_TIMESTAMP_MS) column.addProduct(slot, timestampMs, 1000, 0);
+export function addTimestamp(column: FixedColumn, position: number, timestampMs: number): void {
+  if (timestampMs >= 0 && timestampMs <= MAX_TIMESTAMP_MS) column.addProduct(position, timestampMs, 1000, 0);
 }
 
 export class TableRows {
   readonly schema: TableSchema;
   readonly state = new RowState();
   readonly table: StructColumn;
-  /** It is also the slot of the row that is being built. */
+  /** It is also the position of the row that is being built. */
   count = 0;
   /** It keeps its views while records come from the same bytes. */
   readonly #cursor = new Cursor();
@@ -93,15 +93,15 @@ export class TableRows {
     const key = header.children[0] as BytesColumn;
     const value = header.children[1] as BytesColumn;
     for (let at = 0; at < 4 * headerCount; at += 4) {
-      const slot = this.#headers.addElement();
-      header.open(slot);
+      const position = this.#headers.addElement();
+      header.open(position);
       const keyStart = headerBounds[at]!;
       const keyEnd = headerBounds[at + 1]!;
       // Kafka's clients also show U+FFFD for a key that is not UTF-8.
-      if (keyStart >= 0 && !key.tryAddUtf8(slot, source, keyStart, keyEnd)) {
-        key.addText(slot, Buffer.from(bytes.subarray(keyStart, keyEnd)).toString());
+      if (keyStart >= 0 && !key.tryAddUtf8(position, source, keyStart, keyEnd)) {
+        key.addText(position, Buffer.from(bytes.subarray(keyStart, keyEnd)).toString());
       }
-      if (headerBounds[at + 2]! >= 0) value.addBytes(slot, source, headerBounds[at + 2]!, headerBounds[at + 3]!);
+      if (headerBounds[at + 2]! >= 0) value.addBytes(position, source, headerBounds[at + 2]!, headerBounds[at + 3]!);
     }
   }
 }

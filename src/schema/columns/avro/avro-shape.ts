@@ -61,13 +61,13 @@ function shapeBranch(type: Branch, scope: ShapeScope): Shape {
     case "long":
       return shapeInteger(type);
     case "float":
-      return createShape("float", (cursor, column: FixedColumn, slot) => column.addFloat(slot, cursor.readFloat()));
+      return createShape("float", (cursor, column: FixedColumn, position) => column.addFloat(position, cursor.readFloat()));
     case "double":
-      return createShape("double", (cursor, column: FixedColumn, slot) => column.addFloat(slot, cursor.readDouble()));
+      return createShape("double", (cursor, column: FixedColumn, position) => column.addFloat(position, cursor.readDouble()));
     case "string":
       if (type.properties.get("connect.name") !== ZONED_TIMESTAMP) return createShape("string", readString);
-      return createShape("timestamptz", (cursor, column: FixedColumn, slot) =>
-        times.putTimestampText(column, slot, cursor.getText(passBytes(cursor))),
+      return createShape("timestamptz", (cursor, column: FixedColumn, position) =>
+        times.putTimestampText(column, position, cursor.getText(passBytes(cursor))),
       );
     case "bytes":
       return shapeBytes(type, passBytes);
@@ -84,13 +84,13 @@ function shapeBranch(type: Branch, scope: ShapeScope): Shape {
   }
 }
 
-const readBoolean: Read<FixedColumn> = (cursor, column, slot) => {
+const readBoolean: Read<FixedColumn> = (cursor, column, position) => {
   const byte = cursor.bytes[cursor.advance(1)]!;
   if (byte > 1) throw new BadRecord(`A boolean must be the byte 0 or 1, but found ${byte}.`);
-  column.addBoolean(slot, byte === 1);
+  column.addBoolean(position, byte === 1);
 };
 
-const readString: Read<BytesColumn> = (cursor, column, slot) => column.addUtf8(slot, cursor, passBytes(cursor), cursor.at);
+const readString: Read<BytesColumn> = (cursor, column, position) => column.addUtf8(position, cursor, passBytes(cursor), cursor.at);
 
 function shapeInteger(type: Branch): Shape {
   const logical = tryGetTimeNotation(type) && LOGICAL_INTEGERS.get(type.properties.get("logicalType"));
@@ -98,29 +98,31 @@ function shapeInteger(type: Branch): Shape {
   const isInt = type.kind === "int";
   if (meaning !== undefined) {
     const { put } = meaning;
-    return createShape(meaning.type, (cursor, column: FixedColumn, slot) =>
-      put(column, slot, isInt ? readInt(cursor) : cursor.readZigzag(), cursor.high),
+    return createShape(meaning.type, (cursor, column: FixedColumn, position) =>
+      put(column, position, isInt ? readInt(cursor) : cursor.readZigzag(), cursor.high),
     );
   }
-  if (isInt) return createShape("int", (cursor, column: FixedColumn, slot) => column.addInt(slot, readInt(cursor)));
-  return createShape("long", (cursor, column: FixedColumn, slot) => column.addLong(slot, cursor.readZigzag(), cursor.high));
+  if (isInt) return createShape("int", (cursor, column: FixedColumn, position) => column.addInt(position, readInt(cursor)));
+  return createShape("long", (cursor, column: FixedColumn, position) => column.addLong(position, cursor.readZigzag(), cursor.high));
 }
 
 /** `pass` moves the cursor behind the bytes, and returns where they begin. */
 function shapeBytes(type: Branch, pass: (cursor: Cursor) => number): Shape {
   const decimal = tryGetDecimal(type);
   if (decimal !== undefined) {
-    return createShape(decimal.type, (cursor, column, slot) => decimal.putBytes(column, slot, cursor.bytes, pass(cursor), cursor.at));
+    return createShape(decimal.type, (cursor, column, position) =>
+      decimal.putBytes(column, position, cursor.bytes, pass(cursor), cursor.at),
+    );
   }
   const notation = tryGetBytesNotation(type);
   if (notation === undefined || notation.shownAs === "object") {
-    return createShape("binary", (cursor, column: BytesColumn, slot) => column.addBytes(slot, cursor, pass(cursor), cursor.at));
+    return createShape("binary", (cursor, column: BytesColumn, position) => column.addBytes(position, cursor, pass(cursor), cursor.at));
   }
   // A UUID, or a decimal with its own scale.
-  return createShape("string", (cursor, column: BytesColumn, slot) => {
+  return createShape("string", (cursor, column: BytesColumn, position) => {
     const json = notation.tryShow(cursor.getView(pass(cursor)));
     if (json === undefined) column.state.noteUnfit();
-    else column.addText(slot, notation.shownAs === "string" ? json.slice(1, -1) : json);
+    else column.addText(position, notation.shownAs === "string" ? json.slice(1, -1) : json);
   });
 }
 
@@ -135,10 +137,10 @@ function tryGetDecimal(type: Branch): DecimalMeaning | undefined {
 
 function shapeEnum(type: EnumType): Shape {
   const symbols: Source[] = [];
-  return createShape("string", (cursor, column: BytesColumn, slot) => {
+  return createShape("string", (cursor, column: BytesColumn, position) => {
     const index = readIndex(cursor, type.symbols.length, "enum has no symbol");
     symbols[index] ??= toSource(new TextEncoder().encode(type.symbols[index]));
-    column.addBytes(slot, symbols[index], 0, symbols[index].bytes.length);
+    column.addBytes(position, symbols[index], 0, symbols[index].bytes.length);
   });
 }
 
@@ -149,14 +151,14 @@ function shapeRecord(type: RecordType, scope: ShapeScope): Shape {
   );
   const members = shapes.filter((shape) => shape !== undefined);
   if (members.length === 0) return shapeJson(type);
-  const read: Read<StructColumn> = (cursor, column, slot) => {
-    column.open(slot);
+  const read: Read<StructColumn> = (cursor, column, position) => {
+    column.open(position);
     let index = 0;
     try {
       for (; index < shapes.length; index++) {
         const shape = shapes[index];
         if (shape === undefined) skipValue(cursor, fields[index]!.type, column.state, 1);
-        else shape.read(cursor, shape.column, slot);
+        else shape.read(cursor, shape.column, position);
       }
     } catch (error) {
       throw addToPath(error, shapes[index]);
@@ -168,13 +170,13 @@ function shapeRecord(type: RecordType, scope: ShapeScope): Shape {
 function shapeCollection(type: CollectionType, scope: ShapeScope): Shape {
   const key = type.kind === "map" ? createShape("string", readString) : undefined;
   const element = shapeField(type.element, scope);
-  const read: Read<ListColumn> = (cursor, column, slot) => {
-    column.open(slot);
+  const read: Read<ListColumn> = (cursor, column, position) => {
+    column.open(position);
     for (let count = readBlockCount(cursor); count > 0; count = readBlockCount(cursor)) {
       for (; count > 0; count--) {
-        const elementSlot = column.addCheckedElement();
-        if (key !== undefined) readString(cursor, key.column as BytesColumn, elementSlot);
-        element.read(cursor, element.column, elementSlot);
+        const elementPosition = column.addCheckedElement();
+        if (key !== undefined) readString(cursor, key.column as BytesColumn, elementPosition);
+        element.read(cursor, element.column, elementPosition);
       }
     }
   };
@@ -187,8 +189,8 @@ function shapeUnion(type: UnionType, scope: ShapeScope): Shape {
   if (others.length > 1) return scope.tryNest({}, () => shapeBranches(type, scope)) ?? shapeJson(type);
   const inner = others[0] === undefined ? createShape("string", () => {}) : shapeBranch(others[0], scope);
   const innerIndex = branches.indexOf(others[0]!);
-  const read: Read = (cursor, column, slot) => {
-    if (readIndex(cursor, branches.length, "union has no branch") === innerIndex) inner.read(cursor, column, slot);
+  const read: Read = (cursor, column, position) => {
+    if (readIndex(cursor, branches.length, "union has no branch") === innerIndex) inner.read(cursor, column, position);
   };
   return { ...inner, read };
 }
@@ -202,21 +204,21 @@ function shapeBranches({ branches }: UnionType, scope: ShapeScope): Shape {
     const name = isNamed(branch) && byName.get(branch.name)!.length > 1 ? branch.fullName : getName(branch);
     return withName(name, shapeField(branch, scope));
   });
-  const read: Read<StructColumn> = (cursor, column, slot) => {
+  const read: Read<StructColumn> = (cursor, column, position) => {
     const shape = shapes[readIndex(cursor, shapes.length, "union has no branch")];
     if (shape === undefined) return;
-    column.open(slot);
-    shape.read(cursor, shape.column, slot);
+    column.open(position);
+    shape.read(cursor, shape.column, position);
   };
   const members = shapes.filter((shape) => shape !== undefined);
   return createUnionShape(read, members);
 }
 
 function shapeJson(type: AvroType): Shape {
-  return createShape("string", (cursor, column: BytesColumn, slot) => {
+  return createShape("string", (cursor, column: BytesColumn, position) => {
     const { text, sizeBytes } = decodePart(type, cursor.bytes.subarray(cursor.at, cursor.end));
     cursor.advance(sizeBytes);
-    if (text !== "null") column.addText(slot, text);
+    if (text !== "null") column.addText(position, text);
     column.state.checkGrowth();
   });
 }

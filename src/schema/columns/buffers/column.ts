@@ -1,9 +1,9 @@
 /**
  * The values of one field while rows are built.
  *
- * A *slot* is a place for a value: the number of a row, or within a list the number of an element. A column notes only the slots that have
- * a value, in rising order. So a null costs nothing, the fields of a struct may arrive in any order, and a value is undone by its slot.
- * `levels.ts` derives Parquet's levels from the slots.
+ * A *position* is a place for a value: the number of a row, or within a list the number of an element. A column notes only the positions
+ * that have a value, in rising order. So a null costs nothing, the fields of a struct may arrive in any order, and a value is undone by its
+ * position. `levels.ts` derives Parquet's levels from the positions.
  */
 
 /** A record cannot become a row. It is no Error, because stacks cost time. */
@@ -81,7 +81,7 @@ export class RowState {
 }
 
 export const FIRST_CAPACITY = 16;
-const SLOT_BYTES = 4;
+const POSITION_BYTES = 4;
 /** Smaller arrays are never released. */
 const KEPT_CAPACITY = 4096;
 
@@ -98,40 +98,40 @@ export function resized<Items extends Uint8Array | Int32Array | Uint32Array>(ite
 
 export abstract class Column {
   readonly state: RowState;
-  slots = new Int32Array(FIRST_CAPACITY);
+  positions = new Int32Array(FIRST_CAPACITY);
   count = 0;
   readonly #valueBytes: number;
 
   constructor(state: RowState, valueBytes: number) {
     this.state = state;
-    this.#valueBytes = SLOT_BYTES + valueBytes;
+    this.#valueBytes = POSITION_BYTES + valueBytes;
   }
 
-  /** Only for the newest slot. */
-  has(slot: number): boolean {
-    return this.count > 0 && this.slots[this.count - 1] === slot;
+  /** Only for the newest position. */
+  has(position: number): boolean {
+    return this.count > 0 && this.positions[this.count - 1] === position;
   }
 
-  /** Removes the values from this slot on. */
-  truncate(slot: number): void {
-    const count = this.countBelow(slot);
+  /** Removes the values from this position on. */
+  truncate(position: number): void {
+    const count = this.countBelow(position);
     if (count === this.count) return;
     this.count = count;
-    this.truncateContent(slot);
+    this.truncateContent(position);
     this.trim();
   }
 
-  /** The values from `firstSlot` on move to the slots in `targets`, which rise. A target of -1 removes the value. */
-  move(firstSlot: number, targets: Int32Array): void {
-    const first = this.countBelow(firstSlot);
+  /** The values from `firstPosition` on move to the positions in `targets`, which rise. A target of -1 removes the value. */
+  move(firstPosition: number, targets: Int32Array): void {
+    const first = this.countBelow(firstPosition);
     const kept: number[] = [];
     for (let index = first; index < this.count; index++) {
-      const target = targets[this.slots[index]! - firstSlot]!;
+      const target = targets[this.positions[index]! - firstPosition]!;
       if (target < 0) continue;
-      this.slots[first + kept.length] = target;
+      this.positions[first + kept.length] = target;
       kept.push(index);
     }
-    this.moveContent(first, kept, firstSlot, targets);
+    this.moveContent(first, kept, firstPosition, targets);
     this.count = first + kept.length;
   }
 
@@ -142,31 +142,31 @@ export abstract class Column {
   }
 
   /** Returns the index of the new value. */
-  protected claim(slot: number): number {
-    if (this.count === this.slots.length) this.resize(2 * this.count);
+  protected claim(position: number): number {
+    if (this.count === this.positions.length) this.resize(2 * this.count);
     this.state.sizeBytes += this.#valueBytes;
-    this.slots[this.count] = slot;
+    this.positions[this.count] = position;
     return this.count++;
   }
 
   protected resize(capacity: number): void {
-    this.slots = resized(this.slots, this.count, capacity);
+    this.positions = resized(this.positions, this.count, capacity);
   }
 
   /** Otherwise each column would keep the most memory that it has ever needed. */
   protected trim(): void {
-    if (isOversized(this.slots.length, this.count)) this.resize(2 * this.count + FIRST_CAPACITY);
+    if (isOversized(this.positions.length, this.count)) this.resize(2 * this.count + FIRST_CAPACITY);
   }
 
   /** `count` is lowered already. */
-  protected abstract truncateContent(slot: number): void;
+  protected abstract truncateContent(position: number): void;
 
   /** The values with the indexes `kept` move to `first` and the following indexes. `count` is still the old one. */
-  protected abstract moveContent(first: number, kept: readonly number[], firstSlot: number, targets: Int32Array): void;
+  protected abstract moveContent(first: number, kept: readonly number[], firstPosition: number, targets: Int32Array): void;
 
-  private countBelow(slot: number): number {
+  private countBelow(position: number): number {
     let count = this.count;
-    while (count > 0 && this.slots[count - 1]! >= slot) count--;
+    while (count > 0 && this.positions[count - 1]! >= position) count--;
     return count;
   }
 }

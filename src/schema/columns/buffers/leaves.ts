@@ -46,41 +46,41 @@ export class FixedColumn extends Column {
     return this.width === 8 ? toNumber(this.#words[0]!, this.#words[1]!) : this.#words[0]!;
   }
 
-  addBoolean(slot: number, value: boolean): void {
-    const index = this.claim(slot);
+  addBoolean(position: number, value: boolean): void {
+    const index = this.claim(position);
     this.#bytes[index] = value ? 1 : 0;
   }
 
-  addInt(slot: number, value: number): void {
-    if (this.width === 8) this.addLong(slot, value, value >> 31);
+  addInt(position: number, value: number): void {
+    if (this.width === 8) this.addLong(position, value, value >> 31);
     else {
-      const index = this.claim(slot);
+      const index = this.claim(position);
       this.#words[index] = value;
     }
   }
 
   /** The two halves of 64 bits. */
-  addLong(slot: number, low: number, high: number): void {
-    const at = 2 * this.claim(slot);
+  addLong(position: number, low: number, high: number): void {
+    const at = 2 * this.claim(position);
     this.#words[at] = low;
     this.#words[at + 1] = high;
   }
 
   /** Adds the long `value * factor + rest`, within the limits of `multiply`. */
-  addProduct(slot: number, value: number, factor: number, rest: number): void {
-    this.addLong(slot, multiply(value, factor, rest, product), product.high);
+  addProduct(position: number, value: number, factor: number, rest: number): void {
+    this.addLong(position, multiply(value, factor, rest, product), product.high);
   }
 
   /** A float or a double. */
-  addFloat(slot: number, value: number): void {
-    const index = this.claim(slot);
+  addFloat(position: number, value: number): void {
+    const index = this.claim(position);
     if (this.width === 8) this.#doubles[index] = value;
     else this.#floats[index] = value;
   }
 
   /** A decimal, by the four quarters of its 128 bits. */
-  addWords(slot: number, first: number, second: number, third: number, fourth: number): void {
-    const at = 4 * this.claim(slot);
+  addWords(position: number, first: number, second: number, third: number, fourth: number): void {
+    const at = 4 * this.claim(position);
     const words = this.#words;
     words[at] = first;
     words[at + 1] = second;
@@ -89,9 +89,9 @@ export class FixedColumn extends Column {
   }
 
   /** A long or a decimal. It must fit. */
-  addBigInt(slot: number, value: bigint): void {
+  addBigInt(position: number, value: bigint): void {
     const wordCount = this.width / 4;
-    const at = wordCount * this.claim(slot);
+    const at = wordCount * this.claim(position);
     for (let word = 0; word < wordCount; word++) this.#words[at + word] = Number(BigInt.asIntN(32, value >> BigInt(32 * word)));
   }
 
@@ -147,26 +147,26 @@ export class BytesColumn extends Column {
     return index === 0 ? 0 : this.#ends[index - 1]!;
   }
 
-  addBytes(slot: number, source: Source, start: number, end: number): void {
+  addBytes(position: number, source: Source, start: number, end: number): void {
     this.#copy(source, start, end);
-    this.#close(slot, end - start);
+    this.#close(position, end - start);
   }
 
   /** False: the bytes are not UTF-8, and nothing was added. */
-  tryAddUtf8(slot: number, source: Source, start: number, end: number): boolean {
+  tryAddUtf8(position: number, source: Source, start: number, end: number): boolean {
     if ((this.#copy(source, start, end) & HIGH_BITS) !== 0 && !isUtf8(source.bytes.subarray(start, end))) return false;
-    this.#close(slot, end - start);
+    this.#close(position, end - start);
     return true;
   }
 
-  addUtf8(slot: number, source: Source, start: number, end: number): void {
-    if (!this.tryAddUtf8(slot, source, start, end)) throw new BadRecord("A string is not valid UTF-8.");
+  addUtf8(position: number, source: Source, start: number, end: number): void {
+    if (!this.tryAddUtf8(position, source, start, end)) throw new BadRecord("A string is not valid UTF-8.");
   }
 
   /** A lone surrogate becomes U+FFFD. */
-  addText(slot: number, text: string): void {
+  addText(position: number, text: string): void {
     this.#reserve(Buffer.byteLength(text));
-    this.#close(slot, encoder.encodeInto(text, this.#bytes.subarray(this.#length)).written);
+    this.#close(position, encoder.encodeInto(text, this.#bytes.subarray(this.#length)).written);
   }
 
   override clear(): void {
@@ -233,8 +233,8 @@ export class BytesColumn extends Column {
     this.#view = new DataView(this.#bytes.buffer);
   }
 
-  #close(slot: number, length: number): void {
-    const index = this.claim(slot);
+  #close(position: number, length: number): void {
+    const index = this.claim(position);
     this.#length += length;
     this.#ends[index] = this.#length;
     this.state.sizeBytes += length;

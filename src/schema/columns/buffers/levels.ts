@@ -1,6 +1,6 @@
 /**
- * From the slots of columns to Parquet's definition and repetition levels. A column begins with the levels of its parent, and raises them
- * where it has a value. A column without values shares its parent's arrays.
+ * From the positions of columns to Parquet's definition and repetition levels. A column begins with the levels of its parent, and raises
+ * them where it has a value. A column without values shares its parent's arrays.
  */
 import type { LeafColumn, RowGroup } from "../row-group.ts";
 import type { Column } from "./column.ts";
@@ -11,15 +11,15 @@ import { ListColumn, MapColumn, StructColumn } from "./nested.ts";
 interface Levels {
   readonly definition: Int16Array;
   readonly repetition: Int16Array | undefined;
-  /** By slot, its index in the two arrays. Undefined outside lists, where they are the same. */
-  readonly positions: Int32Array | undefined;
+  /** By position, its index in the two arrays. Undefined outside lists, where they are the same. */
+  readonly entryIndexes: Int32Array | undefined;
   readonly maxDefinition: number;
   readonly maxRepetition: number;
 }
 
-/** Each field of `table` is optional, and its slots are the rows. */
+/** Each field of `table` is optional, and its positions are the rows. */
 export function toRowGroup(table: StructColumn, rowCount: number): RowGroup {
-  const top = { definition: new Int16Array(rowCount), repetition: undefined, positions: undefined, maxDefinition: 0, maxRepetition: 0 };
+  const top = { definition: new Int16Array(rowCount), repetition: undefined, entryIndexes: undefined, maxDefinition: 0, maxRepetition: 0 };
   return { rowCount, leaves: table.children.flatMap((column) => listLeaves(column, top)) };
 }
 
@@ -43,43 +43,43 @@ function toLeaf(column: Column, { definition, repetition }: Levels): LeafColumn 
   };
 }
 
-function raiseLevels({ slots, count }: Column, { definition, positions, maxDefinition }: Levels): Int16Array {
+function raiseLevels({ positions, count }: Column, { definition, entryIndexes, maxDefinition }: Levels): Int16Array {
   if (count === 0) return definition;
   if (count === definition.length) return new Int16Array(count).fill(maxDefinition + 1);
   const raised = definition.slice();
   for (let index = 0; index < count; index++)
-    raised[positions === undefined ? slots[index]! : positions[slots[index]!]!] = maxDefinition + 1;
+    raised[entryIndexes === undefined ? positions[index]! : entryIndexes[positions[index]!]!] = maxDefinition + 1;
   return raised;
 }
 
 /** A list with elements takes one entry for each. Any other entry of the parent stays one. */
 function expandLists(column: ListColumn, parent: Levels): Levels {
-  const { slots, count } = column;
+  const { positions, count } = column;
   const maxDefinition = parent.maxDefinition + 2;
   const maxRepetition = parent.maxRepetition + 1;
-  const positions = new Int32Array(column.getStart(count));
-  const definition = new Int16Array(parent.definition.length + positions.length);
+  const entryIndexes = new Int32Array(column.getStart(count));
+  const definition = new Int16Array(parent.definition.length + entryIndexes.length);
   const repetition = new Int16Array(definition.length);
   let length = 0;
   for (let entry = 0, index = 0; entry < parent.definition.length; entry++) {
     if (parent.repetition !== undefined) repetition[length] = parent.repetition[entry]!;
-    if (index === count || entry !== (parent.positions === undefined ? slots[index] : parent.positions[slots[index]!])) {
+    if (index === count || entry !== (parent.entryIndexes === undefined ? positions[index] : parent.entryIndexes[positions[index]!])) {
       definition[length++] = parent.definition[entry]!;
       continue;
     }
     const start = column.getStart(index);
     const end = column.getStart(++index);
     if (start === end) definition[length++] = maxDefinition - 1;
-    for (let slot = start; slot < end; slot++) {
-      if (slot > start) repetition[length] = maxRepetition;
-      positions[slot] = length;
+    for (let position = start; position < end; position++) {
+      if (position > start) repetition[length] = maxRepetition;
+      entryIndexes[position] = length;
       definition[length++] = maxDefinition;
     }
   }
   return {
     definition: definition.subarray(0, length),
     repetition: repetition.subarray(0, length),
-    positions,
+    entryIndexes,
     maxDefinition,
     maxRepetition,
   };

@@ -26,7 +26,7 @@ export function createStruct(state: RowState, { fields }: StructType): StructCol
 
 export abstract class NestedColumn extends Column {
   readonly children: readonly Column[];
-  /** What the levels of all descendants take for one of their slots, with a value or without. */
+  /** What the levels of all descendants take for one of their positions, with a value or without. */
   readonly levelBytes: number;
 
   constructor(state: RowState, valueBytes: number, children: readonly Column[]) {
@@ -41,26 +41,26 @@ export abstract class NestedColumn extends Column {
   }
 }
 
-/** Its fields have the same slots as the struct. */
+/** Its fields have the same positions as the struct. */
 export class StructColumn extends NestedColumn {
   constructor(state: RowState, children: readonly Column[]) {
     super(state, 0, children);
   }
 
-  open(slot: number): void {
-    this.claim(slot);
+  open(position: number): void {
+    this.claim(position);
   }
 
-  protected truncateContent(slot: number): void {
-    for (const child of this.children) child.truncate(slot);
+  protected truncateContent(position: number): void {
+    for (const child of this.children) child.truncate(position);
   }
 
-  protected moveContent(_first: number, _kept: readonly number[], firstSlot: number, targets: Int32Array): void {
-    for (const child of this.children) child.move(firstSlot, targets);
+  protected moveContent(_first: number, _kept: readonly number[], firstPosition: number, targets: Int32Array): void {
+    for (const child of this.children) child.move(firstPosition, targets);
   }
 }
 
-/** The elements of all its lists are numbered through. Those numbers are the slots of its children. */
+/** The elements of all its lists are numbered through. Those numbers are the positions of its children. */
 export class ListColumn extends NestedColumn {
   #ends = new Int32Array(FIRST_CAPACITY);
 
@@ -68,18 +68,18 @@ export class ListColumn extends NestedColumn {
     super(state, Int32Array.BYTES_PER_ELEMENT + ELEMENT_BYTES, children);
   }
 
-  /** The slot of the first element of the list with this index. For `count`, the number of all elements. */
+  /** The position of the first element of the list with this index. For `count`, the number of all elements. */
   getStart(index: number): number {
     return index === 0 ? 0 : this.#ends[index - 1]!;
   }
 
   /** Adds an empty list. */
-  open(slot: number): void {
-    const index = this.claim(slot);
+  open(position: number): void {
+    const index = this.claim(position);
     this.#ends[index] = this.getStart(index);
   }
 
-  /** Adds a null to the newest list, and returns its slot. */
+  /** Adds a null to the newest list, and returns its position. */
   addElement(): number {
     this.state.sizeBytes += ELEMENT_BYTES + this.levelBytes;
     return this.#ends[this.count - 1]!++;
@@ -106,17 +106,17 @@ export class ListColumn extends NestedColumn {
 
   /** From the list `first` on, only the lists `kept` stay, and they lose the elements `dropped`. */
   protected keepElements(first: number, kept: readonly number[], dropped: ReadonlySet<number> | undefined): void {
-    const firstSlot = this.getStart(first);
-    const targets = new Int32Array(this.getStart(this.count) - firstSlot).fill(-1);
-    let next = firstSlot;
+    const firstPosition = this.getStart(first);
+    const targets = new Int32Array(this.getStart(this.count) - firstPosition).fill(-1);
+    let next = firstPosition;
     const ends = kept.map((index) => {
-      for (let slot = this.getStart(index); slot < this.getStart(index + 1); slot++) {
-        if (!dropped?.has(slot)) targets[slot - firstSlot] = next++;
+      for (let position = this.getStart(index); position < this.getStart(index + 1); position++) {
+        if (!dropped?.has(position)) targets[position - firstPosition] = next++;
       }
       return next;
     });
     this.#ends.set(ends, first);
-    for (const child of this.children) child.move(firstSlot, targets);
+    for (const child of this.children) child.move(firstPosition, targets);
   }
 }
 
@@ -126,13 +126,13 @@ export class MapColumn extends ListColumn {
   /** The index of the first map of the record. */
   #first = 0;
 
-  override open(slot: number): void {
+  override open(position: number): void {
     if (this.#serial !== this.state.serial) {
       this.#serial = this.state.serial;
       this.#first = this.count;
       this.state.noteMap(this);
     }
-    super.open(slot);
+    super.open(position);
   }
 
   /** Readers refuse a map that has a key twice. In all three formats the last entry counts. */
@@ -143,10 +143,10 @@ export class MapColumn extends ListColumn {
       const start = this.getStart(index);
       const end = this.getStart(index + 1);
       const later = end - start > SMALL_MAP ? new Set<string>() : undefined;
-      for (let slot = end - 1; slot >= start; slot--) {
-        if (later === undefined ? !recursBefore(keys, slot, end) : tryAddKey(later, keys, slot)) continue;
+      for (let position = end - 1; position >= start; position--) {
+        if (later === undefined ? !recursBefore(keys, position, end) : tryAddKey(later, keys, position)) continue;
         dropped ??= new Set();
-        dropped.add(slot);
+        dropped.add(position);
       }
     }
     if (dropped === undefined) return;
@@ -156,12 +156,12 @@ export class MapColumn extends ListColumn {
   }
 }
 
-/** No key is null, so the index of a key is its slot. */
-function recursBefore(keys: FixedColumn | BytesColumn, slot: number, end: number): boolean {
+/** No key is null, so the index of a key is its position. */
+function recursBefore(keys: FixedColumn | BytesColumn, position: number, end: number): boolean {
   const { bytes } = keys;
-  const start = keys.getStart(slot);
-  const length = keys.getStart(slot + 1) - start;
-  for (let other = slot + 1; other < end; other++) {
+  const start = keys.getStart(position);
+  const length = keys.getStart(position + 1) - start;
+  for (let other = position + 1; other < end; other++) {
     const otherStart = keys.getStart(other);
     if (keys.getStart(other + 1) - otherStart !== length) continue;
     let same = 0;
@@ -171,8 +171,8 @@ function recursBefore(keys: FixedColumn | BytesColumn, slot: number, end: number
   return false;
 }
 
-function tryAddKey(known: Set<string>, keys: FixedColumn | BytesColumn, slot: number): boolean {
-  const start = keys.getStart(slot);
+function tryAddKey(known: Set<string>, keys: FixedColumn | BytesColumn, position: number): boolean {
+  const start = keys.getStart(position);
   const { size } = known;
-  return known.add(Buffer.from(keys.bytes.buffer, start, keys.getStart(slot + 1) - start).toString("latin1")).size > size;
+  return known.add(Buffer.from(keys.bytes.buffer, start, keys.getStart(position + 1) - start).toString("latin1")).size > size;
 }

@@ -9,16 +9,16 @@ import * as json from "./json-text.ts";
 
 /** The root of a record. */
 export function shapeDocument(root: Shape, name: unknown): Shape {
-  const read: Read = (cursor, column, slot) => {
+  const read: Read = (cursor, column, position) => {
     json.skipByteOrderMark(cursor);
-    if (!json.tryTakeNull(cursor)) root.read(cursor, column, slot);
+    if (!json.tryTakeNull(cursor)) root.read(cursor, column, position);
     if (json.peek(cursor) !== json.END) throw json.refuseSyntax("the end");
   };
   return { ...root, read, typeName: root.type === "struct" && typeof name === "string" ? name : undefined };
 }
 
-function readValue(cursor: Cursor, shape: Shape, slot: number): void {
-  if (!json.tryTakeNull(cursor)) shape.read(cursor, shape.column, slot);
+function readValue(cursor: Cursor, shape: Shape, position: number): void {
+  if (!json.tryTakeNull(cursor)) shape.read(cursor, shape.column, position);
 }
 
 /** If a key occurs twice, the last value counts. @param skipsOthers Other keys do not count as lost. */
@@ -27,9 +27,9 @@ export function shapeObject(members: readonly Shape[], skipsOthers: boolean): Sh
   const keys = members.map(({ name }) => new TextEncoder().encode(JSON.stringify(name)));
   // A producer keeps the order of its keys. So the key that has followed a member is tried first next time. Entry 0 is for the first key.
   const successors = Int32Array.from({ length: members.length + 1 }, (_, index) => index % members.length);
-  const read: Read<StructColumn> = (cursor, column, slot) => {
+  const read: Read<StructColumn> = (cursor, column, position) => {
     if (json.peek(cursor) !== json.OPEN_OBJECT) throw json.refuseType(cursor, "an object");
-    column.open(slot);
+    column.open(position);
     let previous = 0;
     for (let hasMore = json.enter(cursor, json.CLOSE_OBJECT); hasMore; hasMore = json.hasNext(cursor, json.CLOSE_OBJECT)) {
       json.expectKey(cursor);
@@ -44,12 +44,12 @@ export function shapeObject(members: readonly Shape[], skipsOthers: boolean): Sh
       successors[previous] = index;
       previous = index + 1;
       const member = members[index]!;
-      if (member.column.has(slot)) {
-        member.column.truncate(slot);
+      if (member.column.has(position)) {
+        member.column.truncate(position);
         column.state.isPartial = true;
       }
       try {
-        readValue(cursor, member, slot);
+        readValue(cursor, member, position);
       } catch (error) {
         throw addToPath(error, member);
       }
@@ -59,9 +59,9 @@ export function shapeObject(members: readonly Shape[], skipsOthers: boolean): Sh
 }
 
 export function shapeArray(element: Shape): Shape {
-  const read: Read<ListColumn> = (cursor, column, slot) => {
+  const read: Read<ListColumn> = (cursor, column, position) => {
     if (json.peek(cursor) !== json.OPEN_ARRAY) throw json.refuseType(cursor, "an array");
-    column.open(slot);
+    column.open(position);
     for (let hasMore = json.enter(cursor, json.CLOSE_ARRAY); hasMore; hasMore = json.hasNext(cursor, json.CLOSE_ARRAY)) {
       readValue(cursor, element, column.addCheckedElement());
     }
@@ -71,9 +71,9 @@ export function shapeArray(element: Shape): Shape {
 
 export function shapeMap(value: Shape): Shape {
   const key = shapeString();
-  const read: Read<ListColumn> = (cursor, column, slot) => {
+  const read: Read<ListColumn> = (cursor, column, position) => {
     if (json.peek(cursor) !== json.OPEN_OBJECT) throw json.refuseType(cursor, "an object");
-    column.open(slot);
+    column.open(position);
     for (let hasMore = json.enter(cursor, json.CLOSE_OBJECT); hasMore; hasMore = json.hasNext(cursor, json.CLOSE_OBJECT)) {
       json.expectKey(cursor);
       const entry = column.addCheckedElement();
@@ -97,11 +97,11 @@ const KINDS_BY_BYTE: Readonly<Record<number, JsonKind>> = {
 
 /** A struct with one field for each kind of value. */
 export function shapeKinds(branches: ReadonlyMap<JsonKind, Shape>): Shape {
-  const read: Read<StructColumn> = (cursor, column, slot) => {
+  const read: Read<StructColumn> = (cursor, column, position) => {
     const branch = branches.get(KINDS_BY_BYTE[json.peek(cursor)] ?? "number");
     if (branch === undefined) throw json.refuseType(cursor, [...branches.keys()].join(" or "));
-    column.open(slot);
-    branch.read(cursor, branch.column, slot);
+    column.open(position);
+    branch.read(cursor, branch.column, position);
   };
   return createUnionShape(read, [...branches.values()]);
 }

@@ -31,51 +31,51 @@ const POWERS_OF_TEN = Array.from({ length: 23 }, (_, power) => Number(`1e${power
 const NEARLY_2_TO_63 = 9.22e18;
 
 export function shapeBoolean(): Shape {
-  return createShape("boolean", (cursor, column: FixedColumn, slot) => column.addBoolean(slot, readBoolean(cursor)));
+  return createShape("boolean", (cursor, column: FixedColumn, position) => column.addBoolean(position, readBoolean(cursor)));
 }
 
 /** Any value, as its text. */
 export function shapeJson(): Shape {
-  return createShape("string", (cursor, column: BytesColumn, slot) => {
+  return createShape("string", (cursor, column: BytesColumn, position) => {
     const start = cursor.at;
     skipValue(cursor);
-    column.addBytes(slot, cursor, start, cursor.at);
+    column.addBytes(position, cursor, start, cursor.at);
   });
 }
 
 export function shapeString(): Shape {
-  return createShape("string", (cursor, column: BytesColumn, slot) => {
+  return createShape("string", (cursor, column: BytesColumn, position) => {
     expectString(cursor);
-    if (!tryAddString(cursor, column, slot)) column.state.noteUnfit();
+    if (!tryAddString(cursor, column, position)) column.state.noteUnfit();
   });
 }
 
 /** False: the string has a lone surrogate, which UTF-8 cannot hold. */
-export function tryAddString(cursor: Cursor, column: BytesColumn, slot: number): boolean {
+export function tryAddString(cursor: Cursor, column: BytesColumn, position: number): boolean {
   const start = cursor.at;
   if (!passString(cursor)) {
-    column.addBytes(slot, cursor, start + 1, cursor.at - 1);
+    column.addBytes(position, cursor, start + 1, cursor.at - 1);
     return true;
   }
   const text: string = JSON.parse(cursor.getText(start));
-  if (text.isWellFormed()) column.addText(slot, text);
+  if (text.isWellFormed()) column.addText(position, text);
   return text.isWellFormed();
 }
 
 export function shapeTimeText(type: "date" | "timestamptz"): Shape {
   const put = type === "date" ? putDateText : putTimestampText;
-  return createShape(type, (cursor, column: FixedColumn, slot) => {
+  return createShape(type, (cursor, column: FixedColumn, position) => {
     expectString(cursor);
-    put(column, slot, readString(cursor));
+    put(column, position, readString(cursor));
   });
 }
 
 export function shapeInteger({ type, put }: IntegerMeaning = LONG): Shape {
-  return createShape(type, (cursor, column: FixedColumn, slot) => {
+  return createShape(type, (cursor, column: FixedColumn, position) => {
     const start = passExpectedNumber(cursor, "an integer");
     const low = tryGetLong(cursor, start);
     if (low === undefined) column.state.noteUnfit();
-    else put(column, slot, low, cursor.high);
+    else put(column, position, low, cursor.high);
   });
 }
 
@@ -97,26 +97,26 @@ function tryGetLong(cursor: Cursor, start: number): number | undefined {
 
 export function shapeUnsignedLong(): Shape {
   const decimal = createDecimalMeaning(20, 0);
-  return createShape(decimal.type, (cursor, column, slot) =>
-    decimal.putNumber(column, slot, checkInteger(cursor.getText(passExpectedNumber(cursor, "an integer")))),
+  return createShape(decimal.type, (cursor, column, position) =>
+    decimal.putNumber(column, position, checkInteger(cursor.getText(passExpectedNumber(cursor, "an integer")))),
   );
 }
 
 /** If a number has more digits than its double, the row keeps the raw record. */
 export function shapeDouble(): Shape {
-  return createShape("double", (cursor, column: FixedColumn, slot) => {
-    if (peek(cursor) === QUOTE) return column.addFloat(slot, readNonFinite(cursor));
+  return createShape("double", (cursor, column: FixedColumn, position) => {
+    if (peek(cursor) === QUOTE) return column.addFloat(position, readNonFinite(cursor));
     const start = passExpectedNumber(cursor, "a number");
     const { isNegative, digits, digitCount, exponent } = lastNumber;
     if (digitCount <= SAFE_DIGITS && Math.abs(exponent) < POWERS_OF_TEN.length) {
       // Both operands are exact, so the result is rounded once.
       const value = exponent < 0 ? digits / POWERS_OF_TEN[-exponent]! : digits * POWERS_OF_TEN[exponent]!;
-      return column.addFloat(slot, isNegative ? -value : value);
+      return column.addFloat(position, isNegative ? -value : value);
     }
     const text = cursor.getText(start);
     const value = Number(text);
     if (!Number.isFinite(value)) return column.state.noteUnfit();
-    column.addFloat(slot, value);
+    column.addFloat(position, value);
     const shown = String(value);
     if (shown === text) return;
     if (compareDecimals(parseDecimal(shown), parseDecimal(text)) !== 0) column.state.isPartial = true;
@@ -127,18 +127,18 @@ export function shapeDouble(): Shape {
 export function shapeConnectBytes(name: ExactJson | undefined, parameters: ExactJson | undefined): Shape {
   const decimal = name === CONNECT_DECIMAL ? tryGetConnectDecimal(parameters) : undefined;
   if (decimal !== undefined) return shapeConnectDecimal(decimal);
-  return createShape("binary", (cursor, column: BytesColumn, slot) => {
+  return createShape("binary", (cursor, column: BytesColumn, position) => {
     const bytes = readBase64(cursor);
-    column.addBytes(slot, toSource(bytes), 0, bytes.length);
+    column.addBytes(position, toSource(bytes), 0, bytes.length);
   });
 }
 
 /** The converter's setting `decimal.format` chooses between a number and base64, and does not change the schema. */
 function shapeConnectDecimal(decimal: DecimalMeaning): Shape {
-  return createShape(decimal.type, (cursor, column, slot) => {
-    if (peek(cursor) !== QUOTE) return decimal.putNumber(column, slot, cursor.getText(passExpectedNumber(cursor, "a decimal")));
+  return createShape(decimal.type, (cursor, column, position) => {
+    if (peek(cursor) !== QUOTE) return decimal.putNumber(column, position, cursor.getText(passExpectedNumber(cursor, "a decimal")));
     const bytes = readBase64(cursor);
-    decimal.putBytes(column, slot, bytes, 0, bytes.length);
+    decimal.putBytes(column, position, bytes, 0, bytes.length);
   });
 }
 

@@ -60,8 +60,8 @@ export class FieldReader {
     else if (hasImplicitPresence(field) || isMapEntry(field.parent)) this.#defaulted.push(handler);
   }
 
-  /** @param isMerged The slot has the message already, with its defaults. */
-  read(cursor: Cursor, state: RowState, slot: number, isMerged: boolean): void {
+  /** @param isMerged The position has the message already, with its defaults. */
+  read(cursor: Cursor, state: RowState, position: number, isMerged: boolean): void {
     const framing = this.#framing;
     const end = framing === "length" ? enterBytes(cursor) : cursor.end;
     while (cursor.at < cursor.end || typeof framing === "number") {
@@ -73,14 +73,14 @@ export class FieldReader {
         continue;
       }
       try {
-        if (handler.element === undefined) readSingle(cursor, handler, slot);
-        else readElements(cursor, handler, slot);
+        if (handler.element === undefined) readSingle(cursor, handler, position);
+        else readElements(cursor, handler, position);
       } catch (error) {
         throw addToPath(error, handler.shape.name === "" ? undefined : handler.shape);
       }
     }
     cursor.end = end;
-    if (!isMerged) this.#addDefaults(slot);
+    if (!isMerged) this.#addDefaults(position);
   }
 
   #register(tag: number, handler: Handler): void {
@@ -99,30 +99,30 @@ export class FieldReader {
     if (!this.#skipsOthers) state.isPartial = true;
   }
 
-  #addDefaults(slot: number): void {
+  #addDefaults(position: number): void {
     for (const { shape, unfit } of this.#defaulted) {
       const { column } = shape;
-      if (column.has(slot) || unfit.isSet(column, slot)) continue;
+      if (column.has(position) || unfit.isSet(column, position)) continue;
       zeros.reset(ZEROS, 0, ZEROS.length);
-      shape.read(zeros, column, slot);
+      shape.read(zeros, column, position);
     }
-    for (const { column } of this.#lists) if (!column.has(slot)) (column as ListColumn).open(slot);
+    for (const { column } of this.#lists) if (!column.has(position)) (column as ListColumn).open(position);
   }
 }
 
-function readSingle(cursor: Cursor, { shape, merges, rivals, unfit }: Handler, slot: number): void {
+function readSingle(cursor: Cursor, { shape, merges, rivals, unfit }: Handler, position: number): void {
   const { column } = shape;
-  if (column.has(slot)) {
-    if (!merges) column.truncate(slot);
-  } else if (rivals !== undefined) for (const rival of rivals) rival.column.truncate(slot);
-  shape.read(cursor, column, slot);
-  if (!column.has(slot)) unfit.set(column, slot);
+  if (column.has(position)) {
+    if (!merges) column.truncate(position);
+  } else if (rivals !== undefined) for (const rival of rivals) rival.column.truncate(position);
+  shape.read(cursor, column, position);
+  if (!column.has(position)) unfit.set(column, position);
 }
 
-function readElements(cursor: Cursor, handler: Handler, slot: number): void {
+function readElements(cursor: Cursor, handler: Handler, position: number): void {
   const list = handler.shape.column as ListColumn;
   const element = handler.element!;
-  if (!list.has(slot)) list.open(slot);
+  if (!list.has(position)) list.open(position);
   if (!handler.isPacked) {
     // The entry of a map has no column of its own.
     element.read(cursor, element.column ?? list, list.addCheckedElement());

@@ -15,16 +15,16 @@ const MERGE_COST = 16;
 export function shapeJson(schema: LinkedSchema, message: MessageType, framing: Framing): Shape {
   const unfit = new UnfitMark();
   let bytes: Uint8Array = new Uint8Array(0);
-  return createShape("string", (cursor, column: BytesColumn, slot) => {
+  return createShape("string", (cursor, column: BytesColumn, position) => {
     const { state } = column;
     const part = readMessageBytes(cursor, framing);
     // Merging two messages is the same as joining their bytes.
-    bytes = column.has(slot) ? Buffer.concat([bytes, part]) : part;
-    if (column.has(slot)) state.spend(MERGE_COST * bytes.length);
-    column.truncate(slot);
+    bytes = column.has(position) ? Buffer.concat([bytes, part]) : part;
+    if (column.has(position)) state.spend(MERGE_COST * bytes.length);
+    column.truncate(position);
     const decoded = tryDecode(schema, message, bytes);
-    if (decoded === undefined) unfit.set(column, slot);
-    else if (!unfit.isSet(column, slot)) column.addText(slot, decoded.text);
+    if (decoded === undefined) unfit.set(column, position);
+    else if (!unfit.isSet(column, position)) column.addText(position, decoded.text);
     if (decoded?.unknownFields !== 0) state.isPartial = true;
     state.checkGrowth();
   });

@@ -37,30 +37,34 @@ export function shapeScalar(field: Field, parameters: Parameters): Shape {
   const name = parameters.get("connect.name");
   switch (field.proto.type) {
     case Type.BOOL:
-      return createShape("boolean", (cursor, column: FixedColumn, slot) =>
-        column.addBoolean(slot, (cursor.readVarint() | cursor.high) !== 0),
+      return createShape("boolean", (cursor, column: FixedColumn, position) =>
+        column.addBoolean(position, (cursor.readVarint() | cursor.high) !== 0),
       );
     case Type.FLOAT:
-      return createShape("float", (cursor, column: FixedColumn, slot) => column.addFloat(slot, cursor.readFloat()));
+      return createShape("float", (cursor, column: FixedColumn, position) => column.addFloat(position, cursor.readFloat()));
     case Type.DOUBLE:
-      return createShape("double", (cursor, column: FixedColumn, slot) => column.addFloat(slot, cursor.readDouble()));
+      return createShape("double", (cursor, column: FixedColumn, position) => column.addFloat(position, cursor.readDouble()));
     case Type.ENUM:
       return shapeEnum(field.enum!);
     case Type.STRING:
       if (name === ZONED_TIMESTAMP) {
-        return createShape("timestamptz", (cursor, column: FixedColumn, slot) =>
-          putTimestampText(column, slot, cursor.getText(passBytes(cursor))),
+        return createShape("timestamptz", (cursor, column: FixedColumn, position) =>
+          putTimestampText(column, position, cursor.getText(passBytes(cursor))),
         );
       }
-      return createShape("string", (cursor, column: BytesColumn, slot) => column.addUtf8(slot, cursor, passBytes(cursor), cursor.at));
+      return createShape("string", (cursor, column: BytesColumn, position) =>
+        column.addUtf8(position, cursor, passBytes(cursor), cursor.at),
+      );
     case Type.BYTES: {
       const decimal = name === CONNECT_DECIMAL ? tryGetConnectDecimal(parameters) : undefined;
       if (decimal !== undefined) {
-        return createShape(decimal.type, (cursor, column, slot) =>
-          decimal.putBytes(column, slot, cursor.bytes, passBytes(cursor), cursor.at),
+        return createShape(decimal.type, (cursor, column, position) =>
+          decimal.putBytes(column, position, cursor.bytes, passBytes(cursor), cursor.at),
         );
       }
-      return createShape("binary", (cursor, column: BytesColumn, slot) => column.addBytes(slot, cursor, passBytes(cursor), cursor.at));
+      return createShape("binary", (cursor, column: BytesColumn, position) =>
+        column.addBytes(position, cursor, passBytes(cursor), cursor.at),
+      );
     }
     default:
       return shapeInteger(field.proto.type, name);
@@ -71,21 +75,22 @@ function shapeInteger(type: Type, connectName: string | undefined): Shape {
   const [kind, read] = INTEGERS[type]!;
   const meaning = kind === "int" || kind === "long" ? CONNECT_INTEGERS.get(connectName) : undefined;
   if (meaning !== undefined) {
-    return createShape(meaning.type, (cursor, column: FixedColumn, slot) => {
+    return createShape(meaning.type, (cursor, column: FixedColumn, position) => {
       const low = read(cursor);
-      meaning.put(column, slot, low, kind === "int" ? low >> 31 : cursor.high);
+      meaning.put(column, position, low, kind === "int" ? low >> 31 : cursor.high);
     });
   }
-  if (kind === "int") return createShape("int", (cursor, column: FixedColumn, slot) => column.addInt(slot, read(cursor)));
-  if (kind === "uint32") return createShape("long", (cursor, column: FixedColumn, slot) => column.addLong(slot, read(cursor), 0));
-  if (kind === "long") return createShape("long", (cursor, column: FixedColumn, slot) => column.addLong(slot, read(cursor), cursor.high));
-  return createShape(UNSIGNED_LONG, (cursor, column: FixedColumn, slot) => column.addWords(slot, read(cursor), cursor.high, 0, 0));
+  if (kind === "int") return createShape("int", (cursor, column: FixedColumn, position) => column.addInt(position, read(cursor)));
+  if (kind === "uint32") return createShape("long", (cursor, column: FixedColumn, position) => column.addLong(position, read(cursor), 0));
+  if (kind === "long")
+    return createShape("long", (cursor, column: FixedColumn, position) => column.addLong(position, read(cursor), cursor.high));
+  return createShape(UNSIGNED_LONG, (cursor, column: FixedColumn, position) => column.addWords(position, read(cursor), cursor.high, 0, 0));
 }
 
 /** A number without a name is written in digits. For a closed enum it is also an unknown field. */
 function shapeEnum(type: EnumType): Shape {
   const names = new Map<number, Source>();
-  return createShape("string", (cursor, column: BytesColumn, slot) => {
+  return createShape("string", (cursor, column: BytesColumn, position) => {
     const number = cursor.readVarint();
     let name = names.get(number);
     if (name === undefined) {
@@ -94,6 +99,6 @@ function shapeEnum(type: EnumType): Shape {
       if (value !== undefined) names.set(number, name);
       else if (isClosed(type)) column.state.isPartial = true;
     }
-    column.addBytes(slot, name, 0, name.bytes.length);
+    column.addBytes(position, name, 0, name.bytes.length);
   });
 }

@@ -52,10 +52,10 @@ class Mapping {
     const fields = message.fields.filter((field) => this.#scope.wantsField(field.proto.name));
     if (fields.length === 0) return shapeJson(this.#schema, message, framing);
     const members = fields.map((field) => this.#scope.makeField(field.proto.name, () => this.#addField(reader, field)));
-    const read: Read<StructColumn> = (cursor, column, slot) => {
-      const isMerged = column.has(slot);
-      if (!isMerged) column.open(slot);
-      reader.read(cursor, column.state, slot, isMerged);
+    const read: Read<StructColumn> = (cursor, column, position) => {
+      const isMerged = column.has(position);
+      if (!isMerged) column.open(position);
+      reader.read(cursor, column.state, position, isMerged);
     };
     return createShape("struct", read, members);
   }
@@ -86,7 +86,7 @@ class Mapping {
       reader.add(field, shape);
       return shape;
     });
-    return createShape("struct", (cursor, map, slot) => reader.read(cursor, map.state, slot, false), members);
+    return createShape("struct", (cursor, map, position) => reader.read(cursor, map.state, position, false), members);
   }
 
   #shapeValue(field: Field): Shape {
@@ -112,9 +112,9 @@ function shapeWrapper(field: Field, framing: Framing, parameters: Parameters): S
   const reader = new FieldReader(framing);
   const inner = shapeScalar(field, parameters);
   reader.add(field, inner);
-  return createShape(inner.type, (cursor, column, slot) => {
+  return createShape(inner.type, (cursor, column, position) => {
     inner.column = column;
-    reader.read(cursor, column.state, slot, false);
+    reader.read(cursor, column.state, position, false);
   });
 }
 
@@ -125,18 +125,18 @@ function getInteger(column: Column | undefined): number {
 /** A reference may declare another message under such a name. That one stays a struct. */
 function toWellKnown(fullName: string, struct: Shape, parameters: Parameters): Shape {
   if (fullName === "google.protobuf.Timestamp" && hasFields(struct, "seconds:long", "nanos:int")) {
-    return deriveShape("timestamptz", struct, (column: FixedColumn, slot, fields) =>
-      putSeconds(column, slot, getInteger(fields[0]), getInteger(fields[1])),
+    return deriveShape("timestamptz", struct, (column: FixedColumn, position, fields) =>
+      putSeconds(column, position, getInteger(fields[0]), getInteger(fields[1])),
     );
   }
   if (fullName === "google.type.Date" && hasFields(struct, "year:int", "month:int", "day:int")) {
-    return deriveShape("date", struct, (column: FixedColumn, slot, [year, month, day]) =>
-      putDays(column, slot, toDays(getInteger(year), getInteger(month), getInteger(day))),
+    return deriveShape("date", struct, (column: FixedColumn, position, [year, month, day]) =>
+      putDays(column, position, toDays(getInteger(year), getInteger(month), getInteger(day))),
     );
   }
   if (fullName === "google.type.TimeOfDay" && hasFields(struct, "hours:int", "minutes:int", "seconds:int", "nanos:int")) {
-    return deriveShape("long", struct, (column: FixedColumn, slot, [hours, minutes, seconds, nanos]) =>
-      putSeconds(column, slot, 3600 * getInteger(hours) + 60 * getInteger(minutes) + getInteger(seconds), getInteger(nanos)),
+    return deriveShape("long", struct, (column: FixedColumn, position, [hours, minutes, seconds, nanos]) =>
+      putSeconds(column, position, 3600 * getInteger(hours) + 60 * getInteger(minutes) + getInteger(seconds), getInteger(nanos)),
     );
   }
   if (fullName === "confluent.type.Decimal" && hasFields(struct, "value:binary", "precision:long", "scale:int")) {
@@ -150,11 +150,11 @@ function shapeDecimal(struct: Shape, parameters: Parameters): Shape {
   const decimal = tryGetConnectDecimal(parameters);
   const declaredScale = Number(parameters.get("scale"));
   const isText = decimal === undefined || decimal.type === "string";
-  return deriveShape(isText ? "string" : decimal.type, struct, (column, slot, [value, , scaleColumn]) => {
+  return deriveShape(isText ? "string" : decimal.type, struct, (column, position, [value, , scaleColumn]) => {
     const { values } = value as BytesColumn;
     const scale = getInteger(scaleColumn);
-    if (isText) putDecimalText(column as BytesColumn, slot, values, scale);
-    else if (scale === declaredScale) decimal.putBytes(column, slot, values, 0, values.length);
-    else decimal.putNumber(column, slot, tryPrintDecimal(values, scale) ?? "");
+    if (isText) putDecimalText(column as BytesColumn, position, values, scale);
+    else if (scale === declaredScale) decimal.putBytes(column, position, values, 0, values.length);
+    else decimal.putNumber(column, position, tryPrintDecimal(values, scale) ?? "");
   });
 }

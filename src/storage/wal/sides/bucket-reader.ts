@@ -11,7 +11,7 @@ import type { Crc32c } from "../../../base/crc32c.ts";
 import type { Random } from "../../../base/random.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import type { ObjectStore, StoreCallOptions } from "../../../objectstore/object-store.ts";
-import { Slots } from "../../../objectstore/slots.ts";
+import { Semaphore } from "../../../objectstore/semaphore.ts";
 import { WAL_BLOCK_BYTES } from "../wal-device.ts";
 import { commitsKey } from "./bucket-keys.ts";
 import { decodeObjectHead, listStoredCommits, OBJECT_HEAD_BYTES, type ObjectHead, type StoredCommit } from "./bucket-object.ts";
@@ -53,7 +53,7 @@ export class BucketReader {
   readonly #options: BucketReaderOptions;
   readonly #cacheBytes: number;
   readonly #closed = new AbortController();
-  readonly #slots = new Slots(PARALLEL_REQUESTS);
+  readonly #permits = new Semaphore(PARALLEL_REQUESTS);
   /** By LSN, oldest first. An object that is gone has no bytes. */
   readonly #cache = new Map<number, { readonly bytes: Promise<Uint8Array | undefined>; readonly sizeBytes: number }>();
   /** Of each object that the scan has read, by its LSN. */
@@ -70,7 +70,7 @@ export class BucketReader {
   async ask<T>(request: (options: StoreCallOptions) => Promise<T>, sizeBytes = 0): Promise<T> {
     const { clock, random } = this.#options;
     const { signal } = this.#closed;
-    await this.#slots.take(signal);
+    await this.#permits.take(signal);
     try {
       const endMs = clock.monotonicMs() + RETRY_FOR_MS;
       for (let failures = 1; ; failures++) {
@@ -83,7 +83,7 @@ export class BucketReader {
         await clock.sleep(drawPauseMs(BACKOFF, failures, random), signal);
       }
     } finally {
-      this.#slots.give();
+      this.#permits.give();
     }
   }
 

@@ -7,12 +7,12 @@ import { isObject, type JsonObject } from "../../../base/text/json.ts";
 import { isUntrustedCertificate } from "../../../base/tls-options.ts";
 import { escapeControls, messageOf, Trouble } from "../../../base/trouble.ts";
 import { describeLongAnswer, type HttpRequest, type SendHttp } from "../../../base/web.ts";
-import type { RequestSlots } from "../../files/request-slots.ts";
+import type { RequestLimiter } from "../../files/request-limiter.ts";
 import { parseLongAnswer } from "../../iceberg/json-job.ts";
 
 export interface WebParts {
   readonly sendHttp: SendHttp;
-  readonly slots: RequestSlots;
+  readonly permits: RequestLimiter;
   readonly jobs: Pick<Jobs, "start">;
 }
 
@@ -47,7 +47,7 @@ export async function sendRest(web: WebParts, request: SignedRequest, setting: s
   const { secrets, ca, ...sent } = request;
   const subject = `${sent.method} ${sent.url}`;
   const tls = ca === undefined ? undefined : { ca, verify: "host" as const };
-  const { status, body: bytes } = await web.slots.run(() =>
+  const { status, body: bytes } = await web.permits.run(() =>
     web.sendHttp({ ...sent, tls, timeoutMs: REQUEST_TIMEOUT_MS, maxAnswerBytes }).catch((error: unknown) => {
       if (messageOf(error) === describeLongAnswer(maxAnswerBytes)) {
         const remedy = "If it is a table's metadata, expire the table's old snapshots in the catalog. The table then continues.";

@@ -5,9 +5,9 @@
 import type { Clock } from "../../../../src/base/clock.ts";
 import type { Random } from "../../../../src/base/random.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
-import { Slots } from "../../../../src/objectstore/slots.ts";
+import { Semaphore } from "../../../../src/objectstore/semaphore.ts";
 import type { TableSchema } from "../../../../src/schema/columns/table-schema.ts";
-import { withSlot } from "../../../../src/table/commit/shared-slots.ts";
+import { withPermit } from "../../../../src/table/commit/shared-limits.ts";
 import { type DataFile, TARGET_FILE_BYTES } from "../../../../src/table/files/data-file.ts";
 import { DELETES_ENDING, getRowsEnding, makeFileName, parseFileName } from "../../../../src/table/files/file-names.ts";
 import type { ConvertJob, JobFile, JobResult, JobTable, MergeJob, TableJob } from "../../../../src/table/jobs/table-job.ts";
@@ -57,7 +57,7 @@ export class FakeJobs {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #workerCount: number;
-  readonly #workers = new Map<number, Slots>();
+  readonly #workers = new Map<number, Semaphore>();
 
   constructor(cluster: FakeCluster, files: FakeTableFiles, clock: Clock, random: Random, workerCount: number) {
     this.#cluster = cluster;
@@ -79,8 +79,8 @@ export class FakeJobs {
     const record: JobRecord = { nodeId, job, startedMs: this.#clock.monotonicMs() };
     this.log.push(record);
     await this.before(record);
-    const workers = this.#workers.getOrInsertComputed(nodeId, () => new Slots(this.#workerCount));
-    const result = await withSlot(workers, signal, async () => {
+    const workers = this.#workers.getOrInsertComputed(nodeId, () => new Semaphore(this.#workerCount));
+    const result = await withPermit(workers, signal, async () => {
       const made = job.kind === "convert" ? this.#convert(nodeId, job) : this.#merge(job);
       const rows = made.added.reduce((sum, { rowCount }) => sum + rowCount, 0);
       await this.#clock.sleep(START_MS + ((job.kind === "merge" ? 0.4 : 1) * rows) / ROWS_PER_MS, signal);

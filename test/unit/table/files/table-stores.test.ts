@@ -13,7 +13,7 @@ import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
 import { openTableStore } from "../../../../src/objectstore/open-store.ts";
 import { StoreUsage } from "../../../../src/objectstore/store-usage.ts";
 import { getNamePrefix, makeFileName } from "../../../../src/table/files/file-names.ts";
-import { MAX_DATA_REQUESTS, MAX_REQUESTS, MAX_WAIT_MS, RequestSlots } from "../../../../src/table/files/request-slots.ts";
+import { MAX_DATA_REQUESTS, MAX_REQUESTS, MAX_WAIT_MS, RequestLimiter } from "../../../../src/table/files/request-limiter.ts";
 import { MAX_OPEN_STORES, TableStores } from "../../../../src/table/files/table-stores.ts";
 import { FakeS3, refusal } from "../../../support/fake-s3.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
@@ -36,7 +36,7 @@ function openStores(tableStore: string, open?: (place: StorePlace) => Promise<Ob
   const stores = new TableStores({
     store: parseObjectStore(tableStore, "the test"),
     clusterId: CLUSTER_ID,
-    slots: new RequestSlots(clock),
+    permits: new RequestLimiter(clock),
     openTableStore: open ?? ((place) => openTableStore(place, parts)),
   });
   return { stores, storeUsage, open: (location: string, access: StorageAccess = {}) => stores.openFiles({ location, access }) };
@@ -250,9 +250,9 @@ describe("limits", () => {
 
   test("data files leave requests for commits, and no request waits for ever", async () => {
     const clock = new ManualClock();
-    const slots = new RequestSlots(clock);
+    const permits = new RequestLimiter(clock);
     const begun: boolean[] = [];
-    const hang = (isData: boolean, signal?: AbortSignal) => slots.run(() => new Promise(() => begun.push(isData)), { isData, signal });
+    const hang = (isData: boolean, signal?: AbortSignal) => permits.run(() => new Promise(() => begun.push(isData)), { isData, signal });
     const waiting = [true, false].flatMap((isData) => Array.from({ length: MAX_REQUESTS }, () => hang(isData).catch(keepTrouble)));
     await settle();
     expect([begun.length, begun.filter(Boolean).length]).toEqual([MAX_REQUESTS, MAX_DATA_REQUESTS]);

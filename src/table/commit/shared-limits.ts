@@ -1,17 +1,17 @@
 /** Limits what all tables of one broker do at once. Conversions have no limit here, because the `JobRunner` lets their tables take turns. */
-import { Slots } from "../../objectstore/slots.ts";
+import { Semaphore } from "../../objectstore/semaphore.ts";
 import type { TableJob } from "../jobs/table-job.ts";
 
 /** Loads and commits. */
 const CATALOG_CALLS = 16;
 const SWEEPS = 2;
 
-export class SharedSlots {
-  readonly catalog = new Slots(CATALOG_CALLS);
-  readonly sweeps = new Slots(SWEEPS);
+export class SharedLimits {
+  readonly catalog = new Semaphore(CATALOG_CALLS);
+  readonly sweeps = new Semaphore(SWEEPS);
   /** How many jobs one table may have at one broker. One conversion more than workers hides the time between jobs. */
   readonly jobsPerTable: Readonly<Record<TableJob["kind"], number>>;
-  readonly #merges = new Map<number, Slots>();
+  readonly #merges = new Map<number, Semaphore>();
 
   /** `workers`: of this broker. The others are taken to have as many. */
   constructor(workers: number) {
@@ -19,18 +19,18 @@ export class SharedSlots {
   }
 
   /** The merges of all append tables together leave half of the workers to conversions. */
-  getMerges(nodeId: number): Slots {
-    return this.#merges.getOrInsertComputed(nodeId, () => new Slots(this.jobsPerTable.merge));
+  getMerges(nodeId: number): Semaphore {
+    return this.#merges.getOrInsertComputed(nodeId, () => new Semaphore(this.jobsPerTable.merge));
   }
 }
 
 /** If `signal` aborts during the wait, it rejects with the reason. */
-export async function withSlot<Result>(slots: Slots, signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
-  await slots.take(signal);
+export async function withPermit<Result>(permits: Semaphore, signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
+  await permits.take(signal);
   try {
     signal.throwIfAborted();
     return await work();
   } finally {
-    slots.give();
+    permits.give();
   }
 }

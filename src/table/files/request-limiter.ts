@@ -5,44 +5,44 @@
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
-import { Slots } from "../../objectstore/slots.ts";
+import { Semaphore } from "../../objectstore/semaphore.ts";
 
 export const MAX_REQUESTS = 8;
 /** The rest is left for commits, and for readers of the catalog. */
 export const MAX_DATA_REQUESTS = 5;
 export const MAX_WAIT_MS = 120_000;
 
-export interface SlotOptions {
+export interface LimiterOptions {
   /** It moves a Parquet file. */
   readonly isData?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
-export class RequestSlots {
+export class RequestLimiter {
   readonly #clock: Clock;
-  readonly #all = new Slots(MAX_REQUESTS);
-  readonly #data = new Slots(MAX_DATA_REQUESTS);
+  readonly #all = new Semaphore(MAX_REQUESTS);
+  readonly #data = new Semaphore(MAX_DATA_REQUESTS);
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   /** If `request` is never called, it rejects with the signal's reason or with the Trouble "table-requests-busy". */
-  run<Result>(request: () => Promise<Result>, { isData = false, signal }: SlotOptions = {}): Promise<Result> {
+  run<Result>(request: () => Promise<Result>, { isData = false, signal }: LimiterOptions = {}): Promise<Result> {
     const send = () => this.#hold(this.#all, signal, request);
     return isData ? this.#hold(this.#data, signal, send) : send();
   }
 
-  async #hold<Result>(slots: Slots, signal: AbortSignal | undefined, work: () => Promise<Result>): Promise<Result> {
+  async #hold<Result>(permits: Semaphore, signal: AbortSignal | undefined, work: () => Promise<Result>): Promise<Result> {
     signal?.throwIfAborted();
-    if (!slots.tryTake()) {
+    if (!permits.tryTake()) {
       const timeout = new CallTimeout(this.#clock, MAX_WAIT_MS, signal, busy);
-      await slots.take(timeout.signal).finally(() => timeout.dispose());
+      await permits.take(timeout.signal).finally(() => timeout.dispose());
     }
     try {
       return await work();
     } finally {
-      slots.give();
+      permits.give();
     }
   }
 }

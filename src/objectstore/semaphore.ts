@@ -1,7 +1,7 @@
 /** A counting semaphore, first come first served: at most `limit` holders. */
 import { abortableWait } from "../base/waits/abortable-wait.ts";
 
-export class Slots {
+export class Semaphore {
   #free: number;
   readonly #waiting: (() => void)[] = [];
 
