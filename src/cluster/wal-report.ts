@@ -1,6 +1,6 @@
 /** What an operator needs to know of a broker's WAL: where its records are, which loss they survive now, and what waits for it. */
 import type { WalRemoteConfig, ZoneBucket } from "../config/config.ts";
-import { findSideStore, parseObjectStore } from "../config/places.ts";
+import { findSideStore, parseObjectStore } from "../config/storage-urls.ts";
 import { tryWalKindAt } from "../config/wal-kinds.ts";
 import { statusOf } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";

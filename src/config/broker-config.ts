@@ -22,7 +22,6 @@ import type {
 } from "./config.ts";
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
-import { parseObjectStore, parseWal, parseWalSides, splitWal } from "./places.ts";
 import { readConnectSettings } from "./security/connect-settings.ts";
 import { checkConsoleHosts } from "./security/console-access.ts";
 import { readConsoleUrl } from "./security/console-url.ts";
@@ -31,6 +30,7 @@ import { readListenerSecurity, readTls } from "./security/listener-security.ts";
 import { readOidcSettings } from "./security/oidc-settings.ts";
 import type { SettingReader } from "./security/setting-reader.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
+import { parseObjectStore, parseWal, parseWalSides, splitWal } from "./storage-urls.ts";
 import { deriveWorkerCount, readTableConfig } from "./tables/read-table-config.ts";
 import type { TableConfig } from "./tables/table-config.ts";
 import { deriveTableStore } from "./tables/table-store.ts";

@@ -8,9 +8,9 @@ import { hostOf } from "../base/ip-address.ts";
 import { MAX_REGISTRY_REQUEST_BYTES } from "../protocol/registry-request.ts";
 import { ForeignPages } from "./access/foreign-pages.ts";
 import { type LoginParts, Logins } from "./access/logins.ts";
-import { Places } from "./access/places.ts";
 import { answerRegistryRefusal, toRegistryResponse } from "./access/refusal.ts";
 import { readBody } from "./access/request-body.ts";
+import { UserLimiter } from "./access/user-limiter.ts";
 import { toProblem } from "./api/problems.ts";
 import type { ConsoleServices } from "./console-services.ts";
 import type { HttpCaller } from "./http-authenticator.ts";
@@ -30,11 +30,11 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
   const { config, clock, registry } = services;
   const logins = new Logins(services, parts);
   const foreignPages = new ForeignPages(config, parts.listener, "the schema registry");
-  const open = new Places("open requests to the schema registry", { each: 8192, all: 16_384 });
-  const bodies = new Places("bytes of request bodies", { each: BODIES_BYTES, all: 1.25 * BODIES_BYTES });
+  const open = new UserLimiter("open requests to the schema registry", { each: 8192, all: 16_384 });
+  const bodies = new UserLimiter("bytes of request bodies", { each: BODIES_BYTES, all: 1.25 * BODIES_BYTES });
   // Changes wait for each other at the registry, and must not hold up reads.
-  const reads = new Places("running reads of the schema registry", { each: 128, all: 512 });
-  const others = new Places("running changes and checks of the schema registry", { each: 32, all: 128 });
+  const reads = new UserLimiter("running reads of the schema registry", { each: 128, all: 512 });
+  const others = new UserLimiter("running changes and checks of the schema registry", { each: 32, all: 128 });
 
   async function answer(request: Request, caller: HttpCaller): Promise<Response> {
     const login = await logins.identify(request, caller);

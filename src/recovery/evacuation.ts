@@ -18,7 +18,7 @@ import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import { saveReplicas } from "../cluster/replicas/found-replicas.ts";
 import type { Config } from "../config/config.ts";
-import { parseWal } from "../config/places.ts";
+import { parseWal } from "../config/storage-urls.ts";
 import type { Relay } from "../controller/controller-link.ts";
 import { Rescue } from "../controller/gc/rescue.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";

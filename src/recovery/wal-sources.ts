@@ -11,7 +11,7 @@ import type { Undo } from "../broker/undo.ts";
 import { tryFindNewAddress } from "../broker/wal/wanted-buckets.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
-import { parseWal } from "../config/places.ts";
+import { parseWal } from "../config/storage-urls.ts";
 import type { TakeoverSource } from "../controller/changes.ts";
 import type { SealedReplica } from "../machine/evacuation-order.ts";
 import { findRemoteWalTrouble } from "../machine/network-file-system.ts";

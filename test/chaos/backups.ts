@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { openAuditedCluster } from "../../src/audit/audited-cluster.ts";
 import { withStores } from "../../src/cli/offline/bucket-session.ts";
-import { parseObjectStore } from "../../src/config/places.ts";
+import { parseObjectStore } from "../../src/config/storage-urls.ts";
 import { seededRandom } from "../support/corpus.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { LineProgram } from "../support/line-program.ts";

@@ -6,8 +6,8 @@
 import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { Config } from "../../config/config.ts";
-import { listDevices, parseWal } from "../../config/places.ts";
 import { type DeviceOwners, isNodeIdChosen } from "../../config/several-brokers.ts";
+import { listDevices, parseWal } from "../../config/storage-urls.ts";
 import { getWalKind, tryWalKindAt } from "../../config/wal-kinds.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { findWalPlace } from "../../metadata/maps/wal-places.ts";

@@ -5,7 +5,7 @@
  */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
-import { findSideStore } from "../../config/places.ts";
+import { findSideStore } from "../../config/storage-urls.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import type { World } from "../world.ts";
 

@@ -3,7 +3,7 @@
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { WantedBucket } from "../../cluster/sides/bucket-preference.ts";
 import type { Config } from "../../config/config.ts";
-import { parseObjectStore } from "../../config/places.ts";
+import { parseObjectStore } from "../../config/storage-urls.ts";
 import { FAST_BUCKET_PACE, getExpressIntervalMs, listSideBuckets } from "../../config/zones/zone-buckets.ts";
 import { allowsBucket, FORMAT_LEVELS, type FormatSource, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { SidePace } from "../../storage/wal/sides/bucket-side.ts";

@@ -2,7 +2,7 @@
 import { messageOf } from "../../base/trouble.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
-import { findSideStore } from "../../config/places.ts";
+import { findSideStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { Check } from "./doctor-rows.ts";
 

@@ -7,7 +7,7 @@
  */
 import { messageOf } from "../../base/trouble.ts";
 import type { Config, ZoneBucket } from "../../config/config.ts";
-import { parseObjectStore } from "../../config/places.ts";
+import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { BucketRules, LifecycleRule, RuleReader } from "../../objectstore/kinds/store-kind.ts";
 import { type Check, failed, ok, warning } from "./doctor-rows.ts";
 

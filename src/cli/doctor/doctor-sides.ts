@@ -4,7 +4,7 @@ import { renderBytes } from "../../base/text/render-bytes.ts";
 import { sizeRegions } from "../../broker/start/wal-renewal.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
-import { findSideStore } from "../../config/places.ts";
+import { findSideStore } from "../../config/storage-urls.ts";
 import { readVolumeLimits } from "../../config/volume-settings.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import type { Addon } from "../../native/addon.ts";

@@ -6,7 +6,7 @@
 import { messageOf } from "../../base/trouble.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config, ZoneBucket } from "../../config/config.ts";
-import { findSideStore } from "../../config/places.ts";
+import { findSideStore } from "../../config/storage-urls.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { listSideBuckets } from "../../config/zones/zone-buckets.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";

@@ -4,12 +4,12 @@ import type { PartialTransactions, Point } from "../../backup/point-format.ts";
 import type { Clock } from "../../base/clock.ts";
 import { invalidValue, mistake, Trouble } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
-import { parseObjectStore } from "../../config/places.ts";
+import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { type OutputForm, renderTable } from "../output.ts";
 import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
-import { explainZone, parseTime } from "../remote/records/places.ts";
+import { explainZone, parseTime } from "../remote/records/positions.ts";
 import { writeLine } from "../terminal.ts";
 import { type OpenStore, withStores } from "./bucket-session.ts";
 

@@ -6,7 +6,7 @@ import { type AuditedCluster, type AuditWorld, openAuditedCluster } from "../../
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { SystemRandom } from "../../base/system/system-random.ts";
 import { mistake } from "../../base/trouble.ts";
-import { parseObjectStore } from "../../config/places.ts";
+import { parseObjectStore } from "../../config/storage-urls.ts";
 import { loadAddon } from "../../native/load-addon.ts";
 import type { BodyParts, StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

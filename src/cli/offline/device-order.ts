@@ -6,7 +6,7 @@ import { WalSearch } from "../../broker/search/wal-search.ts";
 import { Undo } from "../../broker/undo.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
-import { parseWal } from "../../config/places.ts";
+import { parseWal } from "../../config/storage-urls.ts";
 import { isWalReachable } from "../../config/wal-kinds.ts";
 import type { EvacuationOrder } from "../../machine/evacuation-order.ts";
 import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";

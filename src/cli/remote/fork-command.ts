@@ -16,7 +16,7 @@ import {
 } from "../../protocol/messages/offset-commit.ts";
 import { renderJson, renderLines, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
-import { type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "./records/places.ts";
+import { type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "./records/positions.ts";
 import { parseTopicConfig } from "./topic-command.ts";
 
 export interface ForkArguments {

@@ -1,8 +1,8 @@
 /** From the broker's `table.*` settings to `TableConfig`, with the checks of values that must go together. */
 import { mistake } from "../../base/trouble.ts";
 import type { Config } from "../config.ts";
-import { parseObjectStore } from "../places.ts";
 import type { SettingName } from "../settings.ts";
+import { parseObjectStore } from "../storage-urls.ts";
 import { badValue } from "../values.ts";
 import type { OutsideCatalogConfig, TableConfig } from "./table-config.ts";
 import { type OtherPlaces, parseTableStore } from "./table-store.ts";

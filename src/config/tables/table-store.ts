@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { splitOptions } from "../../base/text/place-options.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { Config } from "../config.ts";
-import { parseObjectStore } from "../places.ts";
+import { parseObjectStore } from "../storage-urls.ts";
 import { badValue } from "../values.ts";
 
 export type OtherPlaces = Pick<Config, "get" | "objectStore" | "wal" | "walRemote" | "zoneBuckets">;

@@ -1,7 +1,7 @@
 /** The setting `cost.zone.buckets`. */
 import { EXPRESS_PRICES, type ZoneBucketPrices } from "../../objectstore/store-usage.ts";
 import type { Config } from "../config.ts";
-import { findSideStore } from "../places.ts";
+import { findSideStore } from "../storage-urls.ts";
 import { badValue, splitList } from "../values.ts";
 
 const FIELDS = new Map<string, keyof ZoneBucketPrices>([

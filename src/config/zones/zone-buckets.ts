@@ -1,6 +1,6 @@
 /** The setting `zone.buckets`: a fast bucket in each zone, for the sides of WALs and for parcels. */
 import type { Config, ZoneBucket } from "../config.ts";
-import { parseBucket } from "../places.ts";
+import { parseBucket } from "../storage-urls.ts";
 import { badValue, splitList } from "../values.ts";
 
 /** Under load an object leaves after each interval, or earlier when so many bytes wait. */

@@ -5,8 +5,8 @@ import { API_PATH } from "../api/api.ts";
 import type { ApiEnv } from "../api/api-router.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { Logins } from "./logins.ts";
-import { Places } from "./places.ts";
 import { getRecordsBodyBytes, readBody } from "./request-body.ts";
+import { UserLimiter } from "./user-limiter.ts";
 import { watchStream } from "./watched-stream.ts";
 
 const BODY_BYTES = 1024 ** 2;
@@ -20,11 +20,11 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
   const { config, clock } = services;
   const recordsBytes = getRecordsBodyBytes(config);
   const bodiesBytes = Math.max(recordsBytes, config.requestMemoryBytes);
-  const requests = new Places("open requests", { each: 128, all: 512 });
-  const streams = new Places("event streams", { each: 32, all: 256 });
-  const bodies = new Places("bytes of request bodies", { each: bodiesBytes, all: bodiesBytes + 16 * BODY_BYTES });
+  const requests = new UserLimiter("open requests", { each: 128, all: 512 });
+  const streams = new UserLimiter("event streams", { each: 32, all: 256 });
+  const bodies = new UserLimiter("bytes of request bodies", { each: bodiesBytes, all: bodiesBytes + 16 * BODY_BYTES });
   // Strangers cannot take the places of those who have logged in.
-  const sessionRequests = new Places("open requests to /session", { each: 32, all: 256 });
+  const sessionRequests = new UserLimiter("open requests to /session", { each: 32, all: 256 });
 
   return async (context, next) => {
     const { raw: request, path } = context.req;

@@ -6,9 +6,9 @@ import { hostOf } from "../../base/ip-address.ts";
 import { readConsoleUrl } from "../../config/security/console-url.ts";
 import { ForeignPages } from "../access/foreign-pages.ts";
 import type { LoginParts } from "../access/logins.ts";
-import { Places } from "../access/places.ts";
 import { answerCatalogRefusal, protect } from "../access/refusal.ts";
 import { readBody } from "../access/request-body.ts";
+import { UserLimiter } from "../access/user-limiter.ts";
 import { ApiProblem, toProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpCaller } from "../http-authenticator.ts";
@@ -29,10 +29,10 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
   const foreignPages = new ForeignPages(config, "http", "the Iceberg catalog");
   const consoleUrl = readConsoleUrl(config);
   // Strangers cannot take the places of those who have logged in.
-  const forms = new Places("open requests for tokens", { each: 256, all: 1024 });
-  const open = new Places("open requests to the Iceberg catalog", { each: 2048, all: 4096 });
+  const forms = new UserLimiter("open requests for tokens", { each: 256, all: 1024 });
+  const open = new UserLimiter("open requests to the Iceberg catalog", { each: 2048, all: 4096 });
   // Each holds a table's metadata, which may have megabytes.
-  const running = new Places("running requests to the Iceberg catalog", { each: 32, all: 64 });
+  const running = new UserLimiter("running requests to the Iceberg catalog", { each: 32, all: 64 });
 
   function readPath(request: Request): string {
     const { pathname } = new URL(request.url);

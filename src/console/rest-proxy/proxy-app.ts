@@ -8,10 +8,10 @@ import { type Context, Hono } from "hono";
 import { hostOf } from "../../base/ip-address.ts";
 import { ForeignPages } from "../access/foreign-pages.ts";
 import { type LoginParts, Logins } from "../access/logins.ts";
-import { Places } from "../access/places.ts";
 import { answerRefusal, protect, toProxyType } from "../access/refusal.ts";
 import { getRecordsBodyBytes, readBody } from "../access/request-body.ts";
 import type { StopGate } from "../access/stop-gate.ts";
+import { UserLimiter } from "../access/user-limiter.ts";
 import { RecordLimits, throttled } from "../api/records/record-limits.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpCaller } from "../http-authenticator.ts";
@@ -47,10 +47,10 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
   const limits = new RecordLimits(clock, config.requestMemoryBytes);
   const maxBytes = getRecordsBodyBytes(config);
   const bodiesBytes = Math.max(maxBytes, config.requestMemoryBytes);
-  const open = new Places("open requests to the REST Proxy API", { each: 2048, all: 4096 });
-  const running = new Places("running requests to the REST Proxy API", { each: 128, all: 512 });
-  const streams = new Places("produce streams", { each: 128, all: 256 });
-  const bodies = new Places("bytes of request bodies", { each: bodiesBytes, all: 1.25 * bodiesBytes });
+  const open = new UserLimiter("open requests to the REST Proxy API", { each: 2048, all: 4096 });
+  const running = new UserLimiter("running requests to the REST Proxy API", { each: 128, all: 512 });
+  const streams = new UserLimiter("produce streams", { each: 128, all: 256 });
+  const bodies = new UserLimiter("bytes of request bodies", { each: bodiesBytes, all: 1.25 * bodiesBytes });
   const routes = makeRoutes(services);
 
   async function respond(request: Request, caller: HttpCaller): Promise<Response> {

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import { SystemRandom } from "../../../src/base/system/system-random.ts";
-import { parseObjectStore } from "../../../src/config/places.ts";
+import { parseObjectStore } from "../../../src/config/storage-urls.ts";
 import { AzureDialect } from "../../../src/objectstore/azure/azure-dialect.ts";
 import { toKeyLogin, toSasLogin } from "../../../src/objectstore/azure/azure-login.ts";
 import { HttpStore } from "../../../src/objectstore/http/http-store.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { MoveQueue, PartitionMove } from "../../../src/cluster/moves/move-queue.ts";
 import { PeerClusterAdmin } from "../../../src/cluster/peer-cluster-admin.ts";
-import { parseObjectStore } from "../../../src/config/places.ts";
+import { parseObjectStore } from "../../../src/config/storage-urls.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import type { PeerHandler } from "../../../src/peer/peer-call.ts";
 import { type PeerNetwork, unreachable } from "../../../src/peer/peer-network.ts";

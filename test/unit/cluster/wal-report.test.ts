@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { renderWalCells } from "../../../src/cli/remote/wal-cells.ts";
 import type { BrokerReport } from "../../../src/cluster/cluster-admin.ts";
 import { nameWal, type ReportedImage, reportWals } from "../../../src/cluster/wal-report.ts";
-import { parseObjectStore } from "../../../src/config/places.ts";
+import { parseObjectStore } from "../../../src/config/storage-urls.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
 import type { RemoteWal } from "../../../src/metadata/takeovers/takeover-state.ts";
 import { AMAZON } from "../../../src/objectstore/kinds/vendors.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { findBucketFormatTrouble } from "../../../src/broker/wal/wanted-buckets.ts";
-import { parseObjectStore, parseWalSides, renderWalSides } from "../../../src/config/places.ts";
+import { parseObjectStore, parseWalSides, renderWalSides } from "../../../src/config/storage-urls.ts";
 import { parseZoneBuckets } from "../../../src/config/zones/zone-buckets.ts";
 import { allowsBucket, FORMAT_LEVELS } from "../../../src/metadata/cluster-format.ts";
 

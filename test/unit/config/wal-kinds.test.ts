@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { parseWal } from "../../../src/config/places.ts";
+import { parseWal } from "../../../src/config/storage-urls.ts";
 import { getWalKind, isWalReachable, tryWalKindAt, type WalKind } from "../../../src/config/wal-kinds.ts";
 
 const kindOf = (setting: string): WalKind => getWalKind(parseWal(setting, "a test"));

@@ -1,8 +1,8 @@
 /** Kafka's defaults, and what a test sets. */
 import type { Config } from "../../../src/config/config.ts";
 import { deriveSizeLimits } from "../../../src/config/limits.ts";
-import { parseObjectStore } from "../../../src/config/places.ts";
 import { SETTINGS } from "../../../src/config/settings.ts";
+import { parseObjectStore } from "../../../src/config/storage-urls.ts";
 
 export function fakeConfig(set: Readonly<Record<string, string>> = {}): Config {
   const get = (name: string): string => set[name] ?? SETTINGS.get(name)?.default ?? "";

@@ -4,7 +4,7 @@ import { invalidValue, usage } from "../../../base/trouble.ts";
 import { applyPlan, type Choice, type OffsetChange, type OffsetPlan, planOffsets } from "../../../client/admin/groups/offset-plan.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "../records/places.ts";
+import { type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "../records/positions.ts";
 
 export interface OffsetFlags {
   /** TOPIC or TOPIC:PARTITION,... Empty: the group's topics. */

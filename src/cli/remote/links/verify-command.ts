@@ -5,7 +5,7 @@ import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import { type Verification, type VerifyProgress, verifyLink } from "../../../client/links/verify-link.ts";
 import { renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { parseTime } from "../records/places.ts";
+import { parseTime } from "../records/positions.ts";
 import { counted, describeSubject, renderFindings, renderLinkJson, renderNext, renderShare } from "./link-words.ts";
 import { type SourceRequest, showProgress, withSides } from "./open-sides.ts";
 

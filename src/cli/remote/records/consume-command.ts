@@ -13,7 +13,7 @@ import { makeProgress, type ShowProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { GroupProgress } from "../groups/group-progress.ts";
 import { findLast, putInOrder, type Ranges } from "./last-records.ts";
-import { explainZone, type Place, parsePlace, refuseTimeAsOffset } from "./places.ts";
+import { explainZone, type Place, parsePlace, refuseTimeAsOffset } from "./positions.ts";
 import { RecordPrinter, type Rendering } from "./print-records.ts";
 
 export interface ConsumeLimits {

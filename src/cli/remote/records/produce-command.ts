@@ -13,7 +13,7 @@ import { noSuchPartition, renderJson } from "../../output.ts";
 import { makeProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { LineSender } from "./line-sender.ts";
-import { explainZone, parseTime } from "./places.ts";
+import { explainZone, parseTime } from "./positions.ts";
 import { ProduceChecks } from "./produce-checks.ts";
 import { type InputArguments, ProduceInput } from "./produce-input.ts";
 import { StdinFile } from "./stdin-file.ts";

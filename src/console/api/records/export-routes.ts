@@ -12,7 +12,7 @@ import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, LATEST, readOffsets } from "../../../client/consumer.ts";
 import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/record-csv.ts";
 import { type ShownRecord, toShownPart, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
-import { Places } from "../../access/places.ts";
+import { UserLimiter } from "../../access/user-limiter.ts";
 import type { HttpUser } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, PROBLEMS } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
@@ -50,7 +50,7 @@ type Selection = z.infer<typeof ExportQuery>;
 type BeginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery) => Promise<Reading>;
 
 export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): void {
-  const exports = new Places("running exports", { each: 4, all: 16 });
+  const exports = new UserLimiter("running exports", { each: 4, all: 16 });
   api.openapi(EXPORT, async (context) => {
     const selection = context.req.valid("query");
     if (selection.offset !== undefined && selection.time !== undefined)

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { reportCosts } from "../../../../src/api/own/cost-report.ts";
 import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
-import { parseObjectStore } from "../../../../src/config/places.ts";
+import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { getZoneBucketPrices, parseZoneBucketPrices } from "../../../../src/config/zones/zone-bucket-prices.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
 import { ApiHarness } from "../../support/api-harness.ts";

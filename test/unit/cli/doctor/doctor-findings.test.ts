@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { checkFindings } from "../../../../src/cli/doctor/doctor-findings.ts";
-import { parseObjectStore } from "../../../../src/config/places.ts";
+import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import type { StorePlace } from "../../../../src/objectstore/kinds/store-kind.ts";
 
 type Arguments = Parameters<typeof checkFindings>;

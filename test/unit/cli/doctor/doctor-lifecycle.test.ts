@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { asksForRelaying } from "../../../../src/cli/doctor/doctor-cluster.ts";
 import { checkBucketRules, judgeLifecycle } from "../../../../src/cli/doctor/doctor-lifecycle.ts";
 import type { WalRemoteConfig } from "../../../../src/config/config.ts";
-import { parseObjectStore } from "../../../../src/config/places.ts";
+import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import type { LifecycleRule, RuleReader } from "../../../../src/objectstore/kinds/store-kind.ts";
 import { makeImage } from "../../support/make-image.ts";
 

@@ -5,7 +5,7 @@ import { makeOwnZoneCheck } from "../../../../src/broker/wal/own-zone-check.ts";
 import { listWantedBuckets } from "../../../../src/broker/wal/wanted-buckets.ts";
 import type { Cloud } from "../../../../src/cloud/cloud.ts";
 import { BucketPreference } from "../../../../src/cluster/sides/bucket-preference.ts";
-import { parseObjectStore } from "../../../../src/config/places.ts";
+import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { onBug } from "../../support/on-bug.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";

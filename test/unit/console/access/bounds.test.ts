@@ -1,7 +1,7 @@
 /** The bounds of bodies, of what users hold at once, and of event streams. */
 import { beforeEach, expect, test } from "bun:test";
-import { Places } from "../../../../src/console/access/places.ts";
 import { readBody } from "../../../../src/console/access/request-body.ts";
+import { UserLimiter } from "../../../../src/console/access/user-limiter.ts";
 import { watchStream } from "../../../../src/console/access/watched-stream.ts";
 import { ManualClock, settle } from "../../support/manual-clock.ts";
 
@@ -58,7 +58,7 @@ test("half a body is no body", async () => {
 });
 
 test("one user is refused with 429, and all together with 503", () => {
-  const places = new Places("things", { each: 2, all: 3 });
+  const places = new UserLimiter("things", { each: 2, all: 3 });
   const giveBack = places.take("a", 2);
   expect(() => places.take("a")).toThrow(expect.objectContaining({ status: 429 }));
   places.take("b");
@@ -98,7 +98,7 @@ test("a quiet stream gets a comment, but never within a line", async () => {
 });
 
 test("users that wait for a place take turns, and give up after their time", async () => {
-  const places = new Places("things", { each: 1, all: 1 });
+  const places = new UserLimiter("things", { each: 1, all: 1 });
   const served: string[] = [];
   let giveBack = places.take("a");
   const wait = async (user: string): Promise<void> => {

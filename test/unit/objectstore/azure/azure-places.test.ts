@@ -1,7 +1,7 @@
 /** The syntax of `az://`, the credentials of the environment, and the locations of outside catalogs. Nothing here makes a request. */
 import { describe, expect, test } from "bun:test";
 import type { Trouble } from "../../../../src/base/trouble.ts";
-import { parseObjectStore } from "../../../../src/config/places.ts";
+import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { parseAzureContainer } from "../../../../src/objectstore/azure/azure-container.ts";
 import { chooseLogin } from "../../../../src/objectstore/azure/azure-login.ts";
 import { findAccessEndMs, locateFolder, normalizeUri, pickAccess } from "../../../../src/objectstore/kinds/uri-kinds.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { keepTrouble } from "../../../../src/base/trouble.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
-import { parseObjectStore } from "../../../../src/config/places.ts";
+import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { findAccessEndMs, locateFolder, normalizeUri, pickAccess } from "../../../../src/objectstore/kinds/uri-kinds.ts";
 
 const parse = (text: string) => parseObjectStore(text, "a test");

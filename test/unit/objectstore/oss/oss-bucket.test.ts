@@ -1,7 +1,7 @@
 /** The syntax of `oss://`, the requests that follow from it, and the locations of catalogs. Nothing here is sent. */
 import { expect, test } from "bun:test";
 import { buildConfig } from "../../../../src/cli/read-config.ts";
-import { parseObjectStore } from "../../../../src/config/places.ts";
+import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { findAccessEndMs, locateFolder, pickAccess } from "../../../../src/objectstore/kinds/uri-kinds.ts";
 import { getBucketUrl, parseOssBucket } from "../../../../src/objectstore/oss/oss-bucket.ts";
 import { OssSigner } from "../../../../src/objectstore/oss/oss-signer.ts";

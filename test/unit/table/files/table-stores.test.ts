@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join, relative } from "node:path";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { keepTrouble } from "../../../../src/base/trouble.ts";
-import { parseObjectStore } from "../../../../src/config/places.ts";
+import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { listClusterRemains } from "../../../../src/metadata/log/cluster-remains.ts";
 import { PIECE_BYTES } from "../../../../src/objectstore/http/checksums.ts";
 import type { StorageAccess, StorePlace } from "../../../../src/objectstore/kinds/store-kind.ts";

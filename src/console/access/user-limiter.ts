@@ -4,7 +4,7 @@ import { ApiProblem } from "../api/problems.ts";
 
 const RETRY = { headers: { "retry-after": "1" } };
 
-export class Places {
+export class UserLimiter {
   readonly #what: string;
   readonly #most: { readonly each: number; readonly all: number };
   readonly #held = new Map<string, number>();

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { explainZone, parsePlace, refuseTimeAsOffset } from "../../../../../src/cli/remote/records/places.ts";
+import { explainZone, parsePlace, refuseTimeAsOffset } from "../../../../../src/cli/remote/records/positions.ts";
 
 const parse = (text: string) => parsePlace("--from", text, 10_000_000);
 const withRemedy = (remedy: string) => expect.objectContaining({ code: "usage", remedy: expect.stringContaining(remedy) });
