@@ -5,7 +5,7 @@ import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/s
 import type { CopiedPartition } from "./copied-partition.ts";
 import type { StableEnds } from "./stable-ends.ts";
 
-/** A partition's place in a lane. One that comes back gets a new fetch state. */
+/** A partition's place in a fetcher. One that comes back gets a new fetch state. */
 export interface FetchState {
   readonly copy: CopiedPartition;
   readonly stableEnds: StableEnds;

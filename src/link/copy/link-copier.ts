@@ -1,6 +1,6 @@
 /**
  * Copies this broker's partitions of one link. Before a partition is fetched, and after each failure, its leader is looked up and its log is
- * compared with the source's. It then gets a fetch state in a lane of that leader (`fetch-lane.ts`).
+ * compared with the source's. It then gets a fetch state in a fetcher of that leader (`fetcher.ts`).
  */
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
@@ -12,7 +12,7 @@ import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { toProblem } from "../link-problems.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer } from "./copy-context.ts";
-import { FetchLane, type LaneBudget, type LaneOwner } from "./fetch-lane.ts";
+import { Fetcher, type FetcherBudget, type FetcherOwner } from "./fetcher.ts";
 import { LostMarkers } from "./lost-markers.ts";
 import { type Answers, EARLIEST, LATEST, SourceQuestions } from "./source-questions.ts";
 import { recreated, truncated } from "./stops.ts";
@@ -29,13 +29,13 @@ const STOP_DEADLINE_MS = 10_000;
 const STOP_PAUSE_MS = 1_000;
 const WARNING_PAUSE_MS = 60_000;
 
-export class LinkCopier implements LaneOwner {
+export class LinkCopier implements FetcherOwner {
   readonly copies = new Set<CopiedPartition>();
   readonly counts = { copiedBytes: 0, skippedOffsets: 0, fetchErrors: 0 };
   #link: Link;
   readonly #options: CopyOptions;
-  readonly #budget: LaneBudget;
-  readonly #lanes = new Map<string, FetchLane>();
+  readonly #budget: FetcherBudget;
+  readonly #fetchers = new Map<string, Fetcher>();
   readonly #due = new Set<CopiedPartition>();
   /** By topic id: stops that the metadata log does not have yet. */
   readonly #stops = new Map<string, CopiedPartition>();
@@ -48,7 +48,7 @@ export class LinkCopier implements LaneOwner {
   #stopPauseMs = 0;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(link: Link, budget: LaneBudget, options: CopyOptions) {
+  constructor(link: Link, budget: FetcherBudget, options: CopyOptions) {
     this.#link = link;
     this.#budget = budget;
     this.#options = options;
@@ -62,7 +62,7 @@ export class LinkCopier implements LaneOwner {
       () => this.#writeStops(),
     );
     this.#watch = this.#tasks.every(
-      () => (this.#lanes.size === 0 ? undefined : SILENCE_MS / 2),
+      () => (this.#fetchers.size === 0 ? undefined : SILENCE_MS / 2),
       () => this.#leaveSilentLeaders(),
     );
   }
@@ -139,8 +139,8 @@ export class LinkCopier implements LaneOwner {
   fetchState(copy: CopiedPartition, isBackfill: boolean): void {
     const kind = { nodeId: copy.leader.nodeId, isBackfill, hasTopicIds: copy.entry.sourceTopicId !== null };
     try {
-      const open = () => new FetchLane(kind, this.#options.sources.open(this.#link), this, this.#budget, this.#options);
-      this.#lanes.getOrInsertComputed(JSON.stringify(kind), open).add(copy);
+      const open = () => new Fetcher(kind, this.#options.sources.open(this.#link), this, this.#budget, this.#options);
+      this.#fetchers.getOrInsertComputed(JSON.stringify(kind), open).add(copy);
       copy.phase = "fetching";
       this.#watch.wake();
     } catch (error) {
@@ -162,12 +162,12 @@ export class LinkCopier implements LaneOwner {
     this.counts.copiedBytes += bytes;
   }
 
-  onEnded(lane: FetchLane): void {
-    this.#lanes.delete(JSON.stringify(lane.kind));
+  onEnded(fetcher: Fetcher): void {
+    this.#fetchers.delete(JSON.stringify(fetcher.kind));
   }
 
   #unseat(copy: CopiedPartition): boolean {
-    return [...this.#lanes.values()].some((lane) => lane.remove(copy));
+    return [...this.#fetchers.values()].some((fetcher) => fetcher.remove(copy));
   }
 
   #schedule(copy: CopiedPartition, pauseMs: number): void {
@@ -334,7 +334,7 @@ export class LinkCopier implements LaneOwner {
   }
 
   async #leaveSilentLeaders(): Promise<void> {
-    const copies = [...this.#lanes.values()].flatMap((lane) => (lane.silentMs >= SILENCE_MS ? lane.copies : []));
+    const copies = [...this.#fetchers.values()].flatMap((fetcher) => (fetcher.silentMs >= SILENCE_MS ? fetcher.copies : []));
     if (copies.length === 0) return;
     try {
       for (const [copy, leader] of await this.#getQuestions().findLeaders(copies)) {

@@ -9,7 +9,7 @@ import type { LocalCopies, PartitionCopy } from "../link-ports.ts";
 import { CopiedPartition } from "./copied-partition.ts";
 import type { CopyOptions } from "./copy-context.ts";
 import { observeCopies } from "./copy-metrics.ts";
-import type { LaneBudget } from "./fetch-lane.ts";
+import type { FetcherBudget } from "./fetcher.ts";
 import { LinkCopier } from "./link-copier.ts";
 
 /** Before `catchUp` looks again at partitions that could not be asked for. */
@@ -17,7 +17,7 @@ const CATCH_UP_PAUSE_MS = 25;
 
 export class OwnedCopies implements LocalCopies {
   readonly #options: CopyOptions;
-  readonly #budget: LaneBudget;
+  readonly #budget: FetcherBudget;
   readonly #copiers = new Map<string, LinkCopier>();
   readonly #copies = new Map<StreamKey, CopiedPartition>();
   #settle = (_topicId: string): Promise<boolean> => Promise.resolve(true);
@@ -29,7 +29,7 @@ export class OwnedCopies implements LocalCopies {
     const { clock, config, metadata, ownership, metrics } = options;
     this.#options = options;
     const getRate = () => config.getNumber("link.bytes.per.second") || Number.POSITIVE_INFINITY;
-    this.#budget = { pacer: new Pacer(clock, getRate), lanes: 0, isDraining: false };
+    this.#budget = { pacer: new Pacer(clock, getRate), fetchers: 0, isDraining: false };
     ownership.onChange(() => {
       this.#tokens = [];
     });

@@ -25,7 +25,7 @@ export const MAX_CHANNELS = 2_000;
 export const IDLE_MS = 30_000;
 const SWEEP_MS = 1_000;
 
-interface Lane {
+interface Queue {
   turn: Promise<void>;
   /** Requests that are being routed. */
   routing: number;
@@ -36,7 +36,7 @@ interface Lane {
 interface Source {
   readonly leaders: SourceLeaders;
   /** By the signal of the client's connection. */
-  readonly lanes: Map<AbortSignal, Lane>;
+  readonly queues: Map<AbortSignal, Queue>;
   usedMs: number;
 }
 
@@ -69,26 +69,26 @@ export class SourceRoutes {
       return;
     }
     source.usedMs = this.#options.clock.monotonicMs();
-    const lane = source.lanes.getOrInsertComputed(closed, newLane);
-    lane.routing++;
+    const queue = source.queues.getOrInsertComputed(closed, newQueue);
+    queue.routing++;
     const finding = Promise.all(
       batches.map(({ topicName, sourceTopicId, partition }) =>
         source.leaders.find(topicName, sourceTopicId, partition).catch((error: unknown) => keepTrouble(error).message),
       ),
     );
-    lane.turn = Promise.all([finding, lane.turn])
+    queue.turn = Promise.all([finding, queue.turn])
       .then(([places]) => {
-        this.#route(source, lane, batches, places);
-        lane.routing--;
+        this.#route(source, queue, batches, places);
+        queue.routing--;
       })
       .catch(this.#options.onBug);
   }
 
   close(): void {
     this.#tasks.close();
-    for (const { leaders, lanes } of this.#sources.values()) {
+    for (const { leaders, queues } of this.#sources.values()) {
       leaders.close();
-      for (const { channels } of lanes.values()) for (const channel of channels.values()) channel.close();
+      for (const { channels } of queues.values()) for (const channel of channels.values()) channel.close();
     }
     this.#sources.clear();
   }
@@ -98,7 +98,7 @@ export class SourceRoutes {
     if (this.#tasks.isClosed) return "the broker is stopping";
     const key = `${link.name} ${link.sourceClusterId} ${link.from}`;
     try {
-      const open = (): Source => ({ leaders: new SourceLeaders(sources.open(link), clock), lanes: new Map(), usedMs: 0 });
+      const open = (): Source => ({ leaders: new SourceLeaders(sources.open(link), clock), queues: new Map(), usedMs: 0 });
       const source = this.#sources.getOrInsertComputed(key, open);
       this.#sweeping.wake();
       return source;
@@ -107,14 +107,14 @@ export class SourceRoutes {
     }
   }
 
-  #route(source: Source, lane: Lane, batches: readonly ChannelBatch[], places: readonly (Place | string)[]): void {
+  #route(source: Source, queue: Queue, batches: readonly ChannelBatch[], places: readonly (Place | string)[]): void {
     const { clock, onBug } = this.#options;
     const requests = new Map<SourceChannel, Map<string, ChannelBatch>>();
     const send = (channel: SourceChannel, request: Map<string, ChannelBatch>): void =>
       void channel.send([...request.values()]).catch(onBug);
     for (const [index, batch] of batches.entries()) {
       const key = `${batch.topicName}/${batch.partition}`;
-      const channel = lane.pins.get(key)?.channel ?? this.#findChannel(source, lane, places[index]!);
+      const channel = queue.pins.get(key)?.channel ?? this.#findChannel(source, queue, places[index]!);
       if (typeof channel === "string") {
         source.leaders.forget(batch.topicName);
         batch.settle(notWritten(channel));
@@ -127,12 +127,12 @@ export class SourceRoutes {
         send(channel, request);
         request.clear();
       }
-      request.set(key, pin(source, lane, key, channel, batch));
+      request.set(key, pin(source, queue, key, channel, batch));
     }
     for (const [channel, request] of requests) send(channel, request);
   }
 
-  #findChannel({ leaders }: Source, { channels }: Lane, place: Place | string): SourceChannel | string {
+  #findChannel({ leaders }: Source, { channels }: Queue, place: Place | string): SourceChannel | string {
     if (typeof place === "string") return place;
     if (this.#tasks.isClosed) return "the broker is stopping";
     const known = channels.get(formatPlace(place));
@@ -150,8 +150,8 @@ export class SourceRoutes {
   /** A channel stays until the source has answered, because a promotion must know the outcome. */
   #sweep(idleMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
-    for (const [name, { leaders, lanes, usedMs }] of this.#sources) {
-      for (const [closed, { channels, routing }] of lanes) {
+    for (const [name, { leaders, queues, usedMs }] of this.#sources) {
+      for (const [closed, { channels, routing }] of queues) {
         if (routing > 0) continue;
         for (const [place, channel] of channels) {
           if (!channel.isIdle || (!closed.aborted && nowMs - channel.usedMs < idleMs)) continue;
@@ -159,18 +159,18 @@ export class SourceRoutes {
           channels.delete(place);
           this.#channelCount--;
         }
-        if (channels.size === 0) lanes.delete(closed);
+        if (channels.size === 0) queues.delete(closed);
       }
-      if (lanes.size > 0 || nowMs - usedMs < IDLE_MS) continue;
+      if (queues.size > 0 || nowMs - usedMs < IDLE_MS) continue;
       leaders.close();
       this.#sources.delete(name);
     }
   }
 }
 
-const newLane = (): Lane => ({ turn: Promise.resolve(), routing: 0, channels: new Map(), pins: new Map() });
+const newQueue = (): Queue => ({ turn: Promise.resolve(), routing: 0, channels: new Map(), pins: new Map() });
 
-function pin({ leaders }: Source, { pins }: Lane, key: string, channel: SourceChannel, batch: ChannelBatch): ChannelBatch {
+function pin({ leaders }: Source, { pins }: Queue, key: string, channel: SourceChannel, batch: ChannelBatch): ChannelBatch {
   const pinned = pins.getOrInsertComputed(key, () => ({ channel, count: 0 }));
   pinned.count++;
   return {

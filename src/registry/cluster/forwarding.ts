@@ -36,8 +36,8 @@ const ROOM_GROWTH = 16;
  * The room of all calls under way. An owner serves 256 calls of a peer at once, and ends a connection in which 32 MiB wait. Transactions
  * need their share of both. Changes wait for each other, and must not hold up reads.
  */
-const LANE_BYTES = { GET: 48 * FIRST_ROOM_BYTES, other: 48 * FIRST_ROOM_BYTES, large: MAX_REGISTRY_ANSWER_BYTES } as const;
-type Lane = keyof typeof LANE_BYTES;
+const QUEUE_BYTES = { GET: 48 * FIRST_ROOM_BYTES, other: 48 * FIRST_ROOM_BYTES, large: MAX_REGISTRY_ANSWER_BYTES } as const;
+type Queue = keyof typeof QUEUE_BYTES;
 /** Another registry that writes the topic deletes schemas without a note in the metadata log. */
 const TRUSTED_MS = 60_000;
 const MAX_TARGET_LENGTH = 16 * 1024;
@@ -70,14 +70,14 @@ export class Forwarding {
     const failures: Trouble[] = [];
     // The answer to a registration repeats its schema.
     let roomBytes = Math.max(FIRST_ROOM_BYTES, Math.ceil(1.25 * body.length));
-    let lane: Lane = method === "GET" ? "GET" : "other";
+    let queue: Queue = method === "GET" ? "GET" : "other";
     for (;;) {
       const withinMs = Math.ceil(startedMs + (known === undefined ? ANSWER_WITHIN_MS : LOOK_EVERY_MS) - clock.monotonicMs());
       try {
-        const { status, body: answered } = await this.#askOnce({ ...request, withinMs, roomBytes }, lane);
+        const { status, body: answered } = await this.#askOnce({ ...request, withinMs, roomBytes }, queue);
         if (status !== RegistryErrorCodes.TOO_LARGE || roomBytes === MAX_REGISTRY_ANSWER_BYTES) return { status, body: answered };
         roomBytes = Math.min(ROOM_GROWTH * roomBytes, MAX_REGISTRY_ANSWER_BYTES);
-        lane = "large";
+        queue = "large";
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
         if (known !== undefined) return known.answer;
@@ -117,15 +117,15 @@ export class Forwarding {
     return topic && (image.getPartition(topic.topicId, 0)?.ownerNodeId ?? -1);
   }
 
-  async #askOnce(call: RegistryCall, lane: Lane): Promise<RegistryReply> {
+  async #askOnce(call: RegistryCall, queue: Queue): Promise<RegistryReply> {
     const { metadata, config, peers, clock } = this.#options;
     const owner = this.#getOwner();
     if (owner === undefined) return this.#await(this.#askWithoutTopic(call), call.withinMs);
     if (owner < 0) throw notNow(`${SCHEMAS_TOPIC} has no owner`);
-    if (owner === config.nodeId) return lane === "large" ? this.#inLane(lane, call, () => this.serve(call)) : this.serve(call);
+    if (owner === config.nodeId) return queue === "large" ? this.#inQueue(queue, call, () => this.serve(call)) : this.serve(call);
     if (!isAnswering(peers.getState(owner))) throw notNow(`broker ${owner}, which owns ${SCHEMAS_TOPIC}, does not answer`);
     const isReplaced = (): boolean => this.#getOwner() !== owner && !isAnswering(peers.getState(owner));
-    const reply = await this.#inLane(lane, call, () =>
+    const reply = await this.#inQueue(queue, call, () =>
       this.#await(peers.request(owner, REGISTRY_CALL, call, Math.max(1, call.withinMs)), call.withinMs, isReplaced),
     );
     if (reply.lasting?.purges === getRegistryNote(metadata.image, "purges")) {
@@ -136,13 +136,13 @@ export class Forwarding {
     return reply;
   }
 
-  async #inLane(lane: Lane, { roomBytes }: RegistryCall, ask: () => Promise<RegistryReply>): Promise<RegistryReply> {
-    if (this.#takenBytes[lane] + roomBytes > LANE_BYTES[lane]) throw notNow(`too many requests wait for the owner of ${SCHEMAS_TOPIC}`);
-    this.#takenBytes[lane] += roomBytes;
+  async #inQueue(queue: Queue, { roomBytes }: RegistryCall, ask: () => Promise<RegistryReply>): Promise<RegistryReply> {
+    if (this.#takenBytes[queue] + roomBytes > QUEUE_BYTES[queue]) throw notNow(`too many requests wait for the owner of ${SCHEMAS_TOPIC}`);
+    this.#takenBytes[queue] += roomBytes;
     try {
       return await ask();
     } finally {
-      this.#takenBytes[lane] -= roomBytes;
+      this.#takenBytes[queue] -= roomBytes;
     }
   }
 

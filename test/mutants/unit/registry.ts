@@ -68,8 +68,8 @@ export const REGISTRY_RULES: readonly Mutant[] = [
     name: "registry-answers-unbounded",
     harm: "large answers overflow the connection between two brokers",
     file: FORWARDING,
-    find: "this.#takenBytes[lane] + roomBytes > LANE_BYTES[lane]",
-    replace: 'lane !== "large" && this.#takenBytes[lane] + roomBytes > LANE_BYTES[lane]',
+    find: "this.#takenBytes[queue] + roomBytes > QUEUE_BYTES[queue]",
+    replace: 'queue !== "large" && this.#takenBytes[queue] + roomBytes > QUEUE_BYTES[queue]',
     tests: FORWARDING_TESTS,
   },
   {

@@ -1,9 +1,9 @@
 /**
  * Fetches partitions from one broker of the source, on a connection of its own. The next fetch is sent before the last one's batches are
- * appended, and nothing waits for their durability. So a lane holds at most two answers.
+ * appended, and nothing waits for their durability. So a fetcher holds at most two answers.
  *
- * Invariant: a log takes a gap in offsets for the source's. So a partition whose batches were not all appended leaves the lane, and what was
- * fetched behind them is dropped.
+ * Invariant: a log takes a gap in offsets for the source's. So a partition whose batches were not all appended leaves the fetcher, and what
+ * was fetched behind them is dropped.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -25,22 +25,22 @@ import { type FetchLimits, FetchSession, type FetchState } from "./fetch-session
 import { MAX_THROTTLE_MS, sourceTrouble } from "./source-questions.ts";
 import { StableEnds } from "./stable-ends.ts";
 
-export interface LaneKind {
+export interface FetcherKind {
   readonly nodeId: number;
   readonly isBackfill: boolean;
   /** A request names all its topics by id, or none. */
   readonly hasTopicIds: boolean;
 }
 
-/** What all lanes of a broker share. */
-export interface LaneBudget {
+/** What all fetchers of a broker share. */
+export interface FetcherBudget {
   readonly pacer: Pacer;
-  lanes: number;
+  fetchers: number;
   isDraining: boolean;
 }
 
-/** The partition has left the lane when one of the first four is called. */
-export interface LaneOwner {
+/** The partition has left the fetcher when one of the first four is called. */
+export interface FetcherOwner {
   retry(copy: CopiedPartition, problem?: LinkProblem): void;
   refuse(copy: CopiedPartition, stop: LinkStop): void;
   fetchState(copy: CopiedPartition, isBackfill: boolean): void;
@@ -49,7 +49,7 @@ export interface LaneOwner {
   /** On another connection. Rejects with a Trouble. */
   fetchAt(copy: CopiedPartition, offset: number): Promise<Uint8Array>;
   countBytes(bytes: number): void;
-  onEnded(lane: FetchLane): void;
+  onEnded(fetcher: Fetcher): void;
 }
 
 interface Answer {
@@ -70,7 +70,7 @@ const MEBIBYTE = 1024 * 1024;
 /** The lag of an idle partition is up to twice this. */
 const MAX_WAIT_MS = 400;
 const MAX_ANSWER_BYTES = 8 * MEBIBYTE;
-/** For one answer of each lane. */
+/** For one answer of each fetcher. */
 const ALL_ANSWERS_BYTES = 48 * MEBIBYTE;
 const LEAST_PACED_BYTES = 16 * 1024;
 /** Between fetches that bring nothing, if the source does not wait. */
@@ -79,12 +79,12 @@ const WAL_PAUSE_MS = 10;
 const VERSIONS = { withoutReplicas: 10, withoutTopicIds: 12, withCheckedSessions: 13, highest: 16 };
 const NO_RECORDS = new Uint8Array(0);
 
-export class FetchLane {
-  readonly kind: LaneKind;
+export class Fetcher {
+  readonly kind: FetcherKind;
   readonly #options: CopyOptions;
   readonly #client: KafkaClient;
-  readonly #owner: LaneOwner;
-  readonly #budget: LaneBudget;
+  readonly #owner: FetcherOwner;
+  readonly #budget: FetcherBudget;
   readonly #session: FetchSession;
   /** By `CopiedPartition.name`. Those that were served last come last. */
   readonly #fetchStates = new Map<string, FetchState>();
@@ -96,7 +96,7 @@ export class FetchLane {
   /** The last request has asked the source to wait for records. */
   #wasLongPoll = false;
 
-  constructor(kind: LaneKind, client: KafkaClient, owner: LaneOwner, budget: LaneBudget, options: CopyOptions) {
+  constructor(kind: FetcherKind, client: KafkaClient, owner: FetcherOwner, budget: FetcherBudget, options: CopyOptions) {
     this.kind = kind;
     this.#client = client;
     this.#owner = owner;
@@ -104,7 +104,7 @@ export class FetchLane {
     this.#options = options;
     this.#session = new FetchSession(!kind.isBackfill);
     this.#maxVersion = kind.hasTopicIds ? VERSIONS.highest : VERSIONS.withoutTopicIds;
-    budget.lanes += 1;
+    budget.fetchers += 1;
     this.#run().catch(options.onBug);
   }
 
@@ -119,14 +119,14 @@ export class FetchLane {
 
   add(copy: CopiedPartition): void {
     const [position, levelAtMs] = [copy.log!.logEndOffset, this.#options.clock.monotonicMs()];
-    assert(!this.#closing.signal.aborted, "a lane that has ended takes no partition", copy.name);
-    assert(!this.#fetchStates.has(copy.name), "a partition is in a lane only once", copy.name);
+    assert(!this.#closing.signal.aborted, "a fetcher that has ended takes no partition", copy.name);
+    assert(!this.#fetchStates.has(copy.name), "a partition is in a fetcher only once", copy.name);
     const offsets = { position, appendedOffset: position, askedOffset: -1, highWatermark: undefined };
     this.#fetchStates.set(copy.name, { copy, stableEnds: new StableEnds(), ...offsets, levelAtMs, emptyAnswers: 0 });
     this.#topicNames.set(copy.entry.sourceTopicId ?? copy.topic, copy.topic);
   }
 
-  /** The lane ends with its last partition. */
+  /** The fetcher ends with its last partition. */
   remove(copy: CopiedPartition): boolean {
     const fetchState = this.#fetchStates.get(copy.name);
     if (fetchState?.copy !== copy) return false;
@@ -135,8 +135,8 @@ export class FetchLane {
     if (this.#fetchStates.size > 0) return true;
     this.#closing.abort(new Trouble({ code: "source-closed", message: "the connection to the source was closed", retryable: true }));
     this.#client.close();
-    this.#budget.lanes -= 1;
-    assert(this.#budget.lanes >= 0, "a lane ends once");
+    this.#budget.fetchers -= 1;
+    assert(this.#budget.fetchers >= 0, "a fetcher ends once");
     this.#owner.onEnded(this);
     return true;
   }
@@ -153,7 +153,7 @@ export class FetchLane {
     try {
       this.#askedAtMs = this.#options.clock.monotonicMs();
       const connection = await this.#client.broker(this.kind.nodeId);
-      // In a session, older Kafka does not check leader epochs. The lane would miss a change of leader, and go on with a follower.
+      // In a session, older Kafka does not check leader epochs. The fetcher would miss a change of leader, and go on with a follower.
       if (connection.pickVersion(fetchApi, {}) < VERSIONS.withCheckedSessions) this.#session.decline();
       let next = this.#fetch(connection, undefined, []);
       for (;;) {
@@ -200,8 +200,8 @@ export class FetchLane {
   }
 
   #getLimits(): FetchLimits {
-    const { lanes, pacer } = this.#budget;
-    const shareBytes = Math.max(MEBIBYTE, Math.min(MAX_ANSWER_BYTES, Math.floor(ALL_ANSWERS_BYTES / lanes)));
+    const { fetchers, pacer } = this.#budget;
+    const shareBytes = Math.max(MEBIBYTE, Math.min(MAX_ANSWER_BYTES, Math.floor(ALL_ANSWERS_BYTES / fetchers)));
     if (!this.kind.isBackfill) return { maxWaitMs: MAX_WAIT_MS, maxBytes: shareBytes, partitionMaxBytes: MAX_ANSWER_BYTES / 2 };
     const pacedBytes = Math.min(Math.floor(pacer.bytesPerSecond / 4), this.#options.bandwidth.background.portionBytes);
     const maxBytes = Math.min(shareBytes, Math.max(LEAST_PACED_BYTES, pacedBytes));
@@ -312,7 +312,7 @@ export class FetchLane {
     const log = copy.log!;
     assert(
       fromOffset === fetchState.appendedOffset,
-      "a partition whose batches were not all appended has left the lane",
+      "a partition whose batches were not all appended has left the fetcher",
       copy.name,
       fromOffset,
     );
