@@ -1,6 +1,6 @@
 /**
  * One broker's way to the controller: gathers its changes into requests, numbers them, and keeps one in flight, so that "the last outcome per broker" in
- * the log is enough to answer a repeated request. The link is the controller itself while the cluster is one process.
+ * the log is enough to answer a repeated request. The client is the controller itself while the cluster is one process.
  *
  * A change resolves only when this broker's own image shows it, whoever answered.
  *
@@ -15,7 +15,7 @@ import { takenTrouble } from "./node-id.ts";
 import { changedTrouble, oldReleaseTrouble, unretiredTrouble } from "./registration.ts";
 
 /** Resolves when the answer is certain, whoever is controller meanwhile. It passes over "stale": that is the answer to a copy which nobody waits for. */
-export type ControllerLink = (request: Request) => Promise<Answer>;
+export type ControllerClient = (request: Request) => Promise<Answer>;
 
 /** Names changes that are withdrawn together. */
 export type Ticket = symbol;
@@ -39,11 +39,11 @@ const NO_CHANGE: Change = { kind: "remove-objects", objectKeys: [] };
 export type ReachSlot = (slot: number, signal: AbortSignal) => Promise<void>;
 
 export class BrokerChannel {
-  readonly #link: ControllerLink;
+  readonly #client: ControllerClient;
   readonly #reach: ReachSlot;
   readonly #registration: BrokerRegistration;
   #queue: QueuedChange[] = [];
-  /** The request in flight. The link reads `changes` again for each attempt. */
+  /** The request in flight. The client reads `changes` again for each attempt. */
   #inFlight: { readonly sent: readonly QueuedChange[]; readonly changes: Change[] } | undefined;
   #isSending = false;
   #brokerEpoch: number | undefined;
@@ -51,9 +51,9 @@ export class BrokerChannel {
   #failure: unknown;
   readonly #abort = new AbortController();
 
-  constructor(link: ControllerLink, registration: BrokerRegistration, reach: ReachSlot) {
+  constructor(client: ControllerClient, registration: BrokerRegistration, reach: ReachSlot) {
     this.#reach = reach;
-    this.#link = link;
+    this.#client = client;
     this.#registration = registration;
   }
 
@@ -67,7 +67,7 @@ export class BrokerChannel {
    * "node-id-taken", "registration-changed" or "cluster-old-release".
    */
   async register(): Promise<Occupation | undefined> {
-    const answer = await this.#link({ kind: "register", registration: this.#registration });
+    const answer = await this.#client({ kind: "register", registration: this.#registration });
     if (answer.kind === "fenced") throw fencedTrouble(answer.message);
     if (answer.kind === "occupied") return answer.occupation;
     if (answer.kind === "taken") throw takenTrouble(this.#registration.nodeId);
@@ -82,7 +82,7 @@ export class BrokerChannel {
 
   /** After the last change: other node ids may use the cluster from then on. */
   async signOff(isWalEmpty: boolean): Promise<void> {
-    await this.#link({ kind: "sign-off", nodeId: this.#registration.nodeId, brokerEpoch: this.brokerEpoch, isWalEmpty });
+    await this.#client({ kind: "sign-off", nodeId: this.#registration.nodeId, brokerEpoch: this.brokerEpoch, isWalEmpty });
   }
 
   /** Rejects with Trouble "broker-fenced" (fatal), "metadata-busy" (retryable), or the controller's failure. */
@@ -129,7 +129,7 @@ export class BrokerChannel {
         this.#inFlight = { sent, changes };
         const sequence = ++this.#sequence;
         const { nodeId } = this.#registration;
-        const answer = await this.#link({ kind: "changes", nodeId, brokerEpoch: this.brokerEpoch, sequence, changes });
+        const answer = await this.#client({ kind: "changes", nodeId, brokerEpoch: this.brokerEpoch, sequence, changes });
         if (answer.kind === "fenced") throw fencedTrouble(answer.message);
         if (answer.kind === "stale") throw fencedTrouble("another process has sent changes in its name");
         await this.#reach(answer.slot, this.#abort.signal);

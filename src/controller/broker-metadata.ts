@@ -52,7 +52,7 @@ import type { Logger } from "../telemetry/telemetry.ts";
 import { type BrokerChannel, fencedTrouble, type Ticket } from "./broker-channel.ts";
 import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause } from "./changes.ts";
 import type { Controller } from "./controller.ts";
-import type { Relay } from "./controller-link.ts";
+import type { Relay } from "./controller-client.ts";
 import type { GarbageCollector } from "./gc/garbage-collector.ts";
 import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
 import { LogPoller } from "./log-poller.ts";

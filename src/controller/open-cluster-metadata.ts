@@ -33,7 +33,7 @@ import { BrokerMetadata, type UndeleteOptions } from "./broker-metadata.ts";
 import { catchUp } from "./catch-up.ts";
 import type { Answer, BrokerRegistration, PageRepair, Request } from "./changes.ts";
 import { Controller } from "./controller.ts";
-import { linkThroughRecoveringBroker, linkToController, type Relay } from "./controller-link.ts";
+import { connectThroughRecoveringBroker, connectToController, type Relay } from "./controller-client.ts";
 import { GarbageCollector } from "./gc/garbage-collector.ts";
 import { DEFAULT_SWEEP_INTERVAL_MS, standsInForController } from "./gc/sweep-times.ts";
 import { KeyLedger } from "./key-ledger.ts";
@@ -232,9 +232,9 @@ export class OpenedCluster {
     const isNodeIdChosen = typeof this.#options.nodeId !== "number";
     const registration = { nodeId, isNodeIdChosen, expectedEpoch, incarnation, walId, rack, listeners, member, side, takeover, witness };
     const reach = (slot: number, signal: AbortSignal): Promise<void> => catchUp({ log, clock, logger }, signal, slot);
-    const links = linkToController({ log, controller, peers, nodeId, clock });
+    const clients = connectToController({ log, controller, peers, nodeId, clock });
     const channel = new BrokerChannel(
-      relay === undefined ? links.own : linkThroughRecoveringBroker(relay, log, links.own),
+      relay === undefined ? clients.own : connectThroughRecoveringBroker(relay, log, clients.own),
       registration,
       reach,
     );
@@ -284,7 +284,7 @@ export class OpenedCluster {
       pageWriter,
       keys,
       channel,
-      relay: links.relay,
+      relay: clients.relay,
       controller,
       collector,
       clock,

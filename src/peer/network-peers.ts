@@ -1,6 +1,7 @@
 /**
- * The connections of one broker with all others. Each broker connects to each other one and sends its requests there (`peer-link.ts`); what the others ask comes
- * over the connections that they have made (`peer-guest.ts`). So a pair has two connections, and neither side waits for the other to begin.
+ * The connections of one broker with all others. Each broker connects to each other one and sends its requests there (`peer-client.ts`);
+ * what the others ask comes over the connections that they have made (`peer-guest.ts`). So a pair has two connections, and neither side
+ * waits for the other to begin.
  *
  * Who may connect is decided here, by the fingerprint that the transport vouches for.
  */
@@ -17,8 +18,8 @@ import { Newcomers } from "./newcomers.ts";
 import { PeerArrival } from "./peer-arrival.ts";
 import { type PeerCall, type PeerCallKind, type PeerHandler, PING } from "./peer-call.ts";
 import { PeerChannel } from "./peer-channel.ts";
+import { PeerClient } from "./peer-client.ts";
 import { PeerGuest } from "./peer-guest.ts";
-import { PeerLink } from "./peer-link.ts";
 import { PeerMetrics } from "./peer-metrics.ts";
 import { type PeerNetwork, type PeerPlace, type PeerState, type StreamHandler, unreachable } from "./peer-network.ts";
 import { PeerStreams } from "./peer-streams.ts";
@@ -56,7 +57,7 @@ export class NetworkPeers implements PeerNetwork {
   readonly local: Omit<PeerPlace, "nodeId">;
   private readonly options: NetworkPeersOptions;
   private readonly listener: TransportListener;
-  private readonly links = new Map<number, PeerLink>();
+  private readonly clients = new Map<number, PeerClient>();
   private readonly guests = new Map<number, PeerChannel>();
   private readonly strangers = new Set<PeerArrival>();
   private readonly streams: PeerStreams;
@@ -72,7 +73,7 @@ export class NetworkPeers implements PeerNetwork {
   isDraining = false;
   isNetworkBusy = (): boolean => false;
   #isCutOff = (): boolean => false;
-  /** Node ids of the links. */
+  /** Node ids of the clients. */
   #pingOrder: readonly number[] = [];
   #tick = 0;
   #alertEndTick = 0;
@@ -85,7 +86,7 @@ export class NetworkPeers implements PeerNetwork {
     this.loop = new LoopWatch(options.clock, (delayMs) => this.#ping(delayMs));
     this.metrics = new PeerMetrics(
       options.metrics,
-      () => new Map(Array.from(this.links, ([nodeId, link]) => [nodeId, link.getState(this.loop.overdueMs)])),
+      () => new Map(Array.from(this.clients, ([nodeId, client]) => [nodeId, client.getState(this.loop.overdueMs)])),
     );
     this.handle(PING, async (_from, pulse) => {
       if (pulse?.isAlert === true) this.#alertEndTick = this.#tick + ALERT_TICKS;
@@ -106,32 +107,32 @@ export class NetworkPeers implements PeerNetwork {
   setPeers(peers: readonly PeerPlace[]): void {
     if (this.isClosed) return;
     const wanted = new Map(peers.filter(({ nodeId }) => nodeId !== this.options.nodeId).map((place) => [place.nodeId, place]));
-    for (const [nodeId, link] of this.links) {
+    for (const [nodeId, client] of this.clients) {
       const place = wanted.get(nodeId);
-      if (place !== undefined && isSame(place, link.place)) continue;
-      this.links.delete(nodeId);
-      this.former.push(link.place.fingerprint);
+      if (place !== undefined && isSame(place, client.place)) continue;
+      this.clients.delete(nodeId);
+      this.former.push(client.place.fingerprint);
       if (this.former.length > FORMER_MAX) this.former.shift();
       const reason = place === undefined ? "it is no broker of this cluster any more" : "it was started again";
-      link.close(reason);
-      if (place?.fingerprint === link.place.fingerprint) continue;
+      client.close(reason);
+      if (place?.fingerprint === client.place.fingerprint) continue;
       this.guests.get(nodeId)?.close(reason);
       this.streams.closeAll(nodeId);
     }
-    for (const [nodeId, place] of wanted) if (!this.links.has(nodeId)) this.links.set(nodeId, new PeerLink(place, this.linkParts));
-    this.#pingOrder = orderPeers(this.options.nodeId, this.links.keys());
-    this.loop.run(this.links.size > 0);
+    for (const [nodeId, place] of wanted) if (!this.clients.has(nodeId)) this.clients.set(nodeId, new PeerClient(place, this.clientParts));
+    this.#pingOrder = orderPeers(this.options.nodeId, this.clients.keys());
+    this.loop.run(this.clients.size > 0);
   }
 
   /** Only a broker that misses an answer itself sends an alert, so alerts end with their cause. */
   #ping(delayMs: number): void {
-    const links = this.#pingOrder.map((nodeId) => this.links.get(nodeId)!).filter((link) => link.isConnected);
-    const isAlert = links.some((link) => link.owesPing);
+    const clients = this.#pingOrder.map((nodeId) => this.clients.get(nodeId)!).filter((client) => client.isConnected);
+    const isAlert = clients.some((client) => client.owesPing);
     const isAll = ++this.#tick <= this.#alertEndTick || isAlert;
     const streaming = this.streams.listPeers();
-    for (const [place, link] of links.entries()) {
-      const isInUse = link.hasOpenRequests || streaming.has(link.place.nodeId);
-      if (isAll || isInUse || isPingDue(place, links.length, this.#tick)) link.ping(delayMs, isAlert);
+    for (const [place, client] of clients.entries()) {
+      const isInUse = client.hasOpenRequests || streaming.has(client.place.nodeId);
+      if (isAll || isInUse || isPingDue(place, clients.length, this.#tick)) client.ping(delayMs, isAlert);
     }
   }
 
@@ -145,9 +146,9 @@ export class NetworkPeers implements PeerNetwork {
     const { clock } = this.options;
     const startMs = clock.monotonicMs();
     try {
-      const link = this.links.get(nodeId);
-      if (link === undefined) throw unreachable(nodeId, "it is no broker of this cluster, or not known yet");
-      const answer = await link.request(call, request, deadlineMs);
+      const client = this.clients.get(nodeId);
+      if (client === undefined) throw unreachable(nodeId, "it is no broker of this cluster, or not known yet");
+      const answer = await client.request(call, request, deadlineMs);
       this.metrics.requestSeconds[kind].observe((clock.monotonicMs() - startMs) / 1000);
       return answer;
     } catch (error) {
@@ -157,7 +158,7 @@ export class NetworkPeers implements PeerNetwork {
   }
 
   tell<Request>(nodeId: number, call: PeerCall<Request, unknown>, request: NoInfer<Request>): void {
-    this.links.get(nodeId)?.tell(call, request);
+    this.clients.get(nodeId)?.tell(call, request);
   }
 
   handle<Request, Reply>(call: PeerCall<Request, Reply>, handler: NoInfer<PeerHandler<Request, Reply>>): void {
@@ -167,9 +168,9 @@ export class NetworkPeers implements PeerNetwork {
   }
 
   async openStream(nodeId: number, events: ConnectionEvents): Promise<TransportConnection> {
-    const link = this.links.get(nodeId);
-    if (link === undefined) throw unreachable(nodeId, "it is no broker of this cluster, or not known yet");
-    return this.streams.open(link.place, events);
+    const client = this.clients.get(nodeId);
+    if (client === undefined) throw unreachable(nodeId, "it is no broker of this cluster, or not known yet");
+    return this.streams.open(client.place, events);
   }
 
   onStream(handler: StreamHandler, firstByte?: number): void {
@@ -196,7 +197,7 @@ export class NetworkPeers implements PeerNetwork {
   }
 
   getState(nodeId: number): PeerState | undefined {
-    return this.links.get(nodeId)?.getState(this.loop.overdueMs);
+    return this.clients.get(nodeId)?.getState(this.loop.overdueMs);
   }
 
   async close(): Promise<void> {
@@ -208,7 +209,7 @@ export class NetworkPeers implements PeerNetwork {
     for (const arrival of [...this.strangers]) arrival.close();
   }
 
-  private get linkParts() {
+  private get clientParts() {
     const { transport, clock, random, logger } = this.options;
     const onLost = (nodeId: number): void => {
       this.metrics.losses.add(1);
@@ -279,7 +280,7 @@ export class NetworkPeers implements PeerNetwork {
   }
 
   private findNode(fingerprint: string): number | undefined {
-    for (const [nodeId, { place }] of this.links) if (place.fingerprint === fingerprint) return nodeId;
+    for (const [nodeId, { place }] of this.clients) if (place.fingerprint === fingerprint) return nodeId;
     return undefined;
   }
 

@@ -14,7 +14,7 @@ import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { BrokerRegistration, TakeoverClaim } from "../controller/changes.ts";
-import type { Relay } from "../controller/controller-link.ts";
+import type { Relay } from "../controller/controller-client.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import type { EvacuationNews } from "../machine/evacuator-process.ts";
 import { NO_PEER_LISTENER } from "../metadata/broker-status.ts";

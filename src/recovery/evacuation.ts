@@ -19,7 +19,7 @@ import type { World } from "../broker/world.ts";
 import { saveReplicas } from "../cluster/replicas/found-replicas.ts";
 import type { Config } from "../config/config.ts";
 import { parseWal } from "../config/storage-urls.ts";
-import type { Relay } from "../controller/controller-link.ts";
+import type { Relay } from "../controller/controller-client.ts";
 import { Rescue } from "../controller/gc/rescue.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { REGISTRATION_CHANGED } from "../controller/registration.ts";

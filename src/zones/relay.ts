@@ -6,8 +6,8 @@ import type { PeerNetwork } from "../peer/peer-network.ts";
 import { MemoryBudget } from "../storage/cache/memory-budget.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import { STREAM_BYTE } from "./lanes/lane-messages.ts";
+import { OwnerChannels } from "./lanes/owner-channels.ts";
 import type { OpenLaneHandler } from "./lanes/owner-lane.ts";
-import { OwnerLinks } from "./lanes/owner-links.ts";
 import { RelayGuests } from "./lanes/relay-guests.ts";
 import { choosePaces } from "./parcels/parcel-pace.ts";
 import { ParcelReader } from "./parcels/parcel-reader.ts";
@@ -48,7 +48,7 @@ const CHECK_EVERY_MS = 250;
 
 export class Relay {
   readonly routes: RelayRoutes;
-  readonly links: OwnerLinks;
+  readonly channels: OwnerChannels;
   readonly writer: ParcelWriter;
   readonly reader: ParcelReader;
   /** They outlast `close`, because the writer deletes its parcels after it. */
@@ -71,7 +71,7 @@ export class Relay {
     this.#options = options;
     this.onBug = options.onBug;
     this.routes = new RelayRoutes(options);
-    this.links = new OwnerLinks(options);
+    this.channels = new OwnerChannels(options);
     const buffers = new RelayBuffers(options.clock, options.poisonReused);
     this.buffers = buffers;
     const zoneStores = new ZoneStores(options);
@@ -90,7 +90,7 @@ export class Relay {
     this.#tasks = new PeriodicTasks(options);
     const reach = new ReachWatch(options);
     const getPauseMs = (): number | undefined =>
-      this.routes.isInUse || !this.links.isEmpty || !this.stranded.isEmpty ? CHECK_EVERY_MS : undefined;
+      this.routes.isInUse || !this.channels.isEmpty || !this.stranded.isEmpty ? CHECK_EVERY_MS : undefined;
     const checks = [() => this.#check(), () => reach.check(), () => this.stranded.check()].map((run) => this.#tasks.every(getPauseMs, run));
     const lacksZoneBucket = (): boolean => config.zoneBuckets.length > 0 && !this.writer.hasZoneBucket;
     checks.push(
@@ -143,14 +143,14 @@ export class Relay {
   /** Ends all lanes at once. */
   close(): void {
     this.#tasks.close();
-    this.links.close();
+    this.channels.close();
     this.#guests?.close();
     this.writer.stop();
   }
 
   #check(): void {
     this.routes.refresh();
-    this.links.check();
+    this.channels.check();
   }
 
   async #takeZoneBucket(): Promise<void> {

@@ -137,7 +137,7 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     seed: 3,
     scenario: "cluster-cuts",
     bug: "A broker asked a former controller and could not read who is active now, because the object store was unavailable to it. It went on serving, and none of its uploads, moves and topics were ever committed again",
-    fix: "It writes the change itself, and waits for the object store (`src/controller/controller-link.ts`)",
+    fix: "It writes the change itself, and waits for the object store (`src/controller/controller-client.ts`)",
   },
   {
     seed: 400_301,

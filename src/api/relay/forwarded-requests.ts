@@ -102,7 +102,7 @@ export function forwardRequests<Request, Response>(
   const shape: Shape<Request, Response> = SHAPES[own.api.name]!;
   const ask = async (owner: number, part: Request, context: RequestContext): Promise<Response> => {
     const { apiVersion } = context;
-    const lane = relay.isDraining ? undefined : relay.links.getLane(context, owner);
+    const lane = relay.isDraining ? undefined : relay.channels.getLane(context, owner);
     const writer = new Writer();
     own.api.writeRequest(writer, part, apiVersion);
     const leftMs = clampDeadline((part as Partial<ListOffsetsRequest>).timeoutMs || USUAL_TIMEOUT_MS);

@@ -34,7 +34,7 @@ export class RelayedFetch {
     const limits = { apiVersion: context.apiVersion, isReadCommitted, minBytes, maxBytes };
     const owners = new Map<OwnerFetch, readonly RelayedTarget[]>();
     for (const [owner, relayed] of byOwner) {
-      owners.set(new OwnerFetch(this.#getClient(this.#relay.links.getLane(context, owner)), relayed, limits), relayed);
+      owners.set(new OwnerFetch(this.#getClient(this.#relay.channels.getLane(context, owner)), relayed, limits), relayed);
     }
     return this.#read(targets, owners, options);
   }

@@ -147,7 +147,7 @@ export class RelayedProduce implements Handler {
   /** The request has its place in the lane when this returns. */
   async #ask(owner: number, part: ProduceRequest, body: Uint8Array, context: RequestContext): Promise<AskOutcome> {
     const { metadata, clock } = this.#services;
-    const { routes, links, writer, isDraining } = this.#relay;
+    const { routes, channels, writer, isDraining } = this.#relay;
     const { connection, apiVersion } = context;
     if (this.#broken.has(connection)) return "unknown";
     const streams = part.topicData.flatMap((data) =>
@@ -155,7 +155,7 @@ export class RelayedProduce implements Handler {
     );
     const listViews = () => streams.map(({ topic, index }) => topic && metadata.image.getPartition(topic.topicId, index));
     const isStillWanted = (): boolean => listViews().some((view) => view?.ownerNodeId === owner);
-    const lane = isDraining ? undefined : links.getLane(context, owner);
+    const lane = isDraining ? undefined : channels.getLane(context, owner);
     const noteNotSent = (): void => void this.#refusedMs.set(connection, clock.monotonicMs());
     if (lane === undefined) {
       noteNotSent();
@@ -170,7 +170,7 @@ export class RelayedProduce implements Handler {
       leftMs: part.acks === 0 ? UNACKNOWLEDGED_MS : clampDeadline(part.timeoutMs),
       head: encodeProduceHead({ mayOvertake, leaderEpochs: listViews().map((view) => view?.leaderEpoch ?? 0) }),
       body,
-      place: links.sendsDirectly(owner) ? undefined : writer.add(owner, body),
+      place: channels.sendsDirectly(owner) ? undefined : writer.add(owner, body),
       isStillWanted,
       onSentDirectly: () => {
         way = "peer";

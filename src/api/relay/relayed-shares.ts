@@ -83,7 +83,7 @@ export class RelayedShares {
     for (const owner of owners) {
       if (owner === HERE) continue;
       const leg = legs.getOrInsertComputed(owner, () => new ShareLeg(randomUuid(this.#services.random)));
-      leg.use(this.#relay.links.getLane(context, owner));
+      leg.use(this.#relay.channels.getLane(context, owner));
     }
     return { own, legs };
   }

@@ -10,7 +10,7 @@
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { mistake, stackOf, Trouble } from "../../base/trouble.ts";
 import { makeSystemWorld } from "../../broker/system-world.ts";
-import type { CopiedAnswer, Relay } from "../../controller/controller-link.ts";
+import type { CopiedAnswer, Relay } from "../../controller/controller-client.ts";
 import type { EvacuationOrder } from "../../machine/evacuation-order.ts";
 import type { ChildMessage, EvacuationNews, StandbyOrder } from "../../machine/evacuator-process.ts";
 import { WAL_IN_USE_EXIT_CODE } from "../../machine/evacuator-process.ts";

@@ -256,7 +256,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     scenario: "cluster-moves",
     minutes: 0.5,
     harm: "each broker elects itself for each change",
-    file: "src/controller/controller-link.ts",
+    file: "src/controller/controller-client.ts",
     find: 'request.kind === "changes" ? submit(CONTROLLER, request)',
     replace: 'request.kind === "register" ? submit(CONTROLLER, request)',
   },
@@ -275,6 +275,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     harm: "whoever can read the bucket can speak as a broker",
     file: "src/peer/network-peers.ts",
     find: "if (place.fingerprint === fingerprint) return nodeId;\n    return undefined;",
-    replace: "if (place.fingerprint === fingerprint) return nodeId;\n    return [...this.links.keys()][0];",
+    replace: "if (place.fingerprint === fingerprint) return nodeId;\n    return [...this.clients.keys()][0];",
   },
 ];

@@ -41,10 +41,10 @@ export const CLUSTER_RULES: readonly Mutant[] = [
   {
     name: "everybody-reigns",
     harm: "each broker elects itself for each change, and they fight for slots",
-    file: "src/controller/controller-link.ts",
+    file: "src/controller/controller-client.ts",
     find: 'request.kind === "changes" ? submit(CONTROLLER, request)',
     replace: 'request.kind === "register" ? submit(CONTROLLER, request)',
-    tests: ["test/unit/controller/controller-link.test.ts"],
+    tests: ["test/unit/controller/controller-client.test.ts"],
   },
   {
     name: "blank-wal-speaks",

@@ -5,7 +5,7 @@
 import { Trouble } from "../../../src/base/trouble.ts";
 import { listPeers } from "../../../src/cluster/membership.ts";
 import type { Request } from "../../../src/controller/changes.ts";
-import { CONTROLLER } from "../../../src/controller/controller-link.ts";
+import { CONTROLLER } from "../../../src/controller/controller-client.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { NetworkPeers } from "../../../src/peer/network-peers.ts";
 import { NO_METRICS, RecordingLogger } from "../../unit/support/recording-telemetry.ts";

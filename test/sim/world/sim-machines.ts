@@ -3,7 +3,7 @@ import { Trouble } from "../../../src/base/trouble.ts";
 import type { World } from "../../../src/broker/world.ts";
 import type { Config } from "../../../src/config/config.ts";
 import { isWalReachable } from "../../../src/config/wal-kinds.ts";
-import type { CopiedAnswer, Relay } from "../../../src/controller/controller-link.ts";
+import type { CopiedAnswer, Relay } from "../../../src/controller/controller-client.ts";
 import type { EvacuationOrder } from "../../../src/machine/evacuation-order.ts";
 import {
   type EvacuationNews,

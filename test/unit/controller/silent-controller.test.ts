@@ -1,7 +1,7 @@
 /** Whom a broker asks to write its changes, by how the controller answers pings. */
 import { expect, test } from "bun:test";
 import type { Answer, Request } from "../../../src/controller/changes.ts";
-import { linkToController } from "../../../src/controller/controller-link.ts";
+import { connectToController } from "../../../src/controller/controller-client.ts";
 import type { PeerState } from "../../../src/peer/peer-network.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
@@ -21,7 +21,7 @@ async function submitWith(state: PeerState | undefined, silentClock?: ManualCloc
       request: () => (silentClock === undefined ? answerOf(2) : new Promise(() => {})),
     },
   };
-  const { own: link } = linkToController(options as unknown as Parameters<typeof linkToController>[0]);
+  const { own: link } = connectToController(options as unknown as Parameters<typeof connectToController>[0]);
   const answer = await link(CHANGES);
   return "slot" in answer ? answer.slot : -1;
 }

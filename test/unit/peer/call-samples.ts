@@ -15,7 +15,7 @@ import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
 import { LOGOUT } from "../../../src/console/access/ended-sessions.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
-import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
+import { CONTROLLER, RELAY } from "../../../src/controller/controller-client.ts";
 import { LAG_BOUNDS, LAG_RECORDS } from "../../../src/group/lag/partition-probes.ts";
 import { GROUP_MOVE } from "../../../src/group/moves/move-call.ts";
 import { LINK_CONTROLLER_CALL } from "../../../src/link/controller/controller-call.ts";

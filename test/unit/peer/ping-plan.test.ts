@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { PeerLink } from "../../../src/peer/peer-link.ts";
+import { PeerClient } from "../../../src/peer/peer-client.ts";
 import { isPingDue, orderPeers } from "../../../src/peer/ping-plan.ts";
 import { introduce, SimPeers } from "./sim-peers.ts";
 
@@ -30,7 +30,7 @@ test("an idle broker among 30 sends about four pings a tick, also after an alert
   sim.run(1000);
   brokers[4]!.process.wake();
   sim.run(2000);
-  using ping = spyOn(PeerLink.prototype, "ping");
+  using ping = spyOn(PeerClient.prototype, "ping");
   sim.run(3000);
   expect(ping.mock.calls.length / brokers.length / 12).toBeWithin(3, 4.2);
 });

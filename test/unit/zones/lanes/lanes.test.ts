@@ -4,7 +4,7 @@ import type { ConnectionEvents, TransportConnection } from "../../../../src/base
 import { DamagedBytes } from "../../../../src/metadata/byte-codec.ts";
 import { MemoryBudget } from "../../../../src/storage/cache/memory-budget.ts";
 import { decodeLaneMessage, encodeLaneMessage, type LaneMessage, type LaneRequest } from "../../../../src/zones/lanes/lane-messages.ts";
-import { OwnerLinks } from "../../../../src/zones/lanes/owner-links.ts";
+import { OwnerChannels } from "../../../../src/zones/lanes/owner-channels.ts";
 import { RelayGuests } from "../../../../src/zones/lanes/relay-guests.ts";
 import type { ParcelPlace } from "../../../../src/zones/parcels/parcel-place.ts";
 import { RelayBuffers } from "../../../../src/zones/relay-buffers.ts";
@@ -74,15 +74,15 @@ function setUp() {
     );
     return toward(() => ofOwner);
   };
-  const links = new OwnerLinks({ clock, metrics: NO_METRICS, peers: { openStream, getState: () => peer } });
+  const channels = new OwnerChannels({ clock, metrics: NO_METRICS, peers: { openStream, getState: () => peer } });
   const closing = new AbortController();
   const client = { clientId: "app", connection: { principal: "User:a", host: "10.0.0.1", listenerName: "L", closed: closing.signal } };
   const ask = (text: string, place?: Promise<ParcelPlace | undefined>) =>
-    links
+    channels
       .getLane(client, 1)!
       .ask({ apiKey: 0, apiVersion: 9, leftMs: 1_000, head: new Uint8Array(0), body: bytesOf(text), place })
       .then(textOf);
-  return { clock, admitted, sentGroups, readOf, incoming, guests, peer, links, closing, client, ask };
+  return { clock, admitted, sentGroups, readOf, incoming, guests, peer, channels, closing, client, ask };
 }
 
 describe("a lane", () => {
@@ -101,14 +101,14 @@ describe("a lane", () => {
   });
 
   test("brings the bytes of an unreadable parcel in their place, and avoids parcels for a while", async () => {
-    const { clock, admitted, readOf, links, ask } = setUp();
+    const { clock, admitted, readOf, channels, ask } = setUp();
     readOf(1).resolve(undefined);
     void ask("one", Promise.resolve(placeOf(1)));
     void ask("two");
     await clock.advance(10);
-    expect([admitted, links.sendsDirectly(1)]).toEqual([["one", "two"], true]);
+    expect([admitted, channels.sendsDirectly(1)]).toEqual([["one", "two"], true]);
     await clock.advance(5_000);
-    expect(links.sendsDirectly(1)).toBe(false);
+    expect(channels.sendsDirectly(1)).toBe(false);
   });
 
   test("carries the client's groups with the first request that has them, also if an earlier one is sent late", async () => {
@@ -140,8 +140,8 @@ describe("a lane", () => {
   });
 
   test("still forwards what a client has sent before it closed", async () => {
-    const { clock, admitted, closing, links, client, ask } = setUp();
-    const lane = links.getLane(client, 1);
+    const { clock, admitted, closing, channels, client, ask } = setUp();
+    const lane = channels.getLane(client, 1);
     void ask(
       "last words",
       clock.sleep(5).then(() => undefined),
@@ -161,15 +161,15 @@ describe("a lane", () => {
   });
 
   test("ends when its owner has gone silent, and none is opened to such an owner", async () => {
-    const { clock, peer, links, client, readOf, incoming, ask } = setUp();
+    const { clock, peer, channels, client, readOf, incoming, ask } = setUp();
     const answer = ask("one", Promise.resolve(placeOf(1)));
     await clock.advance(10);
     peer.silentMs = 3_000;
-    links.check();
+    channels.check();
     await clock.advance(10);
     readOf(1).resolve(undefined);
     await clock.advance(10);
-    expect([await answer, links.getLane(client, 1), incoming.usedBytes]).toEqual(["unknown", undefined, 0]);
+    expect([await answer, channels.getLane(client, 1), incoming.usedBytes]).toEqual(["unknown", undefined, 0]);
   });
 });
 

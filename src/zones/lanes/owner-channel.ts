@@ -1,4 +1,4 @@
-/** A relay's stream to one owner, with the lanes on it. It is not opened again: the next request makes another link. */
+/** A relay's stream to one owner, with the lanes on it. It is not opened again: the next request makes another channel. */
 import type { Clock } from "../../base/clock.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -6,7 +6,7 @@ import type { LaneClient, LaneMessage } from "./lane-messages.ts";
 import { LaneStream } from "./lane-stream.ts";
 import { type LaneEnd, RelayLane } from "./relay-lane.ts";
 
-export interface OwnerLinkOptions {
+export interface OwnerChannelOptions {
   readonly peers: Pick<PeerNetwork, "openStream">;
   readonly clock: Clock;
   readonly onLaneEnded: (why: LaneEnd) => void;
@@ -15,15 +15,15 @@ export interface OwnerLinkOptions {
 /** After a parcel that the other end could not read, records go over the stream for so long. */
 const DIRECT_MS = 5_000;
 
-export class OwnerLink {
-  readonly #options: OwnerLinkOptions;
+export class OwnerChannel {
+  readonly #options: OwnerChannelOptions;
   readonly #stream: LaneStream;
   readonly #whenSettled: Promise<void>;
   readonly #lanes = new Map<number, RelayLane>();
   #nextLane = 0;
   #directUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(owner: number, options: OwnerLinkOptions) {
+  constructor(owner: number, options: OwnerChannelOptions) {
     this.#options = options;
     this.#stream = new LaneStream("relay", options.clock, {
       message: (message) => this.#receive(message),

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import type { Answer, Request } from "../../../src/controller/changes.ts";
-import { type ControllerLinkOptions, linkToController } from "../../../src/controller/controller-link.ts";
+import { type ControllerClientOptions, connectToController } from "../../../src/controller/controller-client.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import type { PeerHandler } from "../../../src/peer/peer-call.ts";
@@ -28,7 +28,7 @@ function ask(readingFails: Trouble): Promise<Answer> {
       request: () => Promise.reject(new Trouble({ code: "not-controller", message: "broker 3 is the controller", retryable: true })),
     },
   };
-  return linkToController(options as unknown as ControllerLinkOptions).own(REQUEST);
+  return connectToController(options as unknown as ControllerClientOptions).own(REQUEST);
 }
 
 test("an object store that is unavailable is left to the own controller, which waits for it", async () => {

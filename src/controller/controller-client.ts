@@ -13,12 +13,12 @@ import type { ClusterImage } from "../metadata/image.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import { peerCall } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork, unreachable } from "../peer/peer-network.ts";
-import type { ControllerLink } from "./broker-channel.ts";
+import type { ControllerClient } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
 import type { Answer, Request } from "./changes.ts";
 import { type Controller, NOT_CONTROLLER, notController } from "./controller.ts";
 
-export interface ControllerLinkOptions {
+export interface ControllerClientOptions {
   readonly log: MetadataLog;
   readonly controller: Controller;
   readonly peers: PeerNetwork;
@@ -37,8 +37,8 @@ export const RELAY = peerCall<Request, CopiedAnswer>("relay");
 /** Resolves with undefined if the recovering broker has failed. */
 export type Relay = (request: Request) => Promise<CopiedAnswer | undefined>;
 
-export interface ControllerLinks {
-  readonly own: ControllerLink;
+export interface ControllerClients {
+  readonly own: ControllerClient;
   /** For this broker's evacuators. */
   readonly relay: Relay;
 }
@@ -47,7 +47,7 @@ export interface ControllerLinks {
 const ANSWER_WITHIN_MS = 3_000;
 const WATCH_EVERY_MS = 100;
 
-export function linkToController({ log, controller, peers, nodeId, clock }: ControllerLinkOptions): ControllerLinks {
+export function connectToController({ log, controller, peers, nodeId, clock }: ControllerClientOptions): ControllerClients {
   const serve = async (from: number, request: Request, isAllowed: boolean): Promise<CopiedAnswer> => {
     const { controllerNodeId } = log.image;
     if (!isAllowed)
@@ -112,12 +112,12 @@ export function linkToController({ log, controller, peers, nodeId, clock }: Cont
     const answer = await submit(RELAY, request).catch(ignoreTrouble);
     return answer && { ...answer, copy: log.newestSlot };
   };
-  const own: ControllerLink = (request) => (request.kind === "changes" ? submit(CONTROLLER, request) : controller.submit(request));
+  const own: ControllerClient = (request) => (request.kind === "changes" ? submit(CONTROLLER, request) : controller.submit(request));
   return { own, relay };
 }
 
 /** The evacuator's end of the relay. Without an answer it writes the slot itself. */
-export function linkThroughRecoveringBroker(relay: Relay, log: MetadataLog, own: ControllerLink): ControllerLink {
+export function connectThroughRecoveringBroker(relay: Relay, log: MetadataLog, own: ControllerClient): ControllerClient {
   return async (request) => {
     const relayed = await relay(request);
     if (relayed === undefined) return own(request);

@@ -27,12 +27,12 @@ const FAILURES_BEFORE_WARNING = 5;
 const STABLE_MS = 1000;
 const OPEN_REQUESTS_MAX = 1000;
 
-export interface LinkParts {
+export interface ClientParts {
   readonly transport: PeerTransport;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Reads who is in the cluster; the link is closed when its peer has left. Resolves soon. */
+  /** Reads who is in the cluster; the client is closed when its peer has left. Resolves soon. */
   readonly learn: () => Promise<void>;
   readonly onLost: (nodeId: number) => void;
 }
@@ -43,9 +43,9 @@ interface OpenRequest {
   readonly timer: TimerHandle;
 }
 
-export class PeerLink {
+export class PeerClient {
   readonly place: PeerPlace;
-  private readonly parts: LinkParts;
+  private readonly parts: ClientParts;
   private readonly open = new Map<number, OpenRequest>();
   private nextId = 0;
   /** Requests made while the connection is being opened. */
@@ -66,7 +66,7 @@ export class PeerLink {
   /** From its last answer to a ping. */
   #pulse: PulseAnswer = { loopDelayMs: 0 };
 
-  constructor(place: PeerPlace, parts: LinkParts) {
+  constructor(place: PeerPlace, parts: ClientParts) {
     this.place = place;
     this.parts = parts;
     this.connect();
