@@ -14,8 +14,8 @@ import { EARLIEST, fetchFrom, LATEST, readOffsets } from "../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
 import { makeProduceRequest, PRODUCE_MAX_VERSION } from "../producer.ts";
 
-export type Side = "source" | "copy";
-export type Both<Value> = Readonly<Record<Side, Value>>;
+export type WhichCluster = "source" | "copy";
+export type Both<Value> = Readonly<Record<WhichCluster, Value>>;
 
 export interface LogBounds {
   readonly start: number;

@@ -2,7 +2,7 @@
 import type { LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { Both } from "./cluster-view.ts";
 import type { Finding } from "./findings.ts";
-import { isLinked, isSwitched } from "./link-sides.ts";
+import { isLinked, isSwitched } from "./link-clusters.ts";
 
 const getPrincipal = (acl: string): string => acl.slice(acl.indexOf(" ") + 1, acl.indexOf(" from "));
 

@@ -7,7 +7,7 @@ import { forEachAtOnce } from "../../base/collections/lists.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { GroupOffset, GroupOffsets } from "./cluster-view.ts";
 import { type Finding, type Findings, settle } from "./findings.ts";
-import { findGroupState, isSwitched, type LinkSides } from "./link-sides.ts";
+import { findGroupState, isSwitched, type LinkClusters } from "./link-clusters.ts";
 
 /** An offset of the source's first reading. */
 interface Span extends GroupOffset {
@@ -34,12 +34,12 @@ const keyOf = ({ topic, partition }: GroupOffset): string => `${topic}:${partiti
 
 /** Gives the number of the source's groups that have offsets of the topics. */
 export async function compareGroups(
-  sides: LinkSides,
+  clusters: LinkClusters,
   status: LinkStatus,
   chosen: readonly LinkedTopicStatus[],
   findings: Findings,
 ): Promise<number> {
-  const { views, clock } = sides;
+  const { views, clock } = clusters;
   const topics = new Map(chosen.map((each) => [each.topic, each]));
   const listed = new Set(status.groups.map(({ group }) => group));
   const atSource = new Set(await findings.reading({}, () => views.source.listGroups()));
@@ -60,7 +60,7 @@ export async function compareGroups(
   const rests = new Map<string, Rest>();
   await forEachAtOnce(firsts, GROUPS_AT_ONCE, async ([group, first]) => {
     if (!here.has(group) && !first.offsets.some(({ topic }) => topics.has(topic))) return;
-    const read = watchGroup(sides, group, first, topics, atSource.has(group) || listed.has(group));
+    const read = watchGroup(clusters, group, first, topics, atSource.has(group) || listed.has(group));
     const isSettled = (rest: Rest): boolean => judge(status, topics, group, rest).differences.length === 0;
     const rest = await findings.reading({ group }, () => settle(clock, sinceMs, read, isSettled));
     if (rest !== undefined) rests.set(group, rest);
@@ -68,7 +68,7 @@ export async function compareGroups(
   const judgeAll = (by: LinkStatus) => Array.from(rests, ([group, rest]) => judge(by, topics, group, rest));
   // A group that has moved meanwhile has its own offsets.
   const mayHaveMoved = judgeAll(status).some(({ differences }) => differences.length > 0);
-  for (const { differences, notes } of judgeAll((mayHaveMoved && (await findings.reading({}, sides.readStatus))) || status)) {
+  for (const { differences, notes } of judgeAll((mayHaveMoved && (await findings.reading({}, clusters.readStatus))) || status)) {
     for (const each of differences) findings.differences.push(each);
     for (const each of notes) findings.notes.push(each);
   }
@@ -76,7 +76,7 @@ export async function compareGroups(
 }
 
 /** Each call of the result reads both clusters again. An offset that was equal once is not compared again. */
-function watchGroup({ views }: LinkSides, group: string, first: GroupOffsets, topics: ReadonlyMap<string, unknown>, isAsked: boolean) {
+function watchGroup({ views }: LinkClusters, group: string, first: GroupOffsets, topics: ReadonlyMap<string, unknown>, isAsked: boolean) {
   const isChosen = ({ topic }: GroupOffset): boolean => topics.has(topic);
   const open = new Map(first.offsets.filter(isChosen).map((each) => [keyOf(each), { ...each, lowest: each.offset, highest: each.offset }]));
   const seen = new Set(open.keys());

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { keepTrouble } from "../../base/trouble.ts";
 import type { DecodedRecord } from "../../protocol/records.ts";
-import type { Both, ClusterView, LogBounds, Side } from "./cluster-view.ts";
+import type { Both, ClusterView, LogBounds, WhichCluster } from "./cluster-view.ts";
 import { type Codecs, decodeBatch, hasValidCrc, isSameBytes, type LogBatch, LogCursor, OUT_OF_LOG } from "./log-cursor.ts";
 import { ALL_KEYS, type KeySlice, MissingKeys } from "./missing-keys.ts";
 
@@ -42,14 +42,14 @@ export interface ComparedLog {
 
 /** One side's place in the walk. */
 interface Head {
-  readonly side: Side;
+  readonly side: WhichCluster;
   readonly cursor: LogCursor;
   batch: LogBatch | undefined;
   /** What is left of `batch`, the next one last. Undefined: it is not decoded. */
   records: DecodedRecord[] | undefined;
 }
 
-const SIDES = ["source", "copy"] as const;
+const CLUSTERS = ["source", "copy"] as const;
 /** A gap of a failover has 2^32 offsets, and no other hole comes near. */
 const LEAST_GAP_OFFSETS = 2 ** 31;
 
@@ -116,7 +116,7 @@ class Pass {
     }
   }
 
-  async #readBounds(side: Side): Promise<LogBounds> {
+  async #readBounds(side: WhichCluster): Promise<LogBounds> {
     const { views, topic, partition, bounds } = this.#task;
     return (await views[side].readBounds(topic))[partition] ?? bounds[side];
   }
@@ -124,7 +124,7 @@ class Pass {
   async #walk(bounds: Both<LogBounds>): Promise<LogDifference | undefined> {
     const { views, topic, partition, end, compaction, state } = this.#task;
     const start = this.#position;
-    const [source, copy] = SIDES.map((side): Head => {
+    const [source, copy] = CLUSTERS.map((side): Head => {
       const range = { topic, partition, start: Math.max(start, bounds[side].start), stable: bounds[side].stable, end };
       return { side, cursor: new LogCursor(views[side], range), batch: undefined, records: undefined };
     }) as [Head, Head];
@@ -237,7 +237,7 @@ class Pass {
   /** A record may have been superseded by one behind the range, also while the range was read. */
   async #explainMissing(): Promise<LogDifference | undefined> {
     const { views, topic, partition, end, codecs } = this.#task;
-    for (const side of SIDES) {
+    for (const side of CLUSTERS) {
       if (this.#missing.isEmpty) return undefined;
       const bounds = await this.#readBounds(side);
       const cursor = new LogCursor(views[side], { ...bounds, topic, partition, start: Math.max(end, bounds.start) });

@@ -4,8 +4,8 @@
  */
 import { createHash } from "node:crypto";
 import type { DecodedRecord } from "../../protocol/records.ts";
-import type { Both, LogBounds, Side } from "./cluster-view.ts";
-import { type LinkSides, refusal } from "./link-sides.ts";
+import type { Both, LogBounds, WhichCluster } from "./cluster-view.ts";
+import { type LinkClusters, refusal } from "./link-clusters.ts";
 import { decodeBatch, type LogBatch, LogCursor } from "./log-cursor.ts";
 
 export interface PromotedPartition {
@@ -52,7 +52,12 @@ export function deriveProducerId(clusterId: string, topic: string, partition: nu
 export const addToSequence = (sequence: number, count: number): number => (sequence + count) % SEQUENCES;
 
 /** The batches of one side from `start` on. */
-export async function* readBatches({ views }: LinkSides, promoted: PromotedPartition, side: Side, start: number): AsyncGenerator<LogBatch> {
+export async function* readBatches(
+  { views }: LinkClusters,
+  promoted: PromotedPartition,
+  side: WhichCluster,
+  start: number,
+): AsyncGenerator<LogBatch> {
   const { topic, partition, bounds } = promoted;
   const cursor = new LogCursor(views[side], { ...bounds[side], topic, partition, start: Math.max(start, bounds[side].start) });
   for (let batch = await cursor.next(); batch !== undefined; batch = await cursor.next()) yield batch;
@@ -64,21 +69,25 @@ export function writtenByOthers({ topic, partition }: PromotedPartition, offset:
 }
 
 /** `asked`: offsets of this cluster above the switch. Rejects with a Trouble if the source's records cannot be accounted for. */
-export async function matchReturned(sides: LinkSides, promoted: PromotedPartition, asked: readonly number[] = []): Promise<ReturnedSoFar> {
+export async function matchReturned(
+  clusters: LinkClusters,
+  promoted: PromotedPartition,
+  asked: readonly number[] = [],
+): Promise<ReturnedSoFar> {
   const { switchedAt, bounds, producerId } = promoted;
   const unmatched = (offset: number) => {
     const message = `offset ${offset} of ${promoted.topic}-${promoted.partition} at the source cannot be matched with a record of this cluster`;
     return refusal("return-unmatched", message, "records were deleted or replaced since the promotion; the logs have to be merged by hand");
   };
-  const own = new OwnRecords(sides, promoted);
+  const own = new OwnRecords(clusters, promoted);
   const waiting = asked.toSorted((left, right) => right - left);
   const translated = new Map<number, number>();
   let [expected, holes, producerEpoch, sequence, isShifted] = [switchedAt, 0, 0, 0, false];
   let mayBeGone = promoted.isCompacted || bounds.copy.start > switchedAt;
-  for await (const batch of readBatches(sides, promoted, "source", switchedAt)) {
+  for await (const batch of readBatches(clusters, promoted, "source", switchedAt)) {
     if (batch.producerId !== producerId) throw writtenByOthers(promoted, batch.baseOffset);
     [producerEpoch, sequence] = [batch.producerEpoch, addToSequence(batch.baseSequence, batch.nextOffset - batch.baseOffset)];
-    for (const record of decodeBatch(batch, switchedAt, sides.codecs)) {
+    for (const record of decodeBatch(batch, switchedAt, clusters.codecs)) {
       const { offset, digest } = takeFingerprint(record, promoted);
       [holes, expected] = [holes + offset - expected, offset + 1];
       // Without compaction, each offset that the source has deleted was one record here.
@@ -109,7 +118,7 @@ function takeFingerprint({ offset, timestamp, key, value, headers }: DecodedReco
 
 /** The committed records that this cluster has appended since the promotion. */
 class OwnRecords {
-  readonly #sides: LinkSides;
+  readonly #clusters: LinkClusters;
   readonly #promoted: PromotedPartition;
   readonly #batches: AsyncGenerator<LogBatch>;
   /** What has been read and not taken, by a number that counts the records. */
@@ -118,10 +127,10 @@ class OwnRecords {
   readonly #numbers = new Map<string, number>();
   #takenCount = 0;
 
-  constructor(sides: LinkSides, promoted: PromotedPartition) {
-    this.#sides = sides;
+  constructor(clusters: LinkClusters, promoted: PromotedPartition) {
+    this.#clusters = clusters;
     this.#promoted = promoted;
-    this.#batches = readBatches(sides, promoted, "copy", promoted.switchedAt);
+    this.#batches = readBatches(clusters, promoted, "copy", promoted.switchedAt);
   }
 
   /** How many records come before the one with this digest, if at most `most` do. */
@@ -147,7 +156,7 @@ class OwnRecords {
       const { value: batch, done } = await this.#batches.next();
       if (done || batch.baseOffset >= bounds.copy.stable) return;
       if (batch.kind !== "committed") continue;
-      for (const record of decodeBatch(batch, Math.max(switchedAt, bounds.copy.start), this.#sides.codecs)) {
+      for (const record of decodeBatch(batch, Math.max(switchedAt, bounds.copy.start), this.#clusters.codecs)) {
         const [number, fingerprint] = [this.#takenCount + this.#ahead.size, takeFingerprint(record, this.#promoted)];
         this.#ahead.set(number, fingerprint);
         this.#numbers.set(fingerprint.digest, number);

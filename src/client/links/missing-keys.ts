@@ -2,11 +2,11 @@
  * The records of a compacted partition that one side lacks, until a later record with the same key explains them. A pass keeps a bounded
  * number of keys. When they are more, it gives up half of the keys' hashes, and leaves those to a later pass.
  */
-import type { Side } from "./cluster-view.ts";
+import type { WhichCluster } from "./cluster-view.ts";
 
 export interface MissingRecord {
   readonly offset: number;
-  readonly lacking: Side;
+  readonly lacking: WhichCluster;
 }
 
 /** The hashes that leave this remainder. */

@@ -10,11 +10,11 @@ import {
   findOwnTopics,
   isLinked,
   isSwitched,
-  type LinkSides,
+  type LinkClusters,
   noTopicMatches,
   readCheckedStatus,
   refusal,
-} from "./link-sides.ts";
+} from "./link-clusters.ts";
 import { deriveProducerId, matchReturned, type PromotedPartition, type ReturnedSoFar } from "./match-returned.ts";
 import { returnRecords } from "./return-records.ts";
 
@@ -53,12 +53,12 @@ const AT_ONCE = 6;
 const keyOf = ({ topic, partition }: Omit<GroupOffset, "offset">): string => `${topic}-${partition}`;
 
 /** Rejects with a Trouble. Nothing is written unless every offset can be. */
-export async function returnGroup(sides: LinkSides, group: string): Promise<Return> {
-  const status = await readCheckedStatus(sides);
+export async function returnGroup(clusters: LinkClusters, group: string): Promise<Return> {
+  const status = await readCheckedStatus(clusters);
   const { name: link } = status;
-  await expectNoMembers(sides, group);
+  await expectNoMembers(clusters, group);
   const linked = new Set(status.topics.filter(isLinked).map(({ topic }) => topic));
-  const { isShare, offsets } = await sides.views.copy.readGroupOffsets(group);
+  const { isShare, offsets } = await clusters.views.copy.readGroupOffsets(group);
   const known = dropCopied(status, group, offsets).filter(({ topic }) => linked.has(topic));
   if (known.length === 0 && status.groups.some((each) => each.group === group && each.state === "copying")) {
     const note = { code: "group-not-moved", group, message: "the group has not moved, so the source has its newest offsets" };
@@ -72,13 +72,17 @@ export async function returnGroup(sides: LinkSides, group: string): Promise<Retu
     topic,
     message: "the offsets are left out, because the topic is not of this link",
   }));
-  const returned = await writeGroups(sides, status, new Map([[group, { isShare, offsets: known }]]));
-  return { link, partitions: [], offsets: returned, notes: [...notes, ...(await followGroups(sides, status, returned))] };
+  const returned = await writeGroups(clusters, status, new Map([[group, { isShare, offsets: known }]]));
+  return { link, partitions: [], offsets: returned, notes: [...notes, ...(await followGroups(clusters, status, returned))] };
 }
 
 /** Rejects with a Trouble. Everything is checked before the first write, and an interrupted run can be repeated. */
-export async function returnTopics(sides: LinkSides, patterns: readonly string[], onProgress: (records: number) => void): Promise<Return> {
-  const status = await readCheckedStatus(sides);
+export async function returnTopics(
+  clusters: LinkClusters,
+  patterns: readonly string[],
+  onProgress: (records: number) => void,
+): Promise<Return> {
+  const status = await readCheckedStatus(clusters);
   const chosen = status.topics.filter((each) => isLinked(each) && matchesAny(patterns, each.topic));
   if (chosen.length === 0) throw noTopicMatches(status.name, patterns);
   for (const each of chosen) expectNoFailover(each);
@@ -87,19 +91,19 @@ export async function returnTopics(sides: LinkSides, patterns: readonly string[]
   const notes: Finding[] = chosen
     .filter(({ state }) => state !== "promoted")
     .map(({ topic }) => ({ code: "topic-not-promoted", topic, message: "the topic is not promoted, so the source has all its records" }));
-  notes.push(...(await findOwnTopics(sides, status, patterns)));
+  notes.push(...(await findOwnTopics(clusters, status, patterns)));
   for (const { topic, state } of status.topics) {
     const message = "the topic is not returned, because it never was a copy";
     if (state === "conflict" && matchesAny(patterns, topic)) notes.push({ code: "topic-not-linked", topic, message });
   }
-  await readStoppedGroups(sides, status, names);
+  await readStoppedGroups(clusters, status, names);
   const plans: (readonly [PromotedPartition, ReturnedSoFar, number])[] = [];
   for (const each of promoted) {
-    const { partitions, maxMessageBytes } = await readPromoted(sides, each);
+    const { partitions, maxMessageBytes } = await readPromoted(clusters, each);
     notes.push(...listLosses(partitions));
     for (const partition of partitions) expectNoTransaction(partition);
     await forEachAtOnce(partitions, AT_ONCE, async (partition) =>
-      plans.push([partition, await matchReturned(sides, partition), maxMessageBytes]),
+      plans.push([partition, await matchReturned(clusters, partition), maxMessageBytes]),
     );
   }
   const partitions: ReturnedPartition[] = [];
@@ -109,15 +113,15 @@ export async function returnTopics(sides: LinkSides, patterns: readonly string[]
     onProgress(total);
   };
   await forEachAtOnce(plans, AT_ONCE, async ([each, soFar, maxMessageBytes]) => {
-    const sent = await returnRecords(sides, each, soFar, maxMessageBytes, onSent);
+    const sent = await returnRecords(clusters, each, soFar, maxMessageBytes, onSent);
     const [end, sourceEnd] = [each.bounds.copy.end, each.bounds.source.end + sent.count];
     const hasEqualOffsets = end === sourceEnd && !sent.isShifted && !soFar.isShifted;
     partitions.push({ topic: each.topic, partition: each.partition, records: sent.count, end, sourceEnd, hasEqualOffsets });
   });
   partitions.sort((left, right) => (left.topic === right.topic ? left.partition - right.partition : left.topic < right.topic ? -1 : 1));
-  await expectNoGrowth(sides, partitions);
-  const offsets = await writeGroups(sides, status, await readStoppedGroups(sides, status, names));
-  return { link: status.name, partitions, offsets, notes: [...notes, ...(await followGroups(sides, status, offsets))] };
+  await expectNoGrowth(clusters, partitions);
+  const offsets = await writeGroups(clusters, status, await readStoppedGroups(clusters, status, names));
+  return { link: status.name, partitions, offsets, notes: [...notes, ...(await followGroups(clusters, status, offsets))] };
 }
 
 /** Of a topic whose offsets the link copies, the source has the newest. */
@@ -127,11 +131,11 @@ function dropCopied({ groups }: LinkStatus, group: string, offsets: readonly Gro
 }
 
 /** A group without members cannot show the link that it runs at the source again. Gives the notes. */
-async function followGroups(sides: LinkSides, status: LinkStatus, returned: readonly ReturnedOffset[]): Promise<Finding[]> {
+async function followGroups(clusters: LinkClusters, status: LinkStatus, returned: readonly ReturnedOffset[]): Promise<Finding[]> {
   const copies = new Set(status.topics.filter((each) => !isSwitched(each)).map(({ topic }) => topic));
   const notes: Finding[] = [];
   await forEachAtOnce(new Set(returned.filter(({ topic }) => copies.has(topic)).map(({ group }) => group)), AT_ONCE, (group) =>
-    sides.followGroup(group).catch((error: unknown) => {
+    clusters.followGroup(group).catch((error: unknown) => {
       const message = `its offsets are not copied again until it has members at the source: ${keepTrouble(error).message}`;
       notes.push({ code: "group-not-copied", group, message });
     }),
@@ -164,7 +168,7 @@ function expectNoTransaction(promoted: PromotedPartition): void {
   throw refusal("transaction-open", `${keyOf(promoted)} has an open transaction at offset ${stable}`, remedy);
 }
 
-async function expectNoGrowth({ views }: LinkSides, partitions: readonly ReturnedPartition[]): Promise<void> {
+async function expectNoGrowth({ views }: LinkClusters, partitions: readonly ReturnedPartition[]): Promise<void> {
   for (const [topic, returned] of Map.groupBy(partitions, (each) => each.topic)) {
     const bounds = await views.copy.readBounds(topic);
     if (returned.every(({ partition, end }) => bounds[partition]?.end === end)) continue;
@@ -173,7 +177,7 @@ async function expectNoGrowth({ views }: LinkSides, partitions: readonly Returne
   }
 }
 
-async function expectNoMembers({ views }: LinkSides, group: string): Promise<void> {
+async function expectNoMembers({ views }: LinkClusters, group: string): Promise<void> {
   for (const [view, where] of [[views.copy, "here"] as const, [views.source, "at the source"] as const]) {
     const count = await view.countMembers(group);
     const members = count === 1 ? "a member" : `${count} members`;
@@ -182,19 +186,19 @@ async function expectNoMembers({ views }: LinkSides, group: string): Promise<voi
 }
 
 /** The offsets that this cluster's own groups have of these topics. */
-async function readStoppedGroups(sides: LinkSides, status: LinkStatus, topics: ReadonlySet<string>): Promise<Groups> {
+async function readStoppedGroups(clusters: LinkClusters, status: LinkStatus, topics: ReadonlySet<string>): Promise<Groups> {
   const groups = new Map<string, GroupOffsets>();
-  await forEachAtOnce(await sides.views.copy.listGroups(), AT_ONCE, async (group) => {
-    const { isShare, offsets } = await sides.views.copy.readGroupOffsets(group);
+  await forEachAtOnce(await clusters.views.copy.listGroups(), AT_ONCE, async (group) => {
+    const { isShare, offsets } = await clusters.views.copy.readGroupOffsets(group);
     const chosen = dropCopied(status, group, offsets).filter(({ topic }) => topics.has(topic));
     if (chosen.length === 0) return;
-    await expectNoMembers(sides, group);
+    await expectNoMembers(clusters, group);
     groups.set(group, { isShare, offsets: chosen });
   });
   return groups;
 }
 
-export async function readPromoted({ views }: LinkSides, { topic, endOffsets }: LinkedTopicStatus): Promise<PromotedTopic> {
+export async function readPromoted({ views }: LinkClusters, { topic, endOffsets }: LinkedTopicStatus): Promise<PromotedTopic> {
   if (endOffsets === undefined) throw refusal("switch-unknown", `it is not known where topic ${topic} was promoted`, "repeat the command");
   const [source, copy] = [await views.source.readBounds(topic), await views.copy.readBounds(topic)];
   if (source.length < copy.length) {
@@ -218,7 +222,7 @@ export async function readPromoted({ views }: LinkSides, { topic, endOffsets }: 
   return { partitions, maxMessageBytes: Number(findSetting(settings.source, "max.message.bytes") ?? Number.POSITIVE_INFINITY) };
 }
 
-async function writeGroups(sides: LinkSides, status: LinkStatus, groups: Groups): Promise<readonly ReturnedOffset[]> {
+async function writeGroups(clusters: LinkClusters, status: LinkStatus, groups: Groups): Promise<readonly ReturnedOffset[]> {
   const all = [...groups].flatMap(([group, { offsets }]) => offsets.map((each) => ({ group, ...each, sourceOffset: each.offset })));
   const byTopic = Map.groupBy(all, ({ topic }) => topic);
   for (const each of status.topics) {
@@ -226,13 +230,13 @@ async function writeGroups(sides: LinkSides, status: LinkStatus, groups: Groups)
     if (offsets.length > 0) expectNoFailover(each);
     const newer = offsets.filter(({ partition, offset }) => offset > (each.endOffsets?.[partition] ?? 0));
     if (each.state !== "promoted" || newer.length === 0) continue;
-    const { partitions } = await readPromoted(sides, each);
+    const { partitions } = await readPromoted(clusters, each);
     await forEachAtOnce(
       Map.groupBy(newer, ({ partition }) => partition),
       AT_ONCE,
       async ([partition, asked]) => {
         const { translated } = await matchReturned(
-          sides,
+          clusters,
           partitions[partition]!,
           asked.map(({ offset }) => offset),
         );
@@ -248,7 +252,7 @@ async function writeGroups(sides: LinkSides, status: LinkStatus, groups: Groups)
   }
   for (const [group, returned] of Map.groupBy(all, (each) => each.group)) {
     const offsets = returned.map(({ topic, partition, sourceOffset }) => ({ topic, partition, offset: sourceOffset }));
-    await sides.views.source.writeGroupOffsets(group, { isShare: groups.get(group)!.isShare, offsets });
+    await clusters.views.source.writeGroupOffsets(group, { isShare: groups.get(group)!.isShare, offsets });
   }
   return all;
 }

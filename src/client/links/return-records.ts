@@ -7,7 +7,7 @@ import { compress } from "../../protocol/compression.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { buildBatch, type DecodedRecord } from "../../protocol/records.ts";
 import { estimateBytes } from "../producer.ts";
-import type { LinkSides } from "./link-sides.ts";
+import type { LinkClusters } from "./link-clusters.ts";
 import { decodeBatch } from "./log-cursor.ts";
 import { addToSequence, type PromotedPartition, type ReturnedSoFar, readBatches, writtenByOthers } from "./match-returned.ts";
 
@@ -28,18 +28,18 @@ const HEADER_BYTES = 10;
 
 /** `maxMessageBytes`: of the source's topic. Rejects with a Trouble, and some records may have been written then. */
 export async function returnRecords(
-  sides: LinkSides,
+  clusters: LinkClusters,
   promoted: PromotedPartition,
   soFar: ReturnedSoFar,
   maxMessageBytes: number,
   onSent: (count: number) => void,
 ): Promise<SentRecords> {
   const { topic, partition, producerId, bounds } = promoted;
-  const { blocks, crc32c } = sides.codecs;
+  const { blocks, crc32c } = clusters.codecs;
   let { producerEpoch, sequence } = soFar;
   const append = ({ codec: id, records }: Bundle): Promise<number> => {
     const codec = id === 0 ? {} : { codec: { id, compress: (payload: Uint8Array) => compress(id, payload, blocks) } };
-    return sides.views.source.append(
+    return clusters.views.source.append(
       topic,
       partition,
       buildBatch({ records, producerId, producerEpoch, baseSequence: sequence, ...codec }, crc32c),
@@ -48,7 +48,7 @@ export async function returnRecords(
   let [end, isShifted] = [bounds.source.end, false];
   // Compression can make bytes a little larger.
   const maxBytes = Math.min(MAX_BATCH_BYTES, 0.9 * maxMessageBytes - BATCH_HEADER_BYTES);
-  for await (const bundle of readBundles(sides, promoted, soFar.nextOffset, maxBytes)) {
+  for await (const bundle of readBundles(clusters, promoted, soFar.nextOffset, maxBytes)) {
     const offset = await append(bundle).catch((error: unknown) => {
       // Older releases of Kafka forget a producer whose records have old timestamps, and accept only a new beginning.
       if (keepTrouble(error).code !== "unknown-producer-id") throw error;
@@ -65,11 +65,11 @@ export async function returnRecords(
 }
 
 /** Records keep their compression, without which a large one may not fit. */
-async function* readBundles(sides: LinkSides, promoted: PromotedPartition, start: number, maxBytes: number): AsyncGenerator<Bundle> {
+async function* readBundles(clusters: LinkClusters, promoted: PromotedPartition, start: number, maxBytes: number): AsyncGenerator<Bundle> {
   let [bundle, bytes]: [Bundle, number] = [{ codec: 0, records: [] }, 0];
-  for await (const batch of readBatches(sides, promoted, "copy", start)) {
+  for await (const batch of readBatches(clusters, promoted, "copy", start)) {
     if (batch.kind !== "committed") continue;
-    for (const record of decodeBatch(batch, start, sides.codecs)) {
+    for (const record of decodeBatch(batch, start, clusters.codecs)) {
       const recordBytes = estimateBytes(record) + HEADER_BYTES * record.headers.length;
       if (bundle.codec !== batch.codec || bytes + recordBytes > maxBytes) {
         if (bundle.records.length > 0) yield bundle;

@@ -13,7 +13,7 @@ import { compareGroups } from "./compare-groups.ts";
 import { compareLogs, findGap, type LogComparison } from "./compare-logs.ts";
 import { compareSettings } from "./compare-settings.ts";
 import { type Finding, Findings, settle } from "./findings.ts";
-import { findOwnTopics, isLinked, isSwitched, type LinkSides, noTopicMatches, readCheckedStatus } from "./link-sides.ts";
+import { findOwnTopics, isLinked, isSwitched, type LinkClusters, noTopicMatches, readCheckedStatus } from "./link-clusters.ts";
 import { matchReturned } from "./match-returned.ts";
 import { readPromoted } from "./return-link.ts";
 
@@ -63,19 +63,19 @@ const PARTITIONS_AT_ONCE = 6;
 const MAX_MISSING_KEYS = 500_000;
 
 /** Rejects with a Trouble if it cannot begin. */
-export function verifyLink(sides: LinkSides, request: VerifyRequest): Promise<Verification> {
-  return new Verifier(sides, request).run();
+export function verifyLink(clusters: LinkClusters, request: VerifyRequest): Promise<Verification> {
+  return new Verifier(clusters, request).run();
 }
 
 class Verifier {
-  readonly #sides: LinkSides;
+  readonly #clusters: LinkClusters;
   readonly #request: VerifyRequest;
   readonly #findings = new Findings();
   /** The topics whose `max.message.bytes` is as high as it can be here. */
   #lowered: ReadonlySet<string | undefined> = new Set();
 
-  constructor(sides: LinkSides, request: VerifyRequest) {
-    this.#sides = sides;
+  constructor(clusters: LinkClusters, request: VerifyRequest) {
+    this.#clusters = clusters;
     this.#request = request;
   }
 
@@ -83,7 +83,7 @@ class Verifier {
     const { status, topics } = await this.#chooseTopics();
     const ranges = await this.#findRanges(topics);
     const [groupCount, aclCount] = await Promise.all([
-      compareGroups(this.#sides, status, topics, this.#findings),
+      compareGroups(this.#clusters, status, topics, this.#findings),
       this.#compareAcls(status),
     ]);
     const partitions = await this.#compareRanges(ranges);
@@ -96,8 +96,8 @@ class Verifier {
 
   /** The source is asked which topics it has, because a link that has fallen behind does not know. */
   async #chooseTopics(): Promise<{ readonly status: LinkStatus; readonly topics: readonly LinkedTopicStatus[] }> {
-    const { views, clock, readStatus } = this.#sides;
-    const { name, topicPatterns, excludePatterns } = await readCheckedStatus(this.#sides);
+    const { views, clock, readStatus } = this.#clusters;
+    const { name, topicPatterns, excludePatterns } = await readCheckedStatus(this.#clusters);
     const isWanted = (topic: string): boolean => matchesAny(this.#request.topics, topic);
     const choice = { topics: topicPatterns, excludes: excludePatterns };
     const wanted = (await views.source.listTopics()).filter((topic) => isWanted(topic) && isChosen(choice, topic));
@@ -107,7 +107,7 @@ class Verifier {
     };
     const status = await settle(clock, clock.monotonicMs(), readStatus, (each) => listWaiting(each).length === 0);
     const topics = status.topics.filter(({ topic }) => isWanted(topic));
-    const own = await findOwnTopics(this.#sides, status, this.#request.topics);
+    const own = await findOwnTopics(this.#clusters, status, this.#request.topics);
     if (topics.length === 0 && wanted.length === 0 && own.length === 0) throw noTopicMatches(name, this.#request.topics);
     const { differences, notes } = this.#findings;
     // Until its last switch, a link that forwards promises that the source has every record. The registry's schemas are not forwarded.
@@ -125,7 +125,7 @@ class Verifier {
   }
 
   async #findRanges(topics: readonly LinkedTopicStatus[]): Promise<readonly Range[]> {
-    const { views, clock } = this.#sides;
+    const { views, clock } = this.#clusters;
     const targets = new Map<LinkedTopicStatus, readonly LogBounds[]>();
     await forEachAtOnce(topics, TOPICS_AT_ONCE, (each) =>
       this.#findings.reading({ topic: each.topic }, async () => targets.set(each, await views.source.readBounds(each.topic))),
@@ -139,7 +139,7 @@ class Verifier {
   }
 
   async #findTopicRanges(status: LinkedTopicStatus, target: readonly LogBounds[], sinceMs: number): Promise<readonly Range[]> {
-    const { views, clock } = this.#sides;
+    const { views, clock } = this.#clusters;
     const { topic } = status;
     const state = status.state === "promoted" || status.state === "failed-over" ? status.state : "linked";
     const hasReached = (copy: readonly LogBounds[]): boolean =>
@@ -175,12 +175,12 @@ class Verifier {
       (partition) => partition < copy.length && source[partition]!.end > (endOffsets[partition] ?? 0),
     );
     if (grown.length === 0) return;
-    const { partitions } = await readPromoted(this.#sides, status);
+    const { partitions } = await readPromoted(this.#clusters, status);
     await forEachAtOnce(grown, PARTITIONS_AT_ONCE, async (partition) => {
       const promoted = partitions[partition]!;
       const subject = { topic, partition, offset: promoted.switchedAt };
       const found = await this.#findings.reading(subject, () =>
-        unlessTrouble(matchReturned(this.#sides, promoted), "source-written").then(Boolean),
+        unlessTrouble(matchReturned(this.#clusters, promoted), "source-written").then(Boolean),
       );
       const beyond = `the source's offsets ${promoted.switchedAt} to ${promoted.bounds.source.end - 1} lie beyond the switch`;
       const finding = { ...subject, code: "beyond-switch" };
@@ -196,7 +196,8 @@ class Verifier {
     const { differences } = this.#findings;
     const report = (list: Finding[], code: string, offset: number, message: string) =>
       list.push({ code, topic, partition, offset, message });
-    const switchedAt = state === "failed-over" ? await findGap(this.#sides.views.copy, topic, partition, bounds) : endOffsets?.[partition];
+    const switchedAt =
+      state === "failed-over" ? await findGap(this.#clusters.views.copy, topic, partition, bounds) : endOffsets?.[partition];
     const wanted = switchedAt ?? target.end;
     if (copy.end < wanted) report(differences, "copy-behind", copy.end, `the copy lacks offsets ${copy.end} to ${wanted - 1}`);
     else if (switchedAt === undefined && copy.stable < target.stable)
@@ -218,7 +219,7 @@ class Verifier {
 
   /** After a switch the settings may differ, which is noted. Gives what the comparison of records needs of them. */
   async #compareSettings(topic: string, mustBeEqual: boolean, sinceMs: number): Promise<Range["compaction"]> {
-    const { views, clock } = this.#sides;
+    const { views, clock } = this.#clusters;
     const read = async () => ({ source: await views.source.readSettings(topic), copy: await views.copy.readSettings(topic) });
     const compare = (both: Both<readonly DescribedConfig[]>) => compareSettings(topic, both, this.#lowered.has(topic));
     const settings = await settle(clock, sinceMs, read, (both) => !mustBeEqual || compare(both).differences.length === 0);
@@ -237,7 +238,7 @@ class Verifier {
   }
 
   async #compareAcls(status: LinkStatus): Promise<number | null> {
-    const { views, clock } = this.#sides;
+    const { views, clock } = this.#clusters;
     if (status.acls === "none") {
       this.#findings.notes.push({ code: "acls-not-compared", message: "ACLs are not compared, because the link has --acls none" });
       return null;
@@ -253,7 +254,7 @@ class Verifier {
   }
 
   async #compareRanges(ranges: readonly Range[]): Promise<VerifiedPartition[]> {
-    const { views, codecs } = this.#sides;
+    const { views, codecs } = this.#clusters;
     const offsets = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
     const progress = { partitions: ranges.length, donePartitions: 0, offsets, doneOffsets: 0, bytes: 0 };
     const verified: VerifiedPartition[] = [];
@@ -282,7 +283,7 @@ class Verifier {
   /** A topic that was switched meanwhile has been compared by the wrong rules. */
   async #excuseChanges(before: LinkStatus): Promise<void> {
     const { differences, unread } = this.#findings;
-    const after = differences.length === 0 ? undefined : await this.#findings.reading({}, this.#sides.readStatus);
+    const after = differences.length === 0 ? undefined : await this.#findings.reading({}, this.#clusters.readStatus);
     if (after === undefined) return;
     const listSwitched = ({ topics }: LinkStatus) => new Set<string | undefined>(topics.filter(isSwitched).map(({ topic }) => topic));
     const switched = listSwitched(after).difference(listSwitched(before));

@@ -3,18 +3,18 @@ import { type Return, returnGroup, returnTopics } from "../../../client/links/re
 import { renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { counted, renderFindings, renderLinkJson, renderNext } from "./link-words.ts";
-import { type SourceRequest, showProgress, withSides } from "./open-sides.ts";
+import { type SourceRequest, showProgress, withClusters } from "./open-clusters.ts";
 
 /** `topics` are patterns. */
 export type ReturnArguments = SourceRequest & ({ readonly group: string } | { readonly topics: readonly string[] });
 
 export async function returnToSource(session: BrokerSession, args: ReturnArguments): Promise<number> {
-  const result = await withSides(session, args, (sides) => {
-    if ("group" in args) return returnGroup(sides, args.group);
+  const result = await withClusters(session, args, (clusters) => {
+    if ("group" in args) return returnGroup(clusters, args.group);
     return returnTopics(
-      sides,
+      clusters,
       args.topics,
-      showProgress(sides, (records) => `${counted(records, "record")} returned`),
+      showProgress(clusters, (records) => `${counted(records, "record")} returned`),
     );
   });
   await session.print(session.output === "json" ? renderLinkJson(result) : renderReturn(result));

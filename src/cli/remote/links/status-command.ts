@@ -4,7 +4,7 @@ import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askLinks } from "../../../client/links/ask-links.ts";
-import { isSwitched } from "../../../client/links/link-sides.ts";
+import { isSwitched } from "../../../client/links/link-clusters.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkStatus } from "../../../protocol/links/link-reports.ts";
 import { type Cell, renderFields, renderTable } from "../../output.ts";
 import { drawStatusLine, hasStatusLine } from "../../status-line.ts";

@@ -7,7 +7,7 @@ import { renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { parseTime } from "../records/positions.ts";
 import { counted, describeSubject, renderFindings, renderLinkJson, renderNext, renderShare } from "./link-words.ts";
-import { type SourceRequest, showProgress, withSides } from "./open-sides.ts";
+import { type SourceRequest, showProgress, withClusters } from "./open-clusters.ts";
 
 export interface VerifyArguments extends SourceRequest {
   readonly topics: readonly string[];
@@ -16,8 +16,8 @@ export interface VerifyArguments extends SourceRequest {
 
 export async function verify(session: BrokerSession, args: VerifyArguments): Promise<number> {
   const sinceMs = args.since === undefined ? undefined : parseTime("--since", args.since);
-  const result = await withSides(session, args, (sides) =>
-    verifyLink(sides, { topics: args.topics, sinceMs, onProgress: showProgress(sides, renderProgress) }),
+  const result = await withClusters(session, args, (clusters) =>
+    verifyLink(clusters, { topics: args.topics, sinceMs, onProgress: showProgress(clusters, renderProgress) }),
   );
   return reportVerification(session, result);
 }

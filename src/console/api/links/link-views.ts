@@ -1,5 +1,5 @@
 /** Cuts a link's status, which names all its topics and groups, into a summary and pages. Pure. */
-import { isSwitched } from "../../../client/links/link-sides.ts";
+import { isSwitched } from "../../../client/links/link-clusters.ts";
 import type * as Report from "../../../protocol/links/link-reports.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import type {

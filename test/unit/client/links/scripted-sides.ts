@@ -1,7 +1,7 @@
 /** Two clusters in memory, whose logs, settings, ACLs and groups a test writes. Time passes only when somebody sleeps. */
 import { Trouble } from "../../../../src/base/trouble.ts";
 import type { ClusterView, FetchedLog, GroupOffsets, LogBounds } from "../../../../src/client/links/cluster-view.ts";
-import type { LinkSides } from "../../../../src/client/links/link-sides.ts";
+import type { LinkClusters } from "../../../../src/client/links/link-clusters.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../../../src/protocol/links/link-reports.ts";
 import { batchBaseOffset, batchLastOffsetDelta } from "../../../../src/protocol/record-batch.ts";
@@ -131,7 +131,7 @@ export class SkippingClock extends ManualClock {
   }
 }
 
-export class ScriptedSides implements LinkSides {
+export class ScriptedSides implements LinkClusters {
   readonly source = new ScriptedCluster("source");
   readonly copy = new ScriptedCluster("copy");
   readonly views = { source: this.source, copy: this.copy };

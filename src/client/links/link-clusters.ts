@@ -7,7 +7,7 @@ import type { Both, ClusterView } from "./cluster-view.ts";
 import type { Finding } from "./findings.ts";
 import type { Codecs } from "./log-cursor.ts";
 
-export interface LinkSides {
+export interface LinkClusters {
   readonly views: Both<ClusterView>;
   readonly codecs: Codecs;
   readonly clock: Clock;
@@ -36,7 +36,7 @@ export function noTopicMatches(link: string, patterns: readonly string[]): Troub
 }
 
 /** Rejects with a Trouble unless the source's address leads to the cluster that the link copies. */
-export async function readCheckedStatus({ views, readStatus }: LinkSides): Promise<LinkStatus> {
+export async function readCheckedStatus({ views, readStatus }: LinkClusters): Promise<LinkStatus> {
   const status = await readStatus();
   const clusterId = await views.source.readClusterId();
   if (clusterId === status.sourceClusterId) return status;
@@ -45,11 +45,11 @@ export async function readCheckedStatus({ views, readStatus }: LinkSides): Promi
 }
 
 /** The ordinary topics of this cluster that the link chooses and its source lacks. */
-export async function findOwnTopics(sides: LinkSides, status: LinkStatus, patterns: readonly string[]): Promise<Finding[]> {
+export async function findOwnTopics(clusters: LinkClusters, status: LinkStatus, patterns: readonly string[]): Promise<Finding[]> {
   const choice = { topics: status.topicPatterns, excludes: status.excludePatterns };
   // In this order, so a topic that is created at the source and copied meanwhile is not among them.
-  const here = (await sides.views.copy.listTopics()).filter((topic) => isChosen(choice, topic) && matchesAny(patterns, topic));
-  const known = new Set([...(await sides.views.source.listTopics()), ...(await sides.listLinkedTopics())]);
+  const here = (await clusters.views.copy.listTopics()).filter((topic) => isChosen(choice, topic) && matchesAny(patterns, topic));
+  const known = new Set([...(await clusters.views.source.listTopics()), ...(await clusters.listLinkedTopics())]);
   const message = "only this cluster has the topic, so the source lacks its records";
   return here.filter((topic) => !known.has(topic)).map((topic) => ({ code: "topic-only-here", topic, message }));
 }

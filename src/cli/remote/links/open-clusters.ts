@@ -2,7 +2,7 @@
 import { usage } from "../../../base/trouble.ts";
 import { askLinks } from "../../../client/links/ask-links.ts";
 import { ClientView } from "../../../client/links/cluster-view.ts";
-import { isLinked, type LinkSides, refusal } from "../../../client/links/link-sides.ts";
+import { isLinked, type LinkClusters, refusal } from "../../../client/links/link-clusters.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import type { LinkStatus } from "../../../protocol/links/link-reports.ts";
 import { LOG_EVERY_MS, makeProgress } from "../../progress.ts";
@@ -17,10 +17,10 @@ export interface SourceRequest {
 
 const OPTION = "--from-config";
 
-export async function withSides<Value>(
+export async function withClusters<Value>(
   { client }: BrokerSession,
   request: SourceRequest,
-  body: (sides: LinkSides) => Promise<Value>,
+  body: (clusters: LinkClusters) => Promise<Value>,
 ): Promise<Value> {
   const { name, fromConfig } = request;
   const readStatus = async (): Promise<LinkStatus> => {
@@ -52,7 +52,7 @@ export async function withSides<Value>(
   }
 }
 
-export function showProgress<Progress>({ clock }: LinkSides, render: (progress: Progress) => string): (progress: Progress) => void {
+export function showProgress<Progress>({ clock }: LinkClusters, render: (progress: Progress) => string): (progress: Progress) => void {
   const show = makeProgress(clock, LOG_EVERY_MS);
   return (progress) => show(() => render(progress));
 }
