@@ -107,7 +107,7 @@ async function alterOne(
     if (outcome === "unknown-topic") return missingTopic(resourceName);
     if (outcome !== "done") return "conflict";
     const keys = change.sets.flatMap(({ name, expected, value }) => (expected === value ? [] : name)).join(",");
-    logger.info("config.altered", "settings were changed at run time", { ...fields, keys });
+    logger.info("config.altered", "dynamic configs were changed", { ...fields, keys });
     return undefined;
   });
 }

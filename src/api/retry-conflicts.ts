@@ -40,7 +40,7 @@ export async function retryConflicts<Outcome>(
     }
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
-    logger.warn(failedEvent, error.message, { ...fields, code: error.code });
+    logger.warn(failedEvent, `a change could not be written to the metadata log: ${error.message}`, { ...fields, code: error.code });
     return TIMED_OUT;
   }
   return { code: ErrorCodes.REQUEST_TIMED_OUT, message: `Others change the same ${subject} all the time.` };

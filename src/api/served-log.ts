@@ -76,7 +76,7 @@ export async function findServedLog(
     const found = open ?? (await partitions.open(topic.topicId, partition));
     return found instanceof PartitionLog ? found : { errorCode: codeOfUnavailable(found), isTrouble: false };
   } catch (error) {
-    logger.warn("partition.open-failed", messageOf(error), { topic: topic.name, partition });
+    logger.warn("partition.open-failed", `a partition log could not be opened: ${messageOf(error)}`, { topic: topic.name, partition });
     return { errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER, isTrouble: true };
   }
 }

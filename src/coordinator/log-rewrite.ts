@@ -83,12 +83,16 @@ export class LogRewrites {
     this.sliceBytes = Math.min(SLICE_BYTES, this.aboveBytes / SLICES_PER_LOG);
     this.rewrites = metrics.counter(
       "weir_coordinator_rewrites_total",
-      "How often the log of an internal topic's partition was rewritten with its current state.",
+      "Compactions of an internal topic's partition, which its coordinator does by rewriting its current state.",
       { topic },
     );
-    this.writtenBytes = metrics.counter("weir_coordinator_rewritten_bytes_total", "Bytes written by rewrites of internal topics' logs.", {
-      topic,
-    });
+    this.writtenBytes = metrics.counter(
+      "weir_coordinator_rewritten_bytes_total",
+      "Bytes that coordinators have written to compact their internal topics.",
+      {
+        topic,
+      },
+    );
   }
 
   /** Resolves when all who asked before have ended theirs, with what ends this one. */
@@ -189,7 +193,11 @@ export class LogRewrite<Item extends StateRecord> {
       this.#nextLookBytes = log.sizes.bytes * 2;
       // Not again after each upload.
       this.#countedEnd = Number.POSITIVE_INFINITY;
-      logger.warn("coordinator.rewrite-failed", "a record is larger than the topic's max.message.bytes", { topic, partition });
+      logger.warn(
+        "coordinator.rewrite-failed",
+        "a coordinator cannot compact its internal topic: a record is larger than the topic's max.message.bytes",
+        { topic, partition },
+      );
       return;
     }
     if (!(await log.allDurable())) return;
@@ -203,7 +211,7 @@ export class LogRewrite<Item extends StateRecord> {
     log.sizes.trimTo(startOffset);
     this.#nextLookBytes = this.#shared.aboveBytes;
     this.#shared.rewrites.add(1);
-    logger.info("coordinator.rewritten", "the log of a partition was rewritten with its current state", {
+    logger.info("coordinator.rewritten", "a coordinator has compacted a partition of its internal topic by rewriting its current state", {
       topic,
       partition,
       recordsBefore: before.records,

@@ -18,7 +18,9 @@ interface ReportOptions {
 export function reportUnreadable({ event, partition, logger, count }: ReportOptions): SetAside {
   return (offset, error, isRest) => {
     count.add(1);
-    const message = isRest ? "the rest of a batch cannot be read; it is left out" : "a record cannot be read; it is left out";
+    const message = isRest
+      ? "a coordinator cannot read the rest of a batch in its internal topic, and skips it"
+      : "a coordinator cannot read a record in its internal topic, and skips it";
     logger.error(event, message, { partition, offset, error });
   };
 }

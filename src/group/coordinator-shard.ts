@@ -166,7 +166,11 @@ export class CoordinatorShard implements GroupHost, LogShard {
       isClosed: () => this.#isClosed(),
       replay: (bytes, fromOffset) => replayBatches(bytes, fromOffset, decompress, visitor),
       onProblem: ({ isMalformed, message, offset, endOffset }) =>
-        logger.warn(isMalformed ? "group.load-failed" : "group.load-waits", message, { partition, offset, endOffset }),
+        logger.warn(
+          isMalformed ? "group.load-failed" : "group.load-waits",
+          `the group coordinator cannot load a partition yet: ${message}`,
+          { partition, offset, endOffset },
+        ),
     });
     if (this.#isClosed()) return;
     this.#state = "active";
@@ -185,7 +189,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     this.#rewrite.onLoaded();
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
     if (endOffset > 0) {
-      logger.info("group.loaded", "the groups of a partition were loaded", {
+      logger.info("group.loaded", "the group coordinator has loaded a partition of __consumer_offsets", {
         partition,
         groups: this.#groups.size,
         offsets: this.offsets.count,
@@ -216,7 +220,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       onOther: (recordType, key, value) => {
         if (kinds.some((kind) => kind.replayRecord(recordType, key, value))) return;
         const { logger, partition } = this.#options;
-        logger.warn("group.record-ignored", "a record has a type that this version does not know; it is ignored", {
+        logger.warn("group.record-ignored", "a record of unknown type in __consumer_offsets is ignored", {
           partition,
           recordType,
         });

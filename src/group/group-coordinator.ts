@@ -133,11 +133,16 @@ export class GroupCoordinator {
       },
       onUnloaded: (shard, reason) => {
         const { partition, groupCount } = shard;
-        logger.warn("group.unloaded", `the groups of a partition are no longer served here: ${reason}`, { partition, groups: groupCount });
+        logger.warn("group.unloaded", `the group coordinator has unloaded a partition of __consumer_offsets: ${reason}`, {
+          partition,
+          groups: groupCount,
+        });
         this.#moves.onUnloaded(shard);
       },
-      onOpenFailed: (partition, message) => logger.warn("group.open-failed", message, { partition }),
-      onTopicNotCreated: (message) => logger.warn("group.topic-not-created", message, { topic: GROUPS_TOPIC }),
+      onOpenFailed: (partition, message) =>
+        logger.warn("group.open-failed", `the group coordinator cannot open a partition: ${message}`, { partition }),
+      onTopicNotCreated: (message) =>
+        logger.warn("group.topic-not-created", `an internal topic could not be created: ${message}`, { topic: GROUPS_TOPIC }),
     });
     this.#moves = new GroupMoves({ ...options, topicName: GROUPS_TOPIC, shards: this.#shards });
     const counts: GroupCounts = {

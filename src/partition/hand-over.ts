@@ -136,7 +136,9 @@ export class HandOver {
     const end = { atMs: this.#options.clock.wallMs(), pauseMs: result.pauseMs };
     if (result.moved.length > 0) this.#notes = [{ ...note, partitions: result.moved, end }, ...this.#notes].slice(0, NOTES_MAX);
     const text =
-      result.moved.length > 0 ? "partitions were handed over to other brokers; clients follow them" : "no partition has another owner now";
+      result.moved.length > 0
+        ? "the leadership of partitions was handed over to other brokers"
+        : "a hand-over of leadership has ended, and no partition has a new leader";
     this.#options.logger.info("partition.handed-over", text, fields);
     return result;
   }
@@ -170,7 +172,7 @@ export class HandOver {
         await registry.open(id.topicId, id.partition);
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
-        logger.warn("partition.open-failed", error.message, { ...id, code: error.code });
+        logger.warn("partition.open-failed", `a partition log could not be opened: ${error.message}`, { ...id, code: error.code });
       }
     };
     await Promise.all(partitions.filter((id) => storage.isRecovering(id)).map(open));

@@ -114,7 +114,7 @@ export class RecoveredOpening {
     this.leftCount -= 1;
     if (this.leftCount > 0 || this.isClosed) return;
     this.#progress.close();
-    if (this.isSlow) this.logProgress("all recovered partitions are open");
+    if (this.isSlow) this.logProgress("all partitions recovered from the WAL are open");
     this.ended.resolve();
   }
 
@@ -122,7 +122,12 @@ export class RecoveredOpening {
     const { clock, random, logger } = this.options;
     const { topicId, partition } = item.id;
     if (this.troubles.get(item)?.code !== trouble.code) {
-      logger.warn("partition.open-failed", trouble.message, { topicId, partition, code: trouble.code, remedy: trouble.remedy ?? "" });
+      logger.warn("partition.open-failed", `a partition log could not be opened: ${trouble.message}`, {
+        topicId,
+        partition,
+        code: trouble.code,
+        remedy: trouble.remedy ?? "",
+      });
     }
     this.troubles.set(item, trouble);
     item.failures += 1;
@@ -136,7 +141,7 @@ export class RecoveredOpening {
 
   #reportSlow(): void {
     this.isSlow = true;
-    this.logProgress("recovered partitions are still being opened; all others are available");
+    this.logProgress("partitions recovered from the WAL are still being opened; all others are available");
   }
 
   private logProgress(message: string): void {

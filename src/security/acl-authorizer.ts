@@ -66,7 +66,7 @@ export class AclAuthorizer implements Authorizer {
     this.#boundary = new TenantBoundary(deps.metadata);
     this.#refusals = deps.metrics.counter(
       "weir_authorization_refusals_total",
-      "Operations that ACLs refused to clients, or would have refused without authorizer.log.only.",
+      "Operations that ACLs denied to clients, or would have denied without authorizer.log.only.",
     );
     this.#hostless = deps.metrics.gauge(
       "weir_acls_invalid_host",

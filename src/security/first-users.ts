@@ -112,7 +112,9 @@ export async function createMissingUsers(
   for (const [user, ofUser] of Map.groupBy(firstUsers, ({ user }) => user)) {
     // "conflict": another broker has created the user just now.
     const isNew = !credentials.has(user) && (await credentials.change(user, ofUser, deadlineMs)) === "done";
-    const message = isNew ? "the user was created" : "the user exists and was not changed";
+    const message = isNew
+      ? "the SCRAM user of --add-scram was created"
+      : "the SCRAM user of --add-scram already exists and was not changed";
     logger.info(isNew ? "user.created" : "user.exists", message, { user });
   }
 }

@@ -68,7 +68,7 @@ export class TokenExpiry {
       }
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      logger.warn("token.change-failed", error.message, { code: error.code });
+      logger.warn("token.change-failed", `expired delegation tokens could not be removed: ${error.message}`, { code: error.code });
     }
   }
 }

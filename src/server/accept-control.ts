@@ -116,7 +116,7 @@ export class AcceptControl {
         );
         if (waitMs > 0) {
           soonestMs = Math.min(soonestMs, waitMs);
-          reason = `connections come faster than max.connection.creation.rate=${Math.min(this.#limits.creationRate, own.creationRate)}`;
+          reason = `connections are created faster than max.connection.creation.rate=${Math.min(this.#limits.creationRate, own.creationRate)}`;
           isBrief = true;
         }
       }

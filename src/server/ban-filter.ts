@@ -26,7 +26,7 @@ export class BanFilter {
     this.#logger = logger;
     this.#ignored = metrics.counter(
       "weir_connections_ignored_total",
-      "Attempts to connect that the kernel has ignored, because logins or TLS handshakes of the address fail too often, or because it sends no Kafka requests. A waiting client makes about one a second.",
+      "Attempts to connect that the kernel has ignored, because the address fails authentication or TLS handshakes too often, or because it sends no Kafka requests. A waiting client makes about one a second.",
     );
   }
 
@@ -76,7 +76,7 @@ export class BanFilter {
     if (this.#isMissing) return;
     this.#isMissing = true;
     const message =
-      "the kernel does not ignore banned addresses for this process; their connections are accepted and closed, which costs more CPU";
+      "the socket filter that drops connections from banned client addresses is unavailable; their connections are accepted and closed, which costs more CPU";
     this.#logger.info("connection.bans-unfiltered", message);
   }
 }

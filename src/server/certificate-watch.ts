@@ -73,7 +73,7 @@ export class CertificateWatch {
     );
     metrics.observedSeries(
       "weir_certificate_renewal_failed",
-      "1 while the files of a TLS listener have changed and cannot be used. The old certificate stays in force.",
+      "1 while the files of a TLS listener have changed and cannot be used. The old certificate stays in use.",
       ["listener"],
       series(({ hasFailed }) => Number(hasFailed)),
     );
@@ -137,12 +137,15 @@ export class CertificateWatch {
       one.hasFailed = false;
       one.listener.renewTls?.(tls);
       one.expiresMs = findExpiry(tls.cert);
-      logger.info("certificate.renewed", "new connections see the new certificate", { listener, expires: dateOf(one.expiresMs) });
+      logger.info("certificate.renewed", "the listener's TLS certificate was reloaded, and new connections use it", {
+        listener,
+        expires: dateOf(one.expiresMs),
+      });
       this.warnOfExpiry(one);
     } catch (error) {
       one.hasFailed = true;
       const remedy = error instanceof Trouble ? error.remedy : undefined;
-      const message = "the new certificate cannot be used; the old one stays in force";
+      const message = "the listener's new TLS certificate cannot be used; the old one stays in use";
       logger.error("certificate.renewal-failed", message, { listener, error: messageOf(error), remedy, expires: dateOf(one.expiresMs) });
     }
   }
@@ -150,7 +153,8 @@ export class CertificateWatch {
   private warnOfExpiry({ listenerName: listener, expiresMs }: Watched): void {
     const leftMs = expiresMs - this.options.clock.wallMs();
     if (leftMs > NEAR_DAYS * DAY_MS) return;
-    const message = leftMs <= 0 ? "the certificate has expired, and clients refuse it" : "the certificate expires soon";
+    const message =
+      leftMs <= 0 ? "the listener's TLS certificate has expired, and clients reject it" : "the listener's TLS certificate expires soon";
     this.options.logger.warn("certificate.expires", message, { listener, expires: dateOf(expiresMs) });
   }
 }

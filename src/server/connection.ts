@@ -274,7 +274,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   checkDeadlines(nowMs: number): void {
     if (this.isClosed) return;
     if (this.login?.isDone === false && this.shared.isServing && nowMs - this.servedSinceMs > LOGIN_MS) {
-      this.endBecause({ reason: "login", message: `no login within ${LOGIN_MS} ms`, clientId: null });
+      this.endBecause({ reason: "login", message: `the client did not authenticate within ${LOGIN_MS} ms`, clientId: null });
       this.transport.terminate();
       return;
     }
@@ -507,7 +507,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     else {
       this.shared.logClosed(this, {
         reason: "load",
-        message: `the bytes of an answer could not be read: ${messageOf(error)}`,
+        message: `the records of a response could not be read: ${messageOf(error)}`,
         clientId: null,
       });
       this.transport.terminate();

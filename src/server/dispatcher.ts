@@ -138,7 +138,7 @@ export class Dispatcher {
   /** What comes after SaslHandshake 0: the messages of SaslAuthenticate without anything around them. */
   routeToken(frame: Uint8Array): RoutedRequest | Rejection {
     const handler = this.#handlers.get(saslAuthenticateApi.key)?.handler;
-    if (handler === undefined) return unserved("logins are not served", saslAuthenticateApi.name, frame);
+    if (handler === undefined) return unserved("SASL authentication is not supported", saslAuthenticateApi.name, frame);
     const receivedMs = this.#clock.monotonicMs();
     return {
       kind: "routed",

@@ -6,5 +6,5 @@ export function describeFrameSize(sizeBytes: number, maxBytes: number): string {
   if (sizeBytes >>> 16 === TLS_HANDSHAKE) return "the client speaks TLS, and this listener does not";
   const text = String.fromCharCode(sizeBytes >>> 24, (sizeBytes >>> 16) & 0xff, (sizeBytes >>> 8) & 0xff, sizeBytes & 0xff);
   if (HTTP_METHODS.has(text)) return "the client speaks HTTP, and this is a listener for Kafka clients";
-  return `a request of ${sizeBytes} bytes is refused (socket.request.max.bytes=${maxBytes})`;
+  return `a request of ${sizeBytes} bytes is too large (socket.request.max.bytes=${maxBytes})`;
 }

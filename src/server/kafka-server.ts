@@ -353,7 +353,7 @@ export class KafkaServer {
     if (lateMs === undefined || this.catchUp === undefined) return;
     this.standstill.expectTurn(SWEEP_MS);
     this.shared.isServing = false;
-    const message = "this process stood still; requests wait until it knows what other brokers have changed meanwhile";
+    const message = "the broker process was paused or stalled; requests wait until it has caught up with the cluster's metadata log";
     this.options.logger.info("broker.woken", message, { stoodStillMs: Math.round(lateMs) });
     this.catchUp().then(() => this.serve(), this.options.onBug);
   }
@@ -387,10 +387,14 @@ export class KafkaServer {
     if (earlyMs > 0) return this.refuseLater(listenerName, socket, earlyMs);
     if (!this.accepting.opened(listenerName, socket.remoteAddress)) {
       this.closes.get("per-address")?.add(1);
-      this.options.logger.warn("connection.refused", "the address already has max.connections.per.ip connections", {
-        remote: socket.remoteAddress,
-        listener: listenerName,
-      });
+      this.options.logger.warn(
+        "connection.refused",
+        "a connection was rejected: the client's address already has max.connections.per.ip connections",
+        {
+          remote: socket.remoteAddress,
+          listener: listenerName,
+        },
+      );
       return refuse(socket);
     }
     const connection = new Connection(this.nextConnectionId++, listenerName, socket, this.shared, identity);
@@ -410,7 +414,7 @@ export class KafkaServer {
   private refuseLater(listener: string, socket: TransportConnection, delayMs: number): ConnectionEvents {
     const { clock, logger } = this.options;
     this.closes.get("quota")?.add(1);
-    const message = "the address opens more connections than its quota connection_creation_rate allows";
+    const message = "a client's address opens more connections than its quota connection_creation_rate allows";
     logger.warn("connection.throttled", message, { remote: socket.remoteAddress, listener });
     socket.pause();
     const timer = clock.schedule(Math.min(delayMs, MAX_REFUSAL_DELAY_MS), () => socket.terminate());
@@ -436,7 +440,11 @@ export class KafkaServer {
     if (reason !== undefined) {
       this.pausedListeners.add(what);
       this.pauseCount.add(1);
-      logger.warn("server.accept-paused", "new connections wait in the listen backlog", { listener, reason, connections });
+      logger.warn("server.accept-paused", "the listener has paused accepting; new connections wait in the listen backlog", {
+        listener,
+        reason,
+        connections,
+      });
     } else if (this.pausedListeners.delete(what)) {
       logger.info("server.accept-resumed", "new connections are accepted again", { listener, connections });
     }
@@ -482,7 +490,7 @@ export class KafkaServer {
     }
     if (clientId === null && NO_REQUEST.has(reason) && this.strangers.note(hostOf(connection.remoteAddress))) {
       const ignored =
-        "the address sends no Kafka requests, and connects a hundred times a second; its new connections are ignored for a second";
+        "a client's address sends no Kafka requests, and connects a hundred times a second; its new connections are ignored for a second";
       this.options.logger.warn("connection.ignored", ignored, { remote: connection.remoteAddress, listener: connection.listenerName });
     }
     this.options.logger.warn("connection.closed-by-broker", message, {

@@ -69,7 +69,7 @@ export class LoginFailures {
     this.#clock = clock;
     this.#onBan = onBan;
     this.#logger = logger;
-    const count = (result: string): Counter => metrics.counter("weir_logins_total", "Logins of clients by SASL.", { result });
+    const count = (result: string): Counter => metrics.counter("weir_logins_total", "SASL authentications of clients.", { result });
     this.#succeeded = count("succeeded");
     this.#failed = count("failed");
   }
@@ -110,7 +110,7 @@ export class LoginFailures {
     this.log(failure);
   }
 
-  log({ message = "a client could not log in", ...fields }: LoginFailure): void {
+  log({ message = "a client failed to authenticate", ...fields }: LoginFailure): void {
     this.#logger.warn("login.failed", message, fields);
   }
 
@@ -159,7 +159,8 @@ export class LoginFailures {
 
   /** A client of a banned address is turned away. */
   logBan(place: { readonly remote: string; readonly listener: string }): void {
-    const message = "logins or TLS handshakes of the address have failed too often; its new connections are ignored for a second";
+    const message =
+      "a client's address has failed authentication or TLS handshakes too often; its new connections are ignored for a second";
     this.log({ ...place, reason: "failed-logins", message });
   }
 

@@ -123,8 +123,10 @@ export class Login implements LoginPort {
   /** Why a request is refused now, for the log. */
   findRefusal(apiKey: number): string | undefined {
     if (ANSWERED_TO_STRANGERS.has(apiKey)) return undefined;
-    if (this.#session === undefined) return "a request came before the login";
-    return this.#rules.clock.monotonicMs() > this.#session.endsMs ? "a request came after the end of the session" : undefined;
+    if (this.#session === undefined) return "the client sent a request before it had authenticated";
+    return this.#rules.clock.monotonicMs() > this.#session.endsMs
+      ? "the client sent a request after its SASL session had expired"
+      : undefined;
   }
 
   choose(mechanism: string, takesBareTokens = false): "chosen" | "unsupported" | "illegal" {
@@ -132,7 +134,7 @@ export class Login implements LoginPort {
     if (this.#session !== undefined && !this.#tryBeginReauthentication(this.#session)) return "illegal";
     const factory = this.mechanisms.includes(mechanism) ? this.#rules.mechanisms.get(mechanism) : undefined;
     if (factory === undefined) {
-      this.#end("the client asks for a SASL mechanism that this listener does not have");
+      this.#end("the client requests a SASL mechanism that is not enabled on this listener");
       return "unsupported";
     }
     this.#exchange = factory(this.#place);
@@ -148,7 +150,7 @@ export class Login implements LoginPort {
     if (former !== undefined && former.mechanism !== mechanism) {
       this.#exchange = undefined;
       const answer = `SASL mechanism '${mechanism}' requested by client is not supported for re-authentication of mechanism '${former.mechanism}'`;
-      return this.#fail({ kind: "failed", reason: "the client logs in again with another SASL mechanism", answer });
+      return this.#fail({ kind: "failed", reason: "the client re-authenticates with another SASL mechanism", answer });
     }
     const step = await this.#exchange.step(message);
     if (step.kind === "continue") return step;
@@ -161,7 +163,7 @@ export class Login implements LoginPort {
     if (former !== undefined && former.principal !== step.principal) {
       const [from, to] = [former, step].map(({ principal }) => principal.replace(":", "."));
       const answer = `Cannot change principals during re-authentication from ${from}: ${to}`;
-      return this.#fail({ kind: "failed", reason: "the client logs in again as another user", answer });
+      return this.#fail({ kind: "failed", reason: "the client re-authenticates as another user", answer });
     }
     const reason = this.#rules.findObjection?.(step.principal);
     if (reason === undefined) return this.#begin(mechanism, step);
@@ -197,7 +199,7 @@ export class Login implements LoginPort {
   }
 
   #endIllegally(): "illegal" {
-    this.#end("the requests of a login came in the wrong order");
+    this.#end("the SASL requests came in the wrong order");
     return "illegal";
   }
 

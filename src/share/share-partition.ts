@@ -252,7 +252,7 @@ export class SharePartition implements FetchWaiter {
       if (this.failure !== undefined) return;
       if (offset < this.log.logStartOffset || !this.log.isServing) this.wake();
       else {
-        logger.warn("share.read-failed", messageOf(error), { ...this.#describe(), offset });
+        logger.warn("share.read-failed", `a share group cannot read a partition: ${messageOf(error)}`, { ...this.#describe(), offset });
         for (const member of this.waiting) member.fail(this, "unreadable");
       }
     };
@@ -304,7 +304,8 @@ export class SharePartition implements FetchWaiter {
       wake: () => this.wake(),
       onMalformed: (records, reason) => {
         count("malformed", records);
-        if (reason !== undefined) parts.logger.warn("share.read-failed", reason, this.#describe());
+        if (reason !== undefined)
+          parts.logger.warn("share.read-failed", `a share group cannot read a partition: ${reason}`, this.#describe());
       },
     });
     this.#loaded = { window, writer, delays };

@@ -60,7 +60,11 @@ export class LocalMarkerWriter implements MarkerWriter {
       await storage.whenDurable();
       return "written";
     } catch (error) {
-      logger.warn("transaction.marker-waits", messageOf(error), { topic, partition, producerId: marker.producerId });
+      logger.warn("transaction.marker-waits", `a transaction marker cannot be written yet: ${messageOf(error)}`, {
+        topic,
+        partition,
+        producerId: marker.producerId,
+      });
       return "not-now";
     }
   }

@@ -235,7 +235,7 @@ export class Reconciliation {
     const answers = await Promise.all(Array.from(owners, askOne));
     for (const { review } of answers) if (review !== null) return review;
     const missingCount = coordinators.length - new Set(answers.flatMap(({ searched }) => searched)).size;
-    if (missingCount > 0) throw notYet(`${missingCount} partitions of ${TRANSACTIONS_TOPIC} have not answered: ${reason}`);
+    if (missingCount > 0) throw notYet(`${missingCount} partitions of ${TRANSACTIONS_TOPIC} have not responded: ${reason}`);
     return undefined;
   }
 

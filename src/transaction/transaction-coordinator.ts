@@ -76,12 +76,14 @@ export class TransactionCoordinator implements TransactionGate {
       createShard: (log) => this.#createShard(log),
       onLoaded: () => {},
       onUnloaded: ({ partition, count }, reason) =>
-        logger.warn("transaction.unloaded", `the transactions of a partition are no longer served here: ${reason}`, {
+        logger.warn("transaction.unloaded", `the transaction coordinator has unloaded a partition of __transaction_state: ${reason}`, {
           partition,
           transactionalIds: count,
         }),
-      onOpenFailed: (partition, message) => logger.warn("transaction.open-failed", message, { partition }),
-      onTopicNotCreated: (message) => logger.warn("transaction.topic-not-created", message, { topic: TRANSACTIONS_TOPIC }),
+      onOpenFailed: (partition, message) =>
+        logger.warn("transaction.open-failed", `the transaction coordinator cannot open a partition: ${message}`, { partition }),
+      onTopicNotCreated: (message) =>
+        logger.warn("transaction.topic-not-created", `an internal topic could not be created: ${message}`, { topic: TRANSACTIONS_TOPIC }),
     });
     this.#metrics = declareTransactionMetrics(metrics, {
       countTransactions: (state) => this.#countTransactions(state),

@@ -174,17 +174,21 @@ export class TransactionShard implements LogShard {
           onGap: () => this.#forgetAll(),
           onUnreadable,
           onUnknown: (recordType) =>
-            logger.warn("transaction.record-ignored", "a record has a type that this version does not know; it is ignored", {
+            logger.warn("transaction.record-ignored", "a record of unknown type in __transaction_state is ignored", {
               partition,
               recordType,
             }),
         }),
       onProblem: ({ isMalformed, message, offset }) =>
-        logger.warn(isMalformed ? "transaction.load-failed" : "transaction.load-waits", message, {
-          partition,
-          offset,
-          endOffset: this.#log.log.logEndOffset,
-        }),
+        logger.warn(
+          isMalformed ? "transaction.load-failed" : "transaction.load-waits",
+          `the transaction coordinator cannot load a partition yet: ${message}`,
+          {
+            partition,
+            offset,
+            endOffset: this.#log.log.logEndOffset,
+          },
+        ),
     });
     if (this.#isClosed()) return;
     this.#state = "active";
@@ -197,7 +201,7 @@ export class TransactionShard implements LogShard {
     this.#rewrite.onLoaded();
     if (endOffset === 0) return;
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
-    logger.info("transaction.loaded", "the transactions of a partition were loaded", {
+    logger.info("transaction.loaded", "the transaction coordinator has loaded a partition of __transaction_state", {
       partition,
       transactionalIds: this.#entries.size,
       unfinished,
@@ -299,7 +303,7 @@ export class TransactionShard implements LogShard {
       try {
         freshProducerId = await this.#options.allocateProducerId();
       } catch (error) {
-        logger.warn("producer.id-unavailable", messageOf(error));
+        logger.warn("producer.id-unavailable", `no producer id could be allocated: ${messageOf(error)}`);
         return "no-producer-id";
       }
       if (this.#isClosed()) return "not-coordinator";
@@ -399,7 +403,11 @@ export class TransactionShard implements LogShard {
       if (state !== "Ongoing" || !partitions.keys().some((key) => lost.has(key))) continue;
       this.#abortAfterLoss(entry, () => entry.fields.startTimestampMs === startTimestampMs).catch((error) => {
         if (!(error instanceof Trouble)) throw error;
-        this.#options.logger.warn("transaction.in-doubt", error.message, { transactionalId: entry.transactionalId });
+        this.#options.logger.warn(
+          "transaction.in-doubt",
+          `a transaction that may have lost records with a WAL cannot be aborted yet: ${error.message}`,
+          { transactionalId: entry.transactionalId },
+        );
       });
     }
   }

@@ -61,10 +61,12 @@ export class ReachWatch {
 
   #log(unreached: readonly number[]): void {
     const { logger } = this.#options;
-    if (unreached.length === 0) logger.info("relay.reaches", "this broker can relay for all running brokers of other zones again");
+    if (unreached.length === 0)
+      logger.info("relay.reaches", "this broker reaches all running brokers of other zones again, and can be a zone proxy for them");
     else {
       const remedy = "Check the network between the brokers' peer listeners.";
-      const message = "this broker does not relay for brokers that it cannot reach; another broker of its zone does, if there is one";
+      const message =
+        "this broker cannot reach some brokers of other zones, so it is not their zone proxy; another broker of its zone is, if there is one";
       logger.warn("relay.unreached", message, { peers: unreached.join(","), remedy });
     }
   }

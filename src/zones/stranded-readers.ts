@@ -53,7 +53,11 @@ export class StrandedReaders {
     const stranded = this.#listCurrent(gone);
     if (stranded.length === 0) return;
     const fields = { peers: gone.join(","), partitions: stranded.length };
-    logger.info("relay.gone", "a relay has gone; partitions get a new leader epoch, so that its consumers look for another one", fields);
+    logger.info(
+      "relay.gone",
+      "a zone proxy (relay broker) has gone; partitions get a new leader epoch, so that its consumers find another one",
+      fields,
+    );
     await renewLeaderEpochs(stranded);
     if (this.#listCurrent(gone).length > 0) this.#checksToSkip = RETRY_AFTER_CHECKS;
   }

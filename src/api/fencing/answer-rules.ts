@@ -146,7 +146,7 @@ function closeIfCutOff({ hasLease, reachesPeer }: Fencing, handler: SerialHandle
     ...factsOf(handler),
     handle(request, context) {
       if (hasLease() || reachesPeer()) return handler.handle(request, context);
-      const message = `${NO_LEASE}; the connection is closed so that the client asks another broker`;
+      const message = `${NO_LEASE}; the connection is closed so that the client retries at another broker`;
       return Promise.reject(new Trouble({ code: "broker-cut-off", message, retryable: true }));
     },
   };

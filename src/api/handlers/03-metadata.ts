@@ -153,7 +153,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
     try {
       await metadata.createTopics([...plans.values()], config.getNumber("request.timeout.ms"));
     } catch (error) {
-      logger.warn("topic.auto-create-failed", messageOf(error), { topics: plans.size });
+      logger.warn("topic.auto-create-failed", `topics could not be created automatically: ${messageOf(error)}`, { topics: plans.size });
     }
   }
 

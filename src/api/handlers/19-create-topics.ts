@@ -173,7 +173,7 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
         else results.set(plan.name, describeError(plan.name, outcome === undefined ? TIMED_OUT : outcomeError(outcome, plan.name)));
       });
     } catch (error) {
-      this.services.logger.warn("topic.create-failed", messageOf(error), { topics: plans.length });
+      this.services.logger.warn("topic.create-failed", `topics could not be created: ${messageOf(error)}`, { topics: plans.length });
       for (const plan of plans) results.set(plan.name, describeError(plan.name, TIMED_OUT));
     }
   }

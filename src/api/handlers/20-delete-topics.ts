@@ -132,7 +132,7 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
         else responses.push(describe(topic, outcome.kind === "done" ? undefined : outcomeError(outcome, topic.name)));
       });
     } catch (error) {
-      logger.warn("topic.delete-failed", messageOf(error), { topics: topics.length });
+      logger.warn("topic.delete-failed", `topics could not be deleted: ${messageOf(error)}`, { topics: topics.length });
       for (const topic of topics) responses.push(describe(topic, TIMED_OUT));
     }
   }

@@ -105,7 +105,7 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
         else answer.lowWatermark = BigInt(start.offset);
       });
     } catch (error) {
-      logger.warn("records.delete-failed", messageOf(error), { partitions: deletions.length });
+      logger.warn("records.delete-failed", `DeleteRecords has failed: ${messageOf(error)}`, { partitions: deletions.length });
       for (const { answer } of deletions) answer.errorCode = ErrorCodes.REQUEST_TIMED_OUT;
     }
   }

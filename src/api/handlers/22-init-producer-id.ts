@@ -83,7 +83,7 @@ export class InitProducerIdHandler extends BaseHandler<InitProducerIdRequest, In
       const producerId = await metadata.allocateProducerId(config.getNumber("request.timeout.ms"));
       return newInitProducerIdResponse({ producerId: BigInt(producerId), producerEpoch: 0 });
     } catch (error) {
-      logger.warn("producer.id-unavailable", messageOf(error));
+      logger.warn("producer.id-unavailable", `no producer id could be allocated: ${messageOf(error)}`);
       return refuse(ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS);
     }
   }

@@ -151,7 +151,7 @@ export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest
         else results.set(name, describe(name, outcome.kind === "done" ? undefined : outcomeError(outcome, name)));
       });
     } catch (error) {
-      logger.warn("topic.grow-failed", messageOf(error), { topics: growths.length });
+      logger.warn("topic.grow-failed", `partitions could not be added to topics: ${messageOf(error)}`, { topics: growths.length });
       for (const { name } of growths) results.set(name, describe(name, TIMED_OUT));
     }
   }

@@ -101,7 +101,11 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScram
       const owned = credentials.has(user) ? [] : [...tokens.list()].filter(([, { owner }]) => owner === `User:${user}`);
       const tokenIds = owned.map(([tokenId]) => tokenId);
       if (owned.length > 0 && (await tokens.change(tokenIds, undefined, deadlineMs)) === "conflict") return "conflict";
-      logger.info("user.altered", credential === undefined ? "a credential was deleted" : "a credential was set", fields);
+      logger.info(
+        "user.altered",
+        credential === undefined ? "a user's SCRAM credential was deleted" : "a user's SCRAM credential was set",
+        fields,
+      );
       return (await awaitPropagation(this.services, endMs)) ? undefined : TIMED_OUT;
     });
   }

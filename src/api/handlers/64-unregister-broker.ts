@@ -41,7 +41,7 @@ export class UnregisterBrokerHandler extends BaseHandler<UnregisterBrokerRequest
       return newUnregisterBrokerResponse({ errorCode: ErrorCodes.INVALID_REQUEST, errorMessage });
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      logger.warn("broker.unregister-failed", error.message, { code: error.code, peer: brokerId });
+      logger.warn("broker.unregister-failed", `a broker could not be unregistered: ${error.message}`, { code: error.code, peer: brokerId });
       return newUnregisterBrokerResponse({ errorCode: TIMED_OUT.code, errorMessage: TIMED_OUT.message });
     }
   }

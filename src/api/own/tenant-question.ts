@@ -16,14 +16,14 @@ export function findQuestionError(question: unknown): TenantAnswer | undefined {
   const invalid = (what: string) => refuse("tenant-question-invalid", `The request has ${what}.`, "Use a client of the broker's release.");
   if (!hasOnly(question, ["verb", "name", "settings", "adopts"])) return invalid("an unknown field");
   const { verb, name, settings, adopts = false } = question;
-  if (verb !== "create" && verb !== "set") return invalid("an unknown verb");
+  if (verb !== "create" && verb !== "set") return invalid("an unknown subcommand");
   if (typeof name !== "string" || !TENANT_NAME.test(name))
     return refuse("tenant-name-invalid", "The tenant's name is not valid.", "Use 1 to 32 lower-case letters and digits.");
   if (!hasOnly(settings, ["addAdmins", "removeAdmins", "limits", "isClosed"])) return invalid("an unknown setting");
   const { addAdmins = [], removeAdmins = [], limits = {}, isClosed } = settings;
   if (typeof adopts !== "boolean" || (adopts && verb === "set")) return invalid("a wrong value of adopts");
   if (isClosed !== undefined && typeof isClosed !== "boolean") return invalid("a wrong value of isClosed");
-  if (!Array.isArray(addAdmins) || !Array.isArray(removeAdmins)) return invalid("administrators that are no list");
+  if (!Array.isArray(addAdmins) || !Array.isArray(removeAdmins)) return invalid("administrators that are not a list");
   if (!hasOnly(limits, LIMITS)) return invalid("an unknown limit");
   const admins: unknown[] = [...addAdmins, ...removeAdmins];
   if (admins.length > 2 * MAX_ADMINS || !admins.every((admin) => typeof admin === "string" && ADMIN.test(admin))) {

@@ -106,7 +106,8 @@ function findCreationError({ config, metadata: { image } }: ApiServices, tenant:
 function findAdminError(image: ImageView, before: Tenant, after: Tenant, settings: TenantSettings): TenantAnswer | undefined {
   const invalid = (message: string, remedy: string) => refuse("tenant-admin-invalid", message, remedy);
   const unknown = settings.removeAdmins?.find((admin) => !before.admins.includes(admin));
-  if (unknown !== undefined) return invalid(`${JSON.stringify(unknown)} is no administrator of ${before.name}.`, "See `weir tenant list`.");
+  if (unknown !== undefined)
+    return invalid(`${JSON.stringify(unknown)} is not an administrator of ${before.name}.`, "See `weir tenant list`.");
   const foreign = settings.addAdmins?.find((admin) => (findTenantOfMember(image, admin)?.name ?? after.name) !== after.name);
   if (foreign !== undefined)
     return invalid(`${JSON.stringify(foreign)} is a member of another tenant.`, `Name a user such as ${after.name}.alice, or a group.`);

@@ -56,7 +56,7 @@ export class SchemaDemands {
   constructor(services: ApiServices) {
     const { metrics } = services;
     this.#services = services;
-    const help = "Record batches that topics with schema validation have refused. With the reason unavailable, the producer retries.";
+    const help = "Record batches that topics with schema validation have rejected. With the reason unavailable, the producer retries.";
     const count = (reason: Reason): Counter => metrics.counter("weir_schema_validation_refusals_total", help, { reason });
     this.#refusals = new Map(REASONS.map((reason) => [reason, count(reason)]));
     this.#lookUps = metrics.counter("weir_schema_validation_lookups_total", "Schema ids of produced records that were looked up.");

@@ -71,7 +71,10 @@ export async function loadNamed(
     return slice.nextOffset > named.fromOffset || named.atLeastOneBatch ? "owner-reads" : "later";
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
-    logger.warn("relay.read-failed", `the owner is asked for the records, because this relay cannot read them: ${messageOf(error)}`);
+    logger.warn(
+      "relay.read-failed",
+      `this zone proxy cannot read the records of a relayed fetch from the object store, so it fetches them from the leader: ${messageOf(error)}`,
+    );
     return error.code.startsWith("store-") ? "direct" : "owner-reads";
   }
 }

@@ -73,7 +73,7 @@ export class PollServer {
     for (const { handle, stream: named, position } of changes) {
       if (named !== undefined) this.#streams.set(handle, named);
       const stream = this.#streams.get(handle);
-      if (stream === undefined) throw new DamagedBytes(`a poll names the unknown partition ${handle}`);
+      if (stream === undefined) throw new DamagedBytes(`a relayed fetch names the unknown partition ${handle}`);
       if (position?.fetchOffset !== this.#targets.get(handle)?.fetchOffset) this.#targets.delete(handle);
       if (position !== undefined) this.#targets.set(handle, { topicName: "", ...stream, ...position, handle, told: undefined });
     }
@@ -129,7 +129,11 @@ export class PollServer {
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       const { topicName: topic, partition, fetchOffset: offset } = target;
-      this.#services.logger.warn("fetch.read-failed", messageOf(error), { topic, partition, offset });
+      this.#services.logger.warn("fetch.read-failed", `records could not be read for a fetch: ${messageOf(error)}`, {
+        topic,
+        partition,
+        offset,
+      });
       (target as PolledTarget).told = undefined;
       return { ...news, errorCode: ErrorCodes.KAFKA_STORAGE_ERROR, ends: undefined, aborted: [] };
     }

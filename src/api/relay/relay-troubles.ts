@@ -12,5 +12,9 @@ export function notForwarded(owner: number): Trouble {
 }
 
 export function tooLate(): Trouble {
-  return new Trouble({ code: "relay-too-late", message: "the request reached the owner after its client's timeout", retryable: true });
+  return new Trouble({
+    code: "relay-too-late",
+    message: "the relayed request reached the leader after the client's timeout",
+    retryable: true,
+  });
 }

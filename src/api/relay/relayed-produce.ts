@@ -183,7 +183,7 @@ export class RelayedProduce implements Handler {
   }
 
   #readAnswer(owner: number, part: ProduceRequest, outcome: AskOutcome, { apiVersion }: RequestContext): ProduceResponse | undefined {
-    if (outcome === "unknown") throw laneEnded(owner, "an earlier request of the connection has no answer");
+    if (outcome === "unknown") throw laneEnded(owner, "an earlier request of the connection has no response");
     if (part.acks === 0 && outcome === "not-sent") throw notForwarded(owner);
     if (outcome === "not-sent") return refuseProduce(part);
     return part.acks === 0 ? undefined : produceApi.readResponse(new Reader(outcome), apiVersion);

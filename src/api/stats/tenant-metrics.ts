@@ -42,6 +42,6 @@ export function declareTenantMetrics(services: ApiServices): void {
       if (names.length > 0 && clock.monotonicMs() >= staleFromMs) void measure(names);
       return Array.from(sizes, ([tenant, size]) => ({ labels: { tenant }, value: size[field] }));
     });
-  declare("weir_tenant_partitions", "A tenant's partitions that this broker owns.", "partitions");
+  declare("weir_tenant_partitions", "A tenant's partitions that this broker leads.", "partitions");
   declare("weir_tenant_stored_bytes", "Uploaded record batches of `weir_tenant_partitions`, before Weir's compression.", "storedBytes");
 }

@@ -93,7 +93,7 @@ export class StreamsTopics {
         this.#fail(name, outcome === undefined ? TIMED_OUT : outcomeError(outcome, name), pauseMs);
       });
     } catch (error) {
-      this.#services.logger.warn("topic.create-failed", messageOf(error), { topics: plans.length });
+      this.#services.logger.warn("topic.create-failed", `topics could not be created: ${messageOf(error)}`, { topics: plans.length });
       for (const { name } of plans) this.#fail(name, TIMED_OUT, pauseMs);
     } finally {
       for (const { name } of plans) this.#creating.delete(name);

@@ -83,7 +83,10 @@ export async function planFork(services: ApiServices, request: TopicRequest, opt
     const planned = inheritSettings(services.metadata.image, source, request, options, isUncleaned);
     return { ...planned, fork: { sourceTopicId: source.topicId, endOffsets, isUncleaned } };
   } catch (error) {
-    services.logger.warn("topic.fork-failed", messageOf(error), { topic: request.name, source: sourceName });
+    services.logger.warn("topic.fork-failed", `a topic could not be forked: ${messageOf(error)}`, {
+      topic: request.name,
+      source: sourceName,
+    });
     return { code: ErrorCodes.KAFKA_STORAGE_ERROR, message: `Topic ${sourceName} cannot be forked now: ${messageOf(error)}` };
   }
 }

@@ -10,11 +10,15 @@ interface Notes {
 
 export function noteRebalanceStarted({ logger, metrics }: Notes, group: GroupView, reason: string): void {
   metrics.rebalances.add(1);
-  logger.debug("group.rebalancing", reason, { group: group.groupId, generation: group.generation, members: group.roster.size });
+  logger.debug("group.rebalancing", `the group is rebalancing: ${reason}`, {
+    group: group.groupId,
+    generation: group.generation,
+    members: group.roster.size,
+  });
 }
 
 export function noteRebalanceJoined({ logger }: Notes, { groupId, generation, protocolName, roster }: GroupView): void {
-  logger.debug("group.joined", "all members have joined; waiting for the leader's assignment", {
+  logger.debug("group.joined", "all group members have joined; waiting for the leader's assignment", {
     group: groupId,
     generation,
     protocolName,
@@ -24,7 +28,7 @@ export function noteRebalanceJoined({ logger }: Notes, { groupId, generation, pr
 
 export function noteRebalanceCompleted({ logger, metrics }: Notes, { groupId, generation, protocolName, roster }: GroupView): void {
   metrics.completedRebalances.add(1);
-  logger.info("group.rebalanced", "all members have their assignments", {
+  logger.info("group.rebalanced", "the group has rebalanced, and all members have their assignments", {
     group: groupId,
     generation,
     protocolName,
@@ -35,7 +39,7 @@ export function noteRebalanceCompleted({ logger, metrics }: Notes, { groupId, ge
 export function noteMembersExpired({ logger, metrics }: Notes, group: GroupView, memberIds: readonly string[], why: string): void {
   metrics.expiredMembers.add(memberIds.length);
   for (const memberId of memberIds) {
-    logger.info("group.member-expired", `a member was removed: it ${why}`, {
+    logger.info("group.member-expired", `a group member was removed: it ${why}`, {
       group: group.groupId,
       member: memberId,
       generation: group.generation,

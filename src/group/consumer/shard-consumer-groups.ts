@@ -219,7 +219,8 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
   protected override onReplaced(former: KnownGroup, group: ConsumerGroup): void {
     super.onReplaced(former, group);
     for (const { memberId } of group.members()) this.startSession(group, memberId);
-    if (group.size > 0) this.#noteConversion(group.groupId, "the classic group is a consumer group now", group.size);
+    if (group.size > 0)
+      this.#noteConversion(group.groupId, "the group was converted from the classic to the consumer protocol", group.size);
   }
 
   /**

@@ -184,7 +184,11 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   protected noteRebalance(group: G, reason: string): void {
     const { logger, metrics } = this.#options;
     metrics.rebalances.add(1);
-    logger.debug("group.rebalancing", reason, { group: group.groupId, generation: group.epoch, members: group.size });
+    logger.debug("group.rebalancing", `the group is rebalancing: ${reason}`, {
+      group: group.groupId,
+      generation: group.epoch,
+      members: group.size,
+    });
   }
 
   /** Before a heartbeat is planned. If the assignor can give more members the partitions of their zone, the group's epoch rises. */
@@ -210,7 +214,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     // The heartbeat's answer waits for this record, and reports its failure.
     void this.commit(group, [{ kind: "group-epoch", value: { ...group.epochRecord, epoch: group.epoch + 1 } }], [], () => {
       metrics.zoneRebalances.add(1);
-      const message = "the group is assigned again, so that more members read in their own zone";
+      const message = "the group is rebalanced, so that more members consume from their own availability zone";
       logger.info("group.zone-rebalance", message, { group: group.groupId, generation: group.epoch, ...gain });
       this.noteRebalance(group, "partitions or members are in other zones");
     });
@@ -247,7 +251,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     timers.rebalance = this.#options.timers.create(() => {
       const now = group.getMember(memberId);
       if (now === undefined || now.progress.epoch !== progress.epoch || !isRevoking(now)) return;
-      this.expireMember(group, memberId, "did not give its partitions up in time");
+      this.expireMember(group, memberId, "did not revoke its partitions in time");
     });
     timers.rebalance.start(timeoutMs);
   }
@@ -258,7 +262,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     const { logger, metrics } = this.#options;
     metrics.expiredMembers.add(1);
     const generation = member.progress.epoch;
-    logger.info("group.member-expired", `a member was removed: it ${why}`, { group: group.groupId, member: memberId, generation });
+    logger.info("group.member-expired", `a group member was removed: it ${why}`, { group: group.groupId, member: memberId, generation });
     void this.remove(group, [member], why);
   }
 

@@ -183,7 +183,7 @@ export class GroupMoves {
       else {
         const { times, leaves } = waiting.take();
         if (times === undefined && leaves.length === 0) continue;
-        const message = `the new coordinator was not told of sessions and leaves, so absent members stay for a whole session: ${trouble.message}`;
+        const message = `the group coordinator has moved, and the new one did not receive the members' session timers, so absent members stay for a full session timeout: ${trouble.message}`;
         logger.info("group.move-not-told", message, { partition, leaves: leaves.length, code: trouble.code });
       }
     }
@@ -201,7 +201,7 @@ export class GroupMoves {
   /** After a Trouble the news waits again. */
   async #send(ownerId: number, partition: number, waiting: Waiting): Promise<Trouble | undefined> {
     const { peers, metadata } = this.#options;
-    if (ownerId < 0) return new Trouble({ code: "coordinator-offline", message: "the partition has no owner", retryable: true });
+    if (ownerId < 0) return new Trouble({ code: "coordinator-offline", message: "the partition has no leader", retryable: true });
     const taken = waiting.take();
     try {
       await peers.request(ownerId, GROUP_MOVE, { slot: metadata.image.slot, partition, ...taken }, REQUEST_MS);

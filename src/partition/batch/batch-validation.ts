@@ -237,7 +237,7 @@ function checkProducer(bytes: Uint8Array, context: ValidationContext): BatchRefu
   const producerId = getInt64Number(bytes, PRODUCER_ID_AT);
   if (producerId < 0) return undefined;
   if (!Number.isSafeInteger(producerId)) {
-    return refuse("invalid-record", `Producer id ${getInt64(bytes, PRODUCER_ID_AT)} was never given out (${nameOf(context)})`);
+    return refuse("invalid-record", `Producer id ${getInt64(bytes, PRODUCER_ID_AT)} was never assigned (${nameOf(context)})`);
   }
   const baseSequence = getInt32(bytes, BASE_SEQUENCE_AT);
   if (baseSequence < 0) {

@@ -148,7 +148,10 @@ export class CopyUpkeep {
       }
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      logger.warn("retention.failed", error.message, { code: error.code, partitions: starts.length });
+      logger.warn("retention.failed", `the log start offset of a linked topic could not be advanced: ${error.message}`, {
+        code: error.code,
+        partitions: starts.length,
+      });
     }
   }
 }

@@ -95,7 +95,7 @@ export class GssapiExchange implements SaslExchange {
     if (this.#awaited === "ticket") {
       const { token, isComplete, peer } = await this.#checkTicket(message);
       // Kerberos needs one token. The library asks for more only in variants that Kafka's clients do not use.
-      if (!isComplete) return malformed("it is not a whole Kerberos 5 login");
+      if (!isComplete) return malformed("it is not a complete Kerberos 5 authentication");
       this.#principal = tryDecodeUtf8(peer) ?? "";
       this.#awaited = "nothing";
       if (token.length > 0) return { kind: "continue", message: token };
@@ -128,7 +128,7 @@ export class GssapiExchange implements SaslExchange {
     if (choice.length < 4) return malformed("the choice of a security layer is too short");
     const principal = this.#principal;
     const refuse = (reason: string, remedy: string): SaslStep => ({ ...fail({ reason, remedy }), user: shorten(principal) });
-    if (choice[0] !== NO_SECURITY_LAYER) return refuse("the client asks for a security layer of SASL", "use SASL_SSL for encryption");
+    if (choice[0] !== NO_SECURITY_LAYER) return refuse("the client requests a SASL security layer", "use SASL_SSL for encryption");
     // A backslash marks a / or an @ inside a component, which the rules would take for a separator.
     if (!principal.includes("@") || principal.includes("\\") || principal.startsWith(ANONYMOUS)) {
       return refuse("the principal is anonymous, or has characters that a name cannot have", "use another principal");

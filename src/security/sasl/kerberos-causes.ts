@@ -44,7 +44,7 @@ const OF_SERVER: Causes = [
   [/^Ticket expired/, "the ticket has expired", `the client needs a new ticket. If it has one, ${CLOCKS}`],
   [
     /^Request is a replay/,
-    "the token is a replay of an earlier login",
+    "the token is a replay of an earlier authentication",
     "find out who repeats the traffic of this client, and use SASL_SSL",
   ],
   [
@@ -67,7 +67,7 @@ const OF_CLIENT: Causes = [
   [
     /^Client's (credentials have been revoked|entry .* expired)|^Password has expired/,
     "the account is locked or has expired",
-    "ask who runs the KDC",
+    "contact the administrator of the KDC",
   ],
   [
     /^(Preauthentication failed|Password incorrect|Decrypt integrity check failed)/,

@@ -88,7 +88,7 @@ function makeTokenCheckers(config: Config, world: MechanismWorld): ReadonlyMap<s
   });
   world.metrics.observedSeries(
     "weir_oauth_keys_failed",
-    "1 while the keys for OAUTHBEARER (sasl.oauthbearer.jwks.endpoint.url) cannot be read. Keys that were read before stay in force.",
+    "1 while the keys for OAUTHBEARER (sasl.oauthbearer.jwks.endpoint.url) cannot be read. Keys that were read before stay in use.",
     ["listener"],
     () => all.map(({ listener, hasFailed }) => ({ labels: { listener }, value: Number(hasFailed) })),
   );

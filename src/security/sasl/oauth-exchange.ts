@@ -38,7 +38,7 @@ export class OAuthExchange implements SaslExchange {
       return { kind: "refused", reason, user, message: Buffer.from(JSON.stringify({ status })) };
     }
     const { user, groups, expiresAtMs } = verdict;
-    if (authorizationId !== "" && decodeName(authorizationId) !== user) return fail("the client asks to act as another user");
+    if (authorizationId !== "" && decodeName(authorizationId) !== user) return fail("the client's authorization id names another user");
     // Nobody but the issuer can take a token back, and it does not tell us.
     return { kind: "done", message: new Uint8Array(0), principal: `User:${user}`, groups, expiresAtMs, isValid: () => true };
   }

@@ -34,7 +34,7 @@ export class PlainExchange implements SaslExchange {
     }
     if (authorizationId !== "" && authorizationId !== user) {
       const answer = "Authentication failed: Client requested an authorization id that is different from username";
-      return fail("the client asks to act as another user", answer);
+      return fail("the client's authorization id names another user", answer);
     }
     const { store, listed } = this.#options;
     const listedPassword = listed.get(user);

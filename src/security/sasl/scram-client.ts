@@ -59,7 +59,7 @@ export class ScramClient {
 function untrusted(): Trouble {
   return new Trouble({
     code: "sasl-authentication-failed",
-    message: "the server's SCRAM answer is wrong: it does not know the password, or somebody is in between",
+    message: "the server's SCRAM response is wrong: it does not know the password, or the connection is intercepted",
     retryable: false,
   });
 }

@@ -69,14 +69,14 @@ export class ScramExchange implements SaslExchange {
   #begin(text: string): SaslStep {
     const match = CLIENT_FIRST.exec(text);
     if (match === null) {
-      return this.#fail(text.startsWith("p=") ? "the client asks for channel binding" : "the first SCRAM message is malformed");
+      return this.#fail(text.startsWith("p=") ? "the client requests channel binding" : "the first SCRAM message is malformed");
     }
     const [, header = "", authorizationId = "", bare = "", saslName = "", clientNonce = "", extensions = ""] = match;
     const name = decodeName(saslName);
     if (name === undefined) return this.#fail("the first SCRAM message is malformed");
     if (authorizationId !== "" && authorizationId !== saslName) {
       return this.#fail(
-        "the client asks to act as another user",
+        "the client's authorization id names another user",
         "Authentication failed: Client requested an authorization id that is different from username",
       );
     }
@@ -114,7 +114,7 @@ export class ScramExchange implements SaslExchange {
     if (match === null) return this.#fail("the last SCRAM message is malformed");
     const [, withoutProof = "", binding = "", sentNonce = "", proof = ""] = match;
     // Older releases of librdkafka (seen with 2.0.2) put the client's nonce before the whole one.
-    if (!sentNonce.endsWith(nonce)) return this.#fail("the nonce is that of another login");
+    if (!sentNonce.endsWith(nonce)) return this.#fail("the nonce belongs to another authentication");
     if (Buffer.from(binding, "base64").toString() !== header) return this.#fail("the last SCRAM message is malformed");
     const signed = `${firstMessages},${withoutProof}`;
     if (account === undefined) return this.#fail("unknown user");

@@ -103,11 +103,11 @@ export class SigningKeys {
     const { refreshMs, retryMs, maxRetryMs } = config;
     try {
       this.#keys = await readKeySet(config, askWeb);
-      if (this.#failures > 0) logger.info("oauth.keys-loaded", "the keys for OAUTHBEARER were read", { listener });
+      if (this.#failures > 0) logger.info("oauth.keys-loaded", "the JWKS signing keys for OAUTHBEARER were loaded", { listener });
       this.#failures = 0;
     } catch (error) {
       this.#failures++;
-      const consequence = this.#keys === undefined ? "logins by OAUTHBEARER are refused until then" : "the keys read before stay in force";
+      const consequence = this.#keys === undefined ? "OAUTHBEARER authentication fails until then" : "the keys read before stay in use";
       const message = `the keys for OAUTHBEARER cannot be read (sasl.oauthbearer.jwks.endpoint.url), and the broker tries again; ${consequence}`;
       const remedy = error instanceof Trouble ? { remedy: error.remedy } : {};
       if (this.#failures === 1) logger.error("oauth.keys-failed", message, { listener, error: messageOf(error), ...remedy });

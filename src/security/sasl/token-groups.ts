@@ -15,7 +15,7 @@ export const UNKNOWN_GROUPS = "(unknown)";
 export const MAX_GROUPS = 500;
 const MAX_NAME_BYTES = 200;
 
-export const GROUPS_IGNORED = `Groups have no effect yet. ${describeFormatNeed("tenants", "A right of a group")}`;
+export const GROUPS_IGNORED = `Groups have no effect yet. ${describeFormatNeed("tenants", "An ACL for a group")}`;
 
 /** Why groups are unknown. */
 const GAPS = {
@@ -63,7 +63,7 @@ export function readGroups(sources: readonly Claims[], claims: readonly string[]
 export function admitGroups(principal: string, { known, gap }: TokenGroups, logger: Logger): readonly string[] | undefined {
   if (gap === undefined) return known.length === 0 ? undefined : known;
   const [cause, remedy] = GAPS[gap];
-  const message = `some groups of ${JSON.stringify(principal)} are unknown, so the DENY of every group applies to this login: ${cause}`;
+  const message = `some groups of ${JSON.stringify(principal)} are unknown, so the DENY of every group applies to this session: ${cause}`;
   logger.warn("login.groups-unknown", message, { principal, reason: gap, remedy });
   return [...known, UNKNOWN_GROUPS];
 }

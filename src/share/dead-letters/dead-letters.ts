@@ -59,8 +59,8 @@ const BUNDLE_COPY_BYTES = 1024 * 1024;
 const MAX_COPYING = 8;
 
 const REFUSALS: Partial<Record<LetterFate, string>> = {
-  "no-key": "the dead-letter topic is compacted, and the letters have no key",
-  "too-large": "max.message.bytes of the dead-letter topic is too small for a letter's headers",
+  "no-key": "the dead-letter topic is compacted, and the records have no key",
+  "too-large": "max.message.bytes of the dead-letter topic is too small for the headers of a record",
 };
 
 export class DeadLetters implements DeadLetterPort {
@@ -144,7 +144,12 @@ export class DeadLetters implements DeadLetterPort {
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
         failures += 1;
-        if (failures > QUIET_FAILURES) logger.warn("share.dead-letters-wait", error.message, describe(queue));
+        if (failures > QUIET_FAILURES)
+          logger.warn(
+            "share.dead-letters-wait",
+            `a share group cannot write to its dead-letter topic yet: ${error.message}`,
+            describe(queue),
+          );
         await clock.sleep(drawPauseMs(RETRIES, failures, random));
       }
     }
@@ -224,10 +229,14 @@ export class DeadLetters implements DeadLetterPort {
 
   #reportDropped(queue: Queue, reason: string, records: number): void {
     this.#counts.add(queue.source, "dropped", records);
-    this.#options.logger.error("share.dead-letters-dropped", `records are archived without dead letters: ${reason}`, {
-      ...describe(queue),
-      records,
-    });
+    this.#options.logger.error(
+      "share.dead-letters-dropped",
+      `a share group archives records without writing them to its dead-letter topic: ${reason}`,
+      {
+        ...describe(queue),
+        records,
+      },
+    );
   }
 }
 

@@ -53,7 +53,7 @@ const ANSWER_WITHIN_MS = 30_000;
 const ROOM_WITHIN_MS = 10_000;
 
 export class LetterAppender {
-  forward: ForwardLetters = async () => "it is a copy";
+  forward: ForwardLetters = async () => "it is a copy that a cluster link writes";
   readonly #options: LetterAppenderOptions;
 
   constructor(options: LetterAppenderOptions) {
@@ -65,7 +65,7 @@ export class LetterAppender {
   async append(bundle: LetterBundle): Promise<readonly LetterFate[]> {
     const { metadata, peers, nodeId } = this.#options;
     const owner = metadata.image.getPartition(bundle.target.topicId, bundle.target.partition)?.ownerNodeId ?? -1;
-    if (owner < 0) throw notNow("the partition of the dead-letter topic has no owner");
+    if (owner < 0) throw notNow("the partition of the dead-letter topic has no leader");
     return owner === nodeId ? this.#appendHere(bundle) : peers.request(owner, DEAD_LETTERS, bundle, ANSWER_WITHIN_MS);
   }
 
@@ -90,7 +90,7 @@ export class LetterAppender {
       if (batch.kind === "refused") throw notNow(batch.message);
       if (log.isCopy) {
         const reason = await this.forward(topic.name, log, batch);
-        if (reason !== undefined) throw notNow(`the dead-letter topic ${topic.name} takes no letters now: ${reason}`);
+        if (reason !== undefined) throw notNow(`the dead-letter topic ${topic.name} accepts no records now: ${reason}`);
       } else await this.#appendBatch(log, batch);
     }
     await storage.whenDurable();
@@ -108,7 +108,7 @@ export class LetterAppender {
   async #reserve(sizeBytes: number): Promise<Reservation> {
     const { storage, clock } = this.#options;
     const waiting = new AbortController();
-    const timer = clock.schedule(ROOM_WITHIN_MS, () => waiting.abort(notNow("the WAL has no room")));
+    const timer = clock.schedule(ROOM_WITHIN_MS, () => waiting.abort(notNow("the WAL is full")));
     try {
       return await storage.reserve(sizeBytes, 1, waiting.signal);
     } finally {

@@ -54,12 +54,14 @@ export class ShareStateCoordinator {
       createShard: (log) => new StateShard(shardOptions, log),
       onLoaded: () => {},
       onUnloaded: ({ partition, count }, reason) =>
-        logger.info("share.state-unloaded", `the state of share groups in a partition is no longer served here: ${reason}`, {
+        logger.info("share.state-unloaded", `the share coordinator has unloaded a partition of __share_group_state: ${reason}`, {
           partition,
           sharePartitions: count,
         }),
-      onOpenFailed: (partition, message) => logger.warn("share.state-open-failed", message, { partition }),
-      onTopicNotCreated: (message) => logger.warn("share.topic-not-created", message, { topic: SHARE_STATE_TOPIC }),
+      onOpenFailed: (partition, message) =>
+        logger.warn("share.state-open-failed", `the share coordinator cannot open a partition: ${message}`, { partition }),
+      onTopicNotCreated: (message) =>
+        logger.warn("share.topic-not-created", `an internal topic could not be created: ${message}`, { topic: SHARE_STATE_TOPIC }),
     });
     const sum = (count: (shard: StateShard) => number): number => [...this.#shards.all()].reduce((total, shard) => total + count(shard), 0);
     metrics.observedGauge("weir_share_states", "Share-partitions whose state is stored here.", () => sum(({ count }) => count));

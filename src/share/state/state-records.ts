@@ -54,7 +54,7 @@ export function toStateRange(batch: StateBatch): StateRange {
   const firstOffset = Number(batch.firstOffset);
   const lastOffset = Number(batch.lastOffset);
   if (firstOffset < 0 || lastOffset < firstOffset || !Number.isSafeInteger(lastOffset))
-    throw new DecodeError(`offsets ${batch.firstOffset} to ${batch.lastOffset} are no range`);
+    throw new DecodeError(`offsets ${batch.firstOffset} to ${batch.lastOffset} are not a valid range`);
   if (!STORED_STATES.includes(deliveryState)) throw new DecodeError(`delivery state ${deliveryState} cannot be stored`);
   if (deliveryCount < 0) throw new DecodeError(`delivery count ${deliveryCount} is negative`);
   return { firstOffset, lastOffset, state: deliveryState as DeliveryState, deliveryCount };

@@ -99,7 +99,12 @@ export class StateShard implements LogShard {
           if (batch.lastOffset < fromOffset || (batch.attributes & CONTROL_BIT) !== 0 || batch.recordCount === 0) return;
           replayRecords(bytes, batch, { fromOffset, decompress, replay, setAside });
         }),
-      onProblem: ({ message, offset, endOffset }) => logger.warn("share.state-load-waits", message, { partition, offset, endOffset }),
+      onProblem: ({ message, offset, endOffset }) =>
+        logger.warn("share.state-load-waits", `the share coordinator cannot load a partition yet: ${message}`, {
+          partition,
+          offset,
+          endOffset,
+        }),
     });
     if (isClosed()) return;
     this.#state = "active";
@@ -107,7 +112,7 @@ export class StateShard implements LogShard {
     this.#rewrite.onLoaded();
     if (endOffset === 0) return;
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
-    logger.info("share.state-loaded", "the state of share groups in a partition was loaded", {
+    logger.info("share.state-loaded", "the share coordinator has loaded a partition of __share_group_state", {
       partition,
       sharePartitions: this.count,
       endOffset,

@@ -53,7 +53,7 @@ export class OwnerChannel {
     const ended = (why: LaneEnd, overdueSinceMs = Number.NEGATIVE_INFINITY): void => {
       this.#lanes.delete(id);
       this.#options.onLaneEnded(why);
-      if (this.#stream.heardMs <= overdueSinceMs) this.close("it has answered nothing on this connection");
+      if (this.#stream.heardMs <= overdueSinceMs) this.close("it has not responded on this connection");
     };
     const lane = new RelayLane(
       { whenSettled: this.#whenSettled, send: (content) => this.#stream.send({ ...content, lane: id }), ended },

@@ -31,11 +31,16 @@ export class OwnerChannels {
   constructor(options: OwnerChannelsOptions) {
     const { metrics } = options;
     this.#options = options;
-    const help = "Lanes that have ended: with their `client`, with their `channel` to the owner, by the `owner`, or by a `timeout`.";
+    const help =
+      "Relayed client connections (lanes) that have ended: with their `client`, with their `channel` to the leader, by the leader (`owner`), or by a `timeout`.";
     const count = (reason: LaneEnd): Counter => metrics.counter("weir_relay_lanes_ended_total", help, { reason });
     this.#ends = { client: count("client"), link: count("link"), owner: count("owner"), timeout: count("timeout") };
     const countLanes = (): number => this.#channels.values().reduce((sum, channel) => sum + channel.laneCount, 0);
-    metrics.observedGauge("weir_relay_lanes", "Pairs of a client's connection and an owner that this broker relays between.", countLanes);
+    metrics.observedGauge(
+      "weir_relay_lanes",
+      "Pairs of a client connection and a leader in another zone (lanes) that this broker relays between.",
+      countLanes,
+    );
   }
 
   get isEmpty(): boolean {
@@ -64,7 +69,7 @@ export class OwnerChannels {
   /** Call it several times a second. */
   check(): void {
     for (const [owner, channel] of this.#channels) {
-      if (!this.#isReached(owner)) channel.close("it does not answer");
+      if (!this.#isReached(owner)) channel.close("it does not respond");
       if (channel.isClosed) this.#channels.delete(owner);
     }
   }

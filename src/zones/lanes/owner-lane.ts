@@ -77,7 +77,7 @@ export class OwnerLane {
   }
 
   end(): void {
-    this.#ending.abort(new Error("the lane has ended"));
+    this.#ending.abort(new Error("the relayed connection has ended"));
     for (const { reject } of this.#wanted.values()) reject(this.#ending.signal.reason);
     this.#wanted.clear();
     this.#onEnded();

@@ -139,7 +139,7 @@ export class RelayLane {
     const sentMs = this.#clock.monotonicMs();
     const leftMs = Math.max(0, Math.ceil(dueMs - sentMs));
     const waitMs = leftMs + ANSWER_MARGIN_MS;
-    const timer = this.#clock.schedule(waitMs, () => this.end("timeout", `it has not answered within ${waitMs} ms`, sentMs));
+    const timer = this.#clock.schedule(waitMs, () => this.end("timeout", `it has not responded within ${waitMs} ms`, sentMs));
     this.#sent.set(number, { ask, resolve, timer });
     const change = groups === this.#sentGroups ? undefined : { groups: groups ?? [] };
     this.#sentGroups = groups;

@@ -91,7 +91,7 @@ export class HedgedCalls {
       endIfHopeless();
     };
     const giveUp = (): void =>
-      end(failure ?? new Trouble({ code: "store-timeout", message: `no answer within ${deadlineMs} ms`, retryable: true }));
+      end(failure ?? new Trouble({ code: "store-timeout", message: `no response within ${deadlineMs} ms`, retryable: true }));
     const timers = [
       whenSilent(this.#clock, progress, deadlineMs, giveUp),
       hedgeAfterMs === undefined ? undefined : this.#clock.schedule(hedgeAfterMs + getTransferMs(sizeBytes), hedge),

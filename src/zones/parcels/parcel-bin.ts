@@ -85,9 +85,13 @@ export class ParcelBin {
       if (due.length === 0) await this.#deleteForgotten(endMs, withinMs);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      logger.warn("objects.delete-failed", `some parcels could not be deleted, the deletion is retried: ${error.message}`, {
-        code: error.code,
-      });
+      logger.warn(
+        "objects.delete-failed",
+        `temporary objects that relayed records between zones could not be deleted; the deletion is retried: ${error.message}`,
+        {
+          code: error.code,
+        },
+      );
     }
   }
 }

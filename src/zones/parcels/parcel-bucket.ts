@@ -58,7 +58,7 @@ export class ParcelBucket {
     this.bin.add(key);
     const { answer, settled } = await this.#calls.call(bytes.length, (call) => this.#store.put(key, bytes, call));
     void settled.then(giveBack);
-    if (answer instanceof Trouble) this.#fail(`a parcel could not be stored: ${answer.message}`);
+    if (answer instanceof Trouble) this.#fail(`a relay object could not be stored: ${answer.message}`);
     else if (this.#clock.monotonicMs() - sentMs > this.pace.slowMs + getTransferMs(bytes.length)) this.#noteSlow();
     else this.#noteInTime(isProbe);
     return !(answer instanceof Trouble);
@@ -78,7 +78,7 @@ export class ParcelBucket {
     this.#slow ??= { count: 0, sinceMs: nowMs };
     this.#slow.count += 1;
     if (this.#slow.count < SLOW_PUTS || nowMs - this.#slow.sinceMs < SLOW_FOR_MS) return;
-    this.#fail(`each parcel takes more than ${this.pace.slowMs} ms`);
+    this.#fail(`storing a relay object takes more than ${this.pace.slowMs} ms`);
   }
 
   #fail(reason: string): void {

@@ -49,7 +49,7 @@ export class ParcelReader {
   constructor(options: ParcelReaderOptions) {
     this.#options = options;
     this.#calls = { cluster: new HedgedCalls(options, CLUSTER_PACE.gets), zone: new HedgedCalls(options, ZONE_PACE.gets) };
-    const help = "Parcels that could not be stored or read in time.";
+    const help = "Relay objects (parcels) that could not be stored or read in time.";
     this.#failures = options.metrics.counter("weir_parcel_failures_total", help, { step: "read" });
   }
 
@@ -103,9 +103,13 @@ export class ParcelReader {
 
   #fail(key: string, reason: string): false {
     this.#failures.add(1);
-    this.#options.logger.warn("parcels.unreadable", `relayed records cross zones directly, because a parcel cannot be read: ${reason}`, {
-      key,
-    });
+    this.#options.logger.warn(
+      "parcels.unreadable",
+      `relayed records cross zones over the network instead of through the object store, because a relay object cannot be read: ${reason}`,
+      {
+        key,
+      },
+    );
     return false;
   }
 }

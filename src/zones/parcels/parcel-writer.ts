@@ -58,17 +58,24 @@ export class ParcelWriter {
     this.#cluster = new ParcelBucket({
       ...options,
       pace: options.paces.cluster,
-      onFailing: (reason) => this.#warn("parcels.failing", `relayed records cross zones directly, because ${reason}`),
-      onWorking: () => logger.info("parcels.working", "parcels are stored again, and records stay within their zones"),
+      onFailing: (reason) =>
+        this.#warn(
+          "parcels.failing",
+          `relayed records cross zones over the network instead of through the object store, because ${reason}`,
+        ),
+      onWorking: () =>
+        logger.info("parcels.working", "records are relayed between zones through the object store again, which avoids cross-zone traffic"),
     });
     this.#counters = {
-      parcels: metrics.counter("weir_parcels_total", "Parcels that this broker has stored for brokers in other zones."),
+      parcels: metrics.counter("weir_parcels_total", "Relay objects (parcels) that this broker has stored for brokers in other zones."),
       inZone: metrics.counter(
         "weir_zone_bucket_parcels_total",
         "The part of `weir_parcels_total` that went to the bucket of this broker's zone.",
       ),
-      bytes: metrics.counter("weir_parcel_bytes_total", "Bytes of the parcels that this broker has stored."),
-      failures: metrics.counter("weir_parcel_failures_total", "Parcels that could not be stored or read in time.", { step: "write" }),
+      bytes: metrics.counter("weir_parcel_bytes_total", "Bytes of the relay objects (parcels) that this broker has stored."),
+      failures: metrics.counter("weir_parcel_failures_total", "Relay objects (parcels) that could not be stored or read in time.", {
+        step: "write",
+      }),
     };
   }
 
@@ -85,8 +92,12 @@ export class ParcelWriter {
       store,
       pace: paces.zone,
       onFailing: (reason) =>
-        this.#warn("parcels.zone-bucket-failing", `parcels go to the cluster's bucket, which is slower, because ${reason}`),
-      onWorking: () => logger.info("parcels.zone-bucket-working", "parcels go to the bucket of this broker's zone again"),
+        this.#warn(
+          "parcels.zone-bucket-failing",
+          `records are relayed between zones through the cluster's bucket, which is slower than a zone bucket, because ${reason}`,
+        ),
+      onWorking: () =>
+        logger.info("parcels.zone-bucket-working", "records are relayed between zones through this broker's zone bucket again"),
     });
   }
 

@@ -98,6 +98,9 @@ export class ZoneStores {
   #tell(reason: string): undefined {
     if (reason === this.#toldReason) return;
     this.#toldReason = reason;
-    this.#options.logger.warn("parcels.zone-bucket-unused", `parcels go to the cluster's bucket, which is slower: ${reason}`);
+    this.#options.logger.warn(
+      "parcels.zone-bucket-unused",
+      `records are relayed between zones through the cluster's bucket, which is slower than a zone bucket: ${reason}`,
+    );
   }
 }

@@ -240,7 +240,7 @@ testIf(hasAll, missing)(
     expect(found).toEqual(["one", "two"]);
     await consumer.stop(10_000);
     expect(consumer.errors).toBe("");
-    expect(weir.log()).not.toContain("after the end of the session");
+    expect(weir.log()).not.toContain("after its SASL session had expired");
   },
   60_000,
 );

@@ -22,7 +22,10 @@ test("a token of the issuer lets its subject in until it expires", async () => {
   const token = await mint.issue();
   expect(await logIn(firstMessage(token))).toMatchObject(done);
   expect(await logIn(firstMessage(token, "y,a=alice,", "traceId=1 2\x01"))).toMatchObject(done);
-  expect(await logIn(firstMessage(token, "n,a=bob,"))).toMatchObject({ kind: "failed", reason: "the client asks to act as another user" });
+  expect(await logIn(firstMessage(token, "n,a=bob,"))).toMatchObject({
+    kind: "failed",
+    reason: "the client's authorization id names another user",
+  });
 });
 
 test("a token brings its groups, and one that omits them logs in with unknown groups", async () => {

@@ -27,7 +27,7 @@ test("a stored and a listed user log in, nobody else", async () => {
   expect(await logIn("\0alice\0secre")).toBe("wrong password alice");
   expect(await logIn("\0bob\0secret")).toBe("wrong password bob");
   expect(await logIn("\0carol\0secret")).toBe("unknown user");
-  expect(await logIn("alice\0bob\0pw")).toBe("the client asks to act as another user");
+  expect(await logIn("alice\0bob\0pw")).toBe("the client's authorization id names another user");
   for (const message of ["", "\0alice", "\0alice\0", "\0\0secret", "\0a\0b\0c"])
     expect(await logIn(message)).toBe("the PLAIN message is malformed");
 });

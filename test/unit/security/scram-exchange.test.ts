@@ -69,7 +69,7 @@ test("a recorded login cannot be repeated, and a header cannot be changed", asyn
   expect((await recorded.step(final)).kind).toBe("done");
   const replayed = new ScramExchange("SCRAM-SHA-256", options);
   await replayed.step(client.first());
-  expect(await replayed.step(final)).toMatchObject({ kind: "failed", reason: "the nonce is that of another login" });
+  expect(await replayed.step(final)).toMatchObject({ kind: "failed", reason: "the nonce belongs to another authentication" });
   const changed = new ScramExchange("SCRAM-SHA-256", options);
   const answer = await changed.step(Buffer.from("y,,n=alice,r=nonce"));
   const nonce = /^r=([^,]+)/.exec(textOf(answer.message))?.[1];

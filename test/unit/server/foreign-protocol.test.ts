@@ -12,6 +12,6 @@ test("a client of another protocol is told apart from one whose request is too l
     expect(describeFrameSize(sizeOf(hello), 100)).toContain("TLS");
   for (const method of ["GET /", "POST /", "PRI * HTTP/2.0"]) expect(describeFrameSize(sizeOf(method), 100)).toContain("HTTP");
   for (const size of [101, 2 ** 31 - 1, -1, -(2 ** 31)]) {
-    expect(describeFrameSize(size, 100)).toBe(`a request of ${size} bytes is refused (socket.request.max.bytes=100)`);
+    expect(describeFrameSize(size, 100)).toBe(`a request of ${size} bytes is too large (socket.request.max.bytes=100)`);
   }
 });

@@ -100,7 +100,7 @@ describe("a listener with a login", () => {
     const { ask, socket } = connect();
     expect(await ask([17, "NAME"], [SERIAL_KEY, ""], [36, "alice"])).toEqual(["chosen"]);
     expect(socket.state).toBe("closed");
-    expect(closes).toEqual([{ reason: "login", message: "a request came before the login", clientId: "test" }]);
+    expect(closes).toEqual([{ reason: "login", message: "the client sent a request before it had authenticated", clientId: "test" }]);
   });
 
   test("a failed login is answered late, and ends the connection without what came behind it", async () => {

@@ -117,7 +117,7 @@ const cases: readonly Case[] = [
     "login.failed",
     "wrong password",
   ],
-  ["a recorded SCRAM login", replayScram, "login.failed", "the nonce is that of another login"],
+  ["a recorded SCRAM login", replayScram, "login.failed", "the nonce belongs to another authentication"],
   ["an expired token", withToken(() => issuer.issue({ lifetimeS: -HOUR_S })), "login.failed", "the token has expired"],
   [
     "a token of another issuer",

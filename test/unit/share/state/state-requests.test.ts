@@ -50,7 +50,7 @@ test("way 14: a range that no window can have is refused, and the count of a los
     return (await api.callOverWire(writeShareGroupStateApi, 1, request)).results[0]?.partitions[0]?.errorMessage;
   };
   expect([await write(4n, 2), await write(5n, 1), await write(5n, 2, 2n ** 60n), await write(2n ** 32n, 4)]).toEqual([
-    "The state is invalid: offsets 5 to 4 are no range.",
+    "The state is invalid: offsets 5 to 4 are not a valid range.",
     "The state is invalid: delivery state 1 cannot be stored.",
     "The state is invalid: start offset 1152921504606846976 is too large.",
     null,
