@@ -1,7 +1,7 @@
 #!/usr/bin/env bun
 /**
- * Generates src/protocol/messages/, error-codes.ts and api-ranges.ts from the jars of Apache Kafka, and the schemas that the codec tests
- * make random messages from. The results are committed; run it again only for another Kafka version.
+ * Generates src/protocol/messages/, error-codes.ts and api-ranges.ts from the jars of Apache Kafka, and the schemas and codecs that only
+ * tests need. The results are committed; run it again only for another Kafka version.
  *
  *     bun scripts/generate-protocol.ts [--jars DIR] [--check]
  *
@@ -43,7 +43,32 @@ const JARS = ["kafka-clients", ...COORDINATORS.map(({ jar }) => jar)];
 const ROOT = join(import.meta.dir, "..");
 const PROTOCOL = "src/protocol";
 const MESSAGES = `${PROTOCOL}/messages`;
-const SCHEMAS = "test/unit/protocol/fixtures/message-schemas.json";
+const FIXTURES = "test/unit/protocol/fixtures";
+const SCHEMAS = `${FIXTURES}/message-schemas.json`;
+/** Codecs that only tests import, and the way from there to `PROTOCOL`. */
+const TEST_MESSAGES = `${FIXTURES}/messages`;
+const TO_PROTOCOL = `../../../../../${PROTOCOL}/`;
+/** Requests that only Kafka's controllers serve. Weir neither sends nor serves them. */
+const CONTROLLER_APIS = new Set([
+  "AllocateProducerIds",
+  "AlterPartition",
+  "AssignReplicasToDirs",
+  "BeginQuorumEpoch",
+  "BrokerHeartbeat",
+  "BrokerRegistration",
+  "ControllerRegistration",
+  "EndQuorumEpoch",
+  "Envelope",
+  "FetchSnapshot",
+  "UpdateRaftVoter",
+  "Vote",
+]);
+
+function isNeeded({ kind, name }: MessageDefinition): boolean {
+  // Tests check `src/protocol/consumer-protocol.ts` against Kafka's definitions.
+  if (kind === "data") return name.startsWith("ConsumerProtocol");
+  return !CONTROLLER_APIS.has(name.replace(/(Request|Response)$/, ""));
+}
 
 function jarPath(folder: string, name: string): string {
   return join(folder, `${name}-${KAFKA_VERSION}.jar`);
@@ -75,7 +100,7 @@ async function loadMessages(jar: string): Promise<Loaded[]> {
   for (const [, bytes] of [...entries].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const raw = parseJsonWithComments(new TextDecoder().decode(bytes));
     const message = parseMessage(raw);
-    if (message !== undefined) loaded.push({ raw, message });
+    if (message !== undefined && isNeeded(message)) loaded.push({ raw, message });
   }
   return loaded;
 }
@@ -113,9 +138,10 @@ async function generate(folder: string): Promise<Map<string, string>> {
 
   const apis: ApiPair[] = pairUp(messages, "request", "response").map(([request, response]) => ({ request, response }));
   for (const pair of apis) put(`${kebab(apiName(pair))}.ts`, emitApiFile(pair, header));
-  put("index.ts", emitIndex(apis, header));
+  files.set(`${TEST_MESSAGES}/index.ts`, emitIndex(apis, header, TO_PROTOCOL));
   put("headers.ts", emitDataFile(ofKind(messages, "header"), header, "../"));
-  for (const message of ofKind(messages, "data")) put(`data/${kebab(message.name)}.ts`, emitDataFile([message], header, "../../"));
+  for (const message of ofKind(messages, "data"))
+    files.set(`${TEST_MESSAGES}/${kebab(message.name)}.ts`, emitDataFile([message], header, TO_PROTOCOL));
 
   const topics: { topic: string; pairs: RecordPair[] }[] = [];
   for (const { jar, topic } of COORDINATORS) {
@@ -144,9 +170,9 @@ async function staleFiles(files: ReadonlyMap<string, string>): Promise<string[]>
     const file = Bun.file(join(ROOT, path));
     if (!(await file.exists()) || (await file.text()) !== text) stale.push(path);
   }
-  if (existsSync(join(ROOT, MESSAGES))) {
-    for (const entry of readdirSync(join(ROOT, MESSAGES), { recursive: true, encoding: "utf8" })) {
-      const path = `${MESSAGES}/${entry}`;
+  for (const folder of [MESSAGES, TEST_MESSAGES].filter((path) => existsSync(join(ROOT, path)))) {
+    for (const entry of readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" })) {
+      const path = `${folder}/${entry}`;
       if (path.endsWith(".ts") && !files.has(path)) stale.push(path);
     }
   }

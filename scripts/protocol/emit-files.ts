@@ -129,13 +129,13 @@ export function emitDataFile(messages: readonly MessageDefinition[], header: str
   return header + imports(code, up) + code;
 }
 
-export function emitIndex(pairs: readonly ApiPair[], header: string): string {
-  const lines = pairs.map((pair) => `import { ${lowerFirst(apiName(pair))}Api } from "./${kebab(apiName(pair))}.ts";`);
+export function emitIndex(pairs: readonly ApiPair[], header: string, up: string): string {
+  const lines = pairs.map((pair) => `import { ${lowerFirst(apiName(pair))}Api } from "${up}messages/${kebab(apiName(pair))}.ts";`);
   const entries = pairs.map((pair) => `  ${lowerFirst(apiName(pair))}Api,`);
-  return `${header}import type { AnyApiDefinition } from "../api-definition.ts";
+  return `${header}import type { AnyApiDefinition } from "${up}api-definition.ts";
 ${lines.join("\n")}
 
-/** Every API that has a valid version, in order of key. */
+/** Every API that has a codec, in order of key. */
 export const apiDefinitions: readonly AnyApiDefinition[] = [
 ${entries.join("\n")}
 ];
@@ -143,7 +143,7 @@ ${entries.join("\n")}
 const byKey: (AnyApiDefinition | undefined)[] = [];
 for (const api of apiDefinitions) byKey[api.key] = api;
 
-/** Undefined for a key that Kafka does not define, or no longer. */
+/** Undefined for a key without a codec. */
 export function apiDefinition(key: number): AnyApiDefinition | undefined {
   return byKey[key];
 }

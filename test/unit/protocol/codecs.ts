@@ -2,11 +2,11 @@
 import { kebab } from "../../../scripts/protocol/emit-files.ts";
 
 import * as headers from "../../../src/protocol/messages/headers.ts";
-import { apiDefinitions } from "../../../src/protocol/messages/index.ts";
 import { consumerOffsetsRecords, shareGroupStateRecords, transactionStateRecords } from "../../../src/protocol/messages/records/index.ts";
 import type { Reader } from "../../../src/protocol/reader.ts";
 import type { Writer } from "../../../src/protocol/writer.ts";
 import { Writer as WriterClass } from "../../../src/protocol/writer.ts";
+import { apiDefinitions } from "./fixtures/messages/index.ts";
 import { definitionOf, definitionsOfKind, type Message } from "./random-message.ts";
 
 export interface Codec {
@@ -45,7 +45,7 @@ async function load(): Promise<Codec[]> {
     });
   }
   for (const { name, kind, validVersions } of definitionsOfKind("header", "data")) {
-    const file = kind === "header" ? headers : await import(`../../../src/protocol/messages/data/${kebab(name)}.ts`);
+    const file = kind === "header" ? headers : await import(`./fixtures/messages/${kebab(name)}.ts`);
     const functions = file as unknown as Record<string, unknown>;
     const read = functions[`read${name}`] as ReadFunction;
     const write = functions[`write${name}`] as WriteFunction;
@@ -66,8 +66,8 @@ export function encode(codec: Codec, message: Message | unknown, version: number
 export async function newMessage(name: string): Promise<unknown> {
   const { kind } = definitionOf(name);
   const base = kebab(name.replace(kind === "request" || kind === "response" ? /(Request|Response)$/ : /(Key|Value)$/, ""));
-  const folder = kind === "data" ? "data/" : kind.startsWith("coordinator") ? "records/" : "";
-  const file =
-    kind === "header" ? headers : await import(`../../../src/protocol/messages/${folder}${kind === "data" ? kebab(name) : base}.ts`);
+  const folder = kind.startsWith("coordinator") ? "records/" : "";
+  const path = kind === "data" ? `./fixtures/messages/${kebab(name)}.ts` : `../../../src/protocol/messages/${folder}${base}.ts`;
+  const file = kind === "header" ? headers : await import(path);
   return (file as unknown as Record<string, () => unknown>)[`new${name}`]!();
 }

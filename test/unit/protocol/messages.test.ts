@@ -4,12 +4,12 @@ import { apiRanges } from "../../../src/protocol/api-ranges.ts";
 import { DecodeError, EncodeError } from "../../../src/protocol/codec-error.ts";
 import { ErrorCodes, errorInfo, errorTable } from "../../../src/protocol/error-codes.ts";
 import { fetchApi, newFetchRequest, newFetchResponse } from "../../../src/protocol/messages/fetch.ts";
-import { apiDefinition, apiDefinitions } from "../../../src/protocol/messages/index.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { Reader } from "../../../src/protocol/reader.ts";
 import { Writer } from "../../../src/protocol/writer.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { type Codec, codecs, encode } from "./codecs.ts";
+import { apiDefinition, apiDefinitions } from "./fixtures/messages/index.ts";
 import { definitionOf, randomMessage } from "./random-message.ts";
 
 const ROUNDS = 8;

@@ -13,7 +13,6 @@ import { describeAclsApi, newDescribeAclsRequest } from "../../../../src/protoco
 import type { DescribeConfigsRequest } from "../../../../src/protocol/messages/describe-configs.ts";
 import type { DescribeShareGroupOffsetsRequest } from "../../../../src/protocol/messages/describe-share-group-offsets.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
-import { apiDefinition } from "../../../../src/protocol/messages/index.ts";
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../../src/protocol/messages/metadata.ts";
 import type { ProduceRequest } from "../../../../src/protocol/messages/produce.ts";
 import { newSaslAuthenticateRequest, saslAuthenticateApi } from "../../../../src/protocol/messages/sasl-authenticate.ts";
@@ -23,6 +22,7 @@ import { ScramClient } from "../../../../src/security/sasl/scram-client.ts";
 import { REQUESTS, UNKNOWN_ID } from "../../../support/every-request.ts";
 import { KafkaConnection } from "../../../support/kafka-connection.ts";
 import { createTopicRaw } from "../../../support/raw-client.ts";
+import { apiDefinition } from "../../../unit/protocol/fixtures/messages/index.ts";
 
 export const aclAnswersPath = join(import.meta.dir, "../../../fixtures/acl-answers.json");
 export const loginAnswersPath = join(import.meta.dir, "../../../fixtures/before-login-answers.json");

@@ -12,14 +12,6 @@ import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../
 import { createAclsApi } from "../../../../src/protocol/messages/create-acls.ts";
 import { createDelegationTokenApi } from "../../../../src/protocol/messages/create-delegation-token.ts";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../../src/protocol/messages/create-topics.ts";
-import {
-  newConsumerProtocolAssignment,
-  writeConsumerProtocolAssignment,
-} from "../../../../src/protocol/messages/data/consumer-protocol-assignment.ts";
-import {
-  newConsumerProtocolSubscription,
-  writeConsumerProtocolSubscription,
-} from "../../../../src/protocol/messages/data/consumer-protocol-subscription.ts";
 import { deleteAclsApi } from "../../../../src/protocol/messages/delete-acls.ts";
 import { describeAclsApi } from "../../../../src/protocol/messages/describe-acls.ts";
 import { describeConfigsApi, newDescribeConfigsRequest } from "../../../../src/protocol/messages/describe-configs.ts";
@@ -43,6 +35,14 @@ import { PatternType, Permission } from "../../../../src/security/acl.ts";
 import { readAcls } from "../../../../src/security/acl-store.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import type { Ask } from "../../../conformance/kafka/security/acl-requests.ts";
+import {
+  newConsumerProtocolAssignment,
+  writeConsumerProtocolAssignment,
+} from "../../protocol/fixtures/messages/consumer-protocol-assignment.ts";
+import {
+  newConsumerProtocolSubscription,
+  writeConsumerProtocolSubscription,
+} from "../../protocol/fixtures/messages/consumer-protocol-subscription.ts";
 import { settle } from "../../support/manual-clock.ts";
 import { OPERATOR, startTenants } from "./tenant-harness.ts";
 
