@@ -6,7 +6,7 @@
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askBroker } from "../../client/own-calls.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
-import { TENANT_NAME, TENANTS, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
+import { TENANT_NAME, TENANTS, tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
 import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
@@ -14,7 +14,7 @@ import type { Acl } from "../../security/acl.ts";
 import { listSome } from "./source-permissions.ts";
 
 /** The tenant whose member the ACL's principal would be. */
-export const tryReadMembership = ({ principal }: Acl): string | undefined => tryReadTenantName(tryReadUserName(principal) ?? "");
+export const tryReadMembership = ({ principal }: Acl): string | undefined => tryReadMemberTenant(principal);
 
 /** Those of `wanted` that the source shows to the link. It is not asked without need. Rejects with a Trouble. */
 export async function readSourceTenants(source: KafkaClient, wanted: readonly (string | undefined)[]): Promise<ReadonlySet<string>> {

@@ -53,6 +53,11 @@ export function tryReadUserName(principal: string): string | undefined {
   return principal.startsWith(USER) ? principal.slice(USER.length) : undefined;
 }
 
+/** The tenant whose member a principal would be, if it existed. */
+export function tryReadMemberTenant(principal: string): string | undefined {
+  return tryReadTenantName(tryReadUserName(principal) ?? "");
+}
+
 /** For the stored name of a topic, group, transactional id or user. `source` is an image, or a draft in which no tenant has changed. */
 export function findTenantOfName(source: ConfigSource, storedName: string): Tenant | undefined {
   const name = tryReadTenantName(storedName);

@@ -3,7 +3,7 @@
  * and an administrator has all permissions inside. Without tenants, a question costs one comparison.
  */
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";
-import { listTenants, TENANTS, type Tenant, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
+import { listTenants, TENANTS, type Tenant, tryReadMemberTenant, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
 import { AclResource, type Who } from "../authorizer.ts";
 
 /** "undecided": the ACLs decide. */
@@ -27,7 +27,7 @@ export class TenantBoundary {
   /** The tenant whose member `who` is. It may be closed. */
   findTenant({ principal }: Pick<Who, "principal">): Tenant | undefined {
     const { byName } = this.#read(this.#metadata.image);
-    return byName.size === 0 ? undefined : byName.get(tryReadTenantName(tryReadUserName(principal) ?? "") ?? "");
+    return byName.size === 0 ? undefined : byName.get(tryReadMemberTenant(principal) ?? "");
   }
 
   /** A member administers no other tenant than its own, whichever groups it is in. A closed tenant has no administrators. */

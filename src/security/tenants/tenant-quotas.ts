@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";
-import { listTenants, TENANTS, type TenantLimits, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
+import { listTenants, TENANTS, type TenantLimits, tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import { TENANT_QUOTAS, TenantPacer, type TenantQuota } from "./tenant-pacer.ts";
 
@@ -43,7 +43,7 @@ export class TenantQuotas {
   /** Undefined: the principal is no member. */
   find(principal: string): TenantUse | undefined {
     const uses = this.#getUses();
-    return uses.size === 0 ? undefined : uses.get(tryReadTenantName(tryReadUserName(principal) ?? "") ?? "");
+    return uses.size === 0 ? undefined : uses.get(tryReadMemberTenant(principal) ?? "");
   }
 
   /** Undefined: the requests of this principal never wait. */
