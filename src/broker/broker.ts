@@ -200,7 +200,7 @@ export class Broker {
         await groups.whenMovesTold(Math.min(GROUP_MOVES_MS, plannedMs / 10));
       };
       const othersMs = plannedMs * OTHERS_SHARE;
-      const hasLeft = await cluster.depart(othersMs, relay?.drain(othersMs), beforeLeaving, () => groups.hasStrays);
+      const hasLeft = await cluster.depart(othersMs, relay?.drain(othersMs), beforeLeaving, () => groups.hasStaleMembers);
       if (endUserStreams !== undefined) await endUserStreams();
       // The others are about to refuse us.
       if (hasLeft) await peers.close();

@@ -257,8 +257,8 @@ export class GroupCoordinator {
   }
 
   /** Members of groups that have just moved away may not know it yet. */
-  get hasStrays(): boolean {
-    return !this.#moves.strays.isEmpty;
+  get hasStaleMembers(): boolean {
+    return !this.#moves.staleMembers.isEmpty;
   }
 
   /** Resolves when the new coordinators know the sessions and leaves that this broker has for them, or after `withinMs`. */

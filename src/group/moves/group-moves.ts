@@ -17,7 +17,7 @@ import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { CoordinatorShard } from "../coordinator-shard.ts";
 import { applyLeave, keepAlive, readTimes, resumeTimes } from "./member-times.ts";
 import { GROUP_MOVE, type Leave, type MemberName, type MoveNews, type ShardTimes } from "./move-call.ts";
-import { Strays } from "./strays.ts";
+import { StaleMembers } from "./stale-members.ts";
 
 export interface MovePorts {
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
@@ -102,13 +102,13 @@ class Waiting {
 }
 
 export class GroupMoves {
-  readonly strays: Strays;
+  readonly staleMembers: StaleMembers;
   readonly #options: GroupMovesOptions;
   readonly #waiting = new Map<number, Waiting>();
 
   constructor(options: GroupMovesOptions) {
     this.#options = options;
-    this.strays = new Strays(options.clock);
+    this.staleMembers = new StaleMembers(options.clock);
     options.peers.handle(GROUP_MOVE, async (_from, { slot, partition, ...news }) => {
       const receivedMs = options.clock.monotonicMs();
       // With an older image, this broker would send the news back.
@@ -122,7 +122,7 @@ export class GroupMoves {
     const { partitions, clock } = this.#options;
     if (shard.loaded === undefined || shard.groupCount === 0 || !partitions.isFrozen(shard)) return;
     const times = readTimes(shard, clock.monotonicMs());
-    this.strays.add(shard.partition, times);
+    this.staleMembers.add(shard.partition, times);
     this.#put(shard.partition, { times });
   }
 
@@ -135,7 +135,7 @@ export class GroupMoves {
   hear({ groupId, memberId }: MemberName): void {
     const partition = this.#options.shards.partitionOf(groupId);
     if (partition === undefined || memberId === "") return;
-    this.strays.remove(partition, { groupId, memberId });
+    this.staleMembers.remove(partition, { groupId, memberId });
     this.#put(partition, { heard: [{ groupId, memberId }] });
   }
 
@@ -143,7 +143,7 @@ export class GroupMoves {
   passOn(leave: Leave): void {
     const partition = this.#options.shards.partitionOf(leave.groupId);
     if (partition === undefined || leave.memberId === "") return;
-    this.strays.remove(partition, leave);
+    this.staleMembers.remove(partition, leave);
     this.#put(partition, { leaves: [leave] });
   }
 

@@ -2,7 +2,7 @@
 /** A planned move of a coordinator does not harm its groups, in the scripted world. */
 import { describe, expect, test } from "bun:test";
 import { MOVE_GRACE_MS } from "../../../src/group/moves/member-times.ts";
-import { STRAY_MS } from "../../../src/group/moves/strays.ts";
+import { STALE_MEMBER_MS } from "../../../src/group/moves/stale-members.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { isOfSegment } from "../world/store-rules.ts";
 import { type Member, MovingGroup, REBALANCE_MS, SESSION_MS } from "./moving-group.ts";
@@ -89,7 +89,7 @@ describe.each(["classic", "consumer", "share", "streams"] as const)("in a %s gro
     cluster.runUntil("the coordinator has moved", () => cluster.coordinator !== former);
     cluster.run(4_000);
     expect(cluster.leave(cluster.second, former)).toBe(NOT_COORDINATOR);
-    cluster.runUntil("the broker has ended", () => host.current === undefined, STRAY_MS - 3_000);
+    cluster.runUntil("the broker has ended", () => host.current === undefined, STALE_MEMBER_MS - 3_000);
     cluster.run(1_000);
     expect(cluster.beat(cluster.second)).toBe(UNKNOWN_MEMBER_ID);
     cluster.runUntil("the silent member is expelled", () => cluster.listExpiries(cluster.first).length > 0);

@@ -6,9 +6,9 @@ import type { Clock } from "../../base/clock.ts";
 import type { MemberName, ShardTimes } from "./move-call.ts";
 
 /** Longer than the default heartbeat interval of every protocol. */
-export const STRAY_MS = 6_000;
+export const STALE_MEMBER_MS = 6_000;
 
-export class Strays {
+export class StaleMembers {
   readonly #clock: Pick<Clock, "schedule">;
   /** By partition, then by group. */
   readonly #members = new Map<number, Map<string, Set<string>>>();
@@ -30,7 +30,7 @@ export class Strays {
     }
     if (byGroup.size === 0) return;
     this.#members.set(partition, byGroup);
-    this.#clock.schedule(STRAY_MS, () => {
+    this.#clock.schedule(STALE_MEMBER_MS, () => {
       if (this.#members.get(partition) === byGroup) this.#members.delete(partition);
     });
   }
