@@ -5,10 +5,10 @@ import type { Config } from "../config/config.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import { MemoryBudget } from "../storage/cache/memory-budget.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
+import { InboundRelays } from "./lanes/inbound-relays.ts";
 import { STREAM_BYTE } from "./lanes/lane-messages.ts";
 import { OwnerChannels } from "./lanes/owner-channels.ts";
 import type { OpenLaneHandler } from "./lanes/owner-lane.ts";
-import { RelayGuests } from "./lanes/relay-guests.ts";
 import { choosePaces } from "./parcels/parcel-pace.ts";
 import { ParcelReader } from "./parcels/parcel-reader.ts";
 import { ParcelWriter, type ParcelWriterOptions } from "./parcels/parcel-writer.ts";
@@ -63,7 +63,7 @@ export class Relay {
   readonly #bytes = new Map<string, Counter>();
   /** Requests whose clients would not learn their outcome if this broker stopped now. */
   readonly #forwarded = new Set<Promise<unknown>>();
-  #guests: RelayGuests | undefined;
+  #inbound: InboundRelays | undefined;
   #isDraining = false;
 
   constructor(options: RelayOptions) {
@@ -111,14 +111,14 @@ export class Relay {
 
   /** From now on other relays can open lanes to this broker. */
   serve(openHandler: OpenLaneHandler): void {
-    const guests = new RelayGuests(openHandler, {
+    const inbound = new InboundRelays(openHandler, {
       ...this.#options,
       parcels: this.reader,
       buffers: this.buffers,
       incoming: this.#makeBudget(),
     });
-    this.#guests = guests;
-    this.#options.peers.onStream((relay, connection) => guests.accept(relay, connection), STREAM_BYTE);
+    this.#inbound = inbound;
+    this.#options.peers.onStream((relay, connection) => inbound.accept(relay, connection), STREAM_BYTE);
   }
 
   count(api: "Produce" | "Fetch" | "ShareFetch", way: RelayWay, bytes: number): void {
@@ -144,7 +144,7 @@ export class Relay {
   close(): void {
     this.#tasks.close();
     this.channels.close();
-    this.#guests?.close();
+    this.#inbound?.close();
     this.writer.stop();
   }
 

@@ -3,9 +3,9 @@ import { describe, expect, test } from "bun:test";
 import type { ConnectionEvents, TransportConnection } from "../../../../src/base/transport.ts";
 import { DamagedBytes } from "../../../../src/metadata/byte-codec.ts";
 import { MemoryBudget } from "../../../../src/storage/cache/memory-budget.ts";
+import { InboundRelays } from "../../../../src/zones/lanes/inbound-relays.ts";
 import { decodeLaneMessage, encodeLaneMessage, type LaneMessage, type LaneRequest } from "../../../../src/zones/lanes/lane-messages.ts";
 import { OwnerChannels } from "../../../../src/zones/lanes/owner-channels.ts";
-import { RelayGuests } from "../../../../src/zones/lanes/relay-guests.ts";
 import type { ParcelPlace } from "../../../../src/zones/parcels/parcel-place.ts";
 import { RelayBuffers } from "../../../../src/zones/relay-buffers.ts";
 import { onBug } from "../../support/on-bug.ts";
@@ -44,7 +44,7 @@ function setUp() {
     target.set(bytes ?? []);
     return bytes !== undefined;
   };
-  const guests = new RelayGuests(() => ({ begin, hurry: () => {} }), {
+  const inbound = new InboundRelays(() => ({ begin, hurry: () => {} }), {
     clock,
     incoming,
     onBug,
@@ -68,7 +68,7 @@ function setUp() {
       resume() {},
       close() {},
     });
-    const ofOwner = guests.accept(
+    const ofOwner = inbound.accept(
       2,
       toward(() => ofRelay),
     );
@@ -82,7 +82,7 @@ function setUp() {
       .getLane(client, 1)!
       .ask({ apiKey: 0, apiVersion: 9, leftMs: 1_000, head: new Uint8Array(0), body: bytesOf(text), place })
       .then(textOf);
-  return { clock, admitted, sentGroups, readOf, incoming, guests, peer, channels, closing, client, ask };
+  return { clock, admitted, sentGroups, readOf, incoming, inbound, peer, channels, closing, client, ask };
 }
 
 describe("a lane", () => {

@@ -4,7 +4,7 @@ import type { LaneContent, LaneMessage } from "./lane-messages.ts";
 import { LaneStream } from "./lane-stream.ts";
 import { type OpenLaneHandler, OwnerLane, type OwnerLaneOptions } from "./owner-lane.ts";
 
-export class RelayGuests {
+export class InboundRelays {
   readonly #options: OwnerLaneOptions;
   readonly #openHandler: OpenLaneHandler;
   /** By the relay's node id. */
