@@ -53,7 +53,7 @@ export interface TargetRead {
   /** The request is answered at once because of it (an unknown topic alone makes a fetch wait like an empty one, as in Kafka). */
   isUrgent: boolean;
   /** This broker may have been taken over, so the answer names no leader. */
-  isInDoubt: boolean;
+  isUnverified: boolean;
   log: PartitionLog | undefined;
   /** At a relay, in place of `log`: what the owner has said. */
   ends: LogEnds | undefined;
@@ -168,7 +168,7 @@ export function newTargetRead(target: FetchTarget): TargetRead {
     target,
     errorCode: ErrorCodes.NONE,
     isUrgent: false,
-    isInDoubt: false,
+    isUnverified: false,
     log: undefined,
     ends: undefined,
     slice: undefined,

@@ -56,7 +56,8 @@ export async function readWhenEnough(
     const hasLogs = hasWoken || session?.hasSleepers === true || read.reads.some(({ log }) => log !== undefined);
     if (isEnough || read.isUrgent || leftMs <= 0 || isCutShort || !hasLogs) {
       if (fencing !== undefined && read.isUrgent) await confirmResets(fencing, read);
-      if (read.bytes === 0 && fencing?.hasLease() === false) for (const one of read.reads) if (one.log !== undefined) doubtLeadership(one);
+      if (read.bytes === 0 && fencing?.hasLease() === false)
+        for (const one of read.reads) if (one.log !== undefined) rejectUnverifiedLeader(one);
       // Readers of older versions must have waited their whole time.
       if (!waiters.isDraining && (!hurry.aborted || context.apiVersion >= PASSES_GAPS_FROM_VERSION))
         coverGaps(read, options.maxBytes, services.crc32c);
@@ -86,11 +87,11 @@ async function confirmResets({ confirmations }: Fencing, { reads }: FetchRead): 
   const resets = reads.filter(
     ({ errorCode, divergingEpoch }) => errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE || divergingEpoch !== undefined,
   );
-  if (resets.length > 0 && !(await confirmations.confirm())) for (const one of resets) doubtLeadership(one);
+  if (resets.length > 0 && !(await confirmations.confirm())) for (const one of resets) rejectUnverifiedLeader(one);
 }
 
-function doubtLeadership(one: TargetRead): void {
+function rejectUnverifiedLeader(one: TargetRead): void {
   one.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
   one.divergingEpoch = undefined;
-  one.isInDoubt = true;
+  one.isUnverified = true;
 }

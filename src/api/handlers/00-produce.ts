@@ -67,7 +67,7 @@ import {
   refuseUnavailable,
 } from "../produce/produce-answers.ts";
 import { hasSeveralProducers, needsVerification, type VerifiedAppend } from "../produce/produce-verification.ts";
-import { hasDoubtedIds, hasLease, listAsked, ProduceWaits } from "../produce/produce-waits.ts";
+import { hasLease, hasUnverifiedIds, listAsked, ProduceWaits } from "../produce/produce-waits.ts";
 import { SchemaDemands } from "../produce/schema-demands.ts";
 import { codeOfUnavailable, findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
@@ -292,7 +292,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   }
 }
 
-const isReady = (append: PendingAppend): boolean => append.log !== undefined && !hasDoubtedIds(append);
+const isReady = (append: PendingAppend): boolean => append.log !== undefined && !hasUnverifiedIds(append);
 const isTransactionalAppend = ({ batch }: VerifiedAppend): boolean => batch.isTransactional;
 
 function unknownTopicCode(apiVersion: number): number {

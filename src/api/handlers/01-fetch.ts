@@ -135,15 +135,15 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
     // A client without a zone was never sent to a relay.
     if (relay?.routes.wasInUse !== true || this.services.clientZones.find(context, rackId) === undefined) return;
     for (const one of reads) {
-      const { log, topic, target, replica, errorCode, isInDoubt } = one;
-      if (log !== undefined && replica !== undefined && !isInDoubt) {
+      const { log, topic, target, replica, errorCode, isUnverified } = one;
+      if (log !== undefined && replica !== undefined && !isUnverified) {
         relay.stranded.note(replica, log);
         this.#ignored.note(context.connection, streamKey(log));
       }
       if (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER || topic === undefined) continue;
       const isRelayed = relay.routes.findOwner(topic, target.partition, false) !== undefined;
       one.replica = isRelayed ? undefined : findWayBack(this.services, context, topic, target);
-      if (one.replica !== undefined) Object.assign(one, { errorCode: ErrorCodes.NONE, ends: UNKNOWN_ENDS, isInDoubt: false });
+      if (one.replica !== undefined) Object.assign(one, { errorCode: ErrorCodes.NONE, ends: UNKNOWN_ENDS, isUnverified: false });
     }
   }
 
@@ -204,7 +204,7 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
     const leaders: number[] = [];
     reads.forEach((one, index) => {
       const { errorCode, topic, target } = one;
-      if (one.isInDoubt || (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER && errorCode !== ErrorCodes.FENCED_LEADER_EPOCH)) return;
+      if (one.isUnverified || (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER && errorCode !== ErrorCodes.FENCED_LEADER_EPOCH)) return;
       const view = topic === undefined ? undefined : image.getPartition(topic.topicId, target.partition);
       if (topic === undefined || view === undefined) return;
       const leaderId = findLeaderFor(this.services, context, topic, view.ownerNodeId);

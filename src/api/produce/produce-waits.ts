@@ -64,7 +64,7 @@ export class ProduceWaits {
     for (const { answer, refusal, log } of produce.refused) {
       if (answer.errorCode === ErrorCodes.NONE) describeRefusal(answer, refusal, log?.logStartOffset ?? -1);
     }
-    if (produce.appends.some(hasDoubtedIds)) await this.#confirmSchemas(produce, timeoutMs);
+    if (produce.appends.some(hasUnverifiedIds)) await this.#confirmSchemas(produce, timeoutMs);
     for (let ready = produce.appends.filter(isAppendable); ready.length > 0; ready = ready.filter(isAppendable)) {
       const reservation = await this.#reserve(produce, ready, timeoutMs);
       if (reservation === undefined) return;
@@ -137,7 +137,7 @@ export class ProduceWaits {
 }
 
 export const hasLease = ({ fencing }: ApiServices): boolean => fencing?.hasLease() ?? true;
-export const hasDoubtedIds = ({ batch }: PendingAppend): boolean => batch.doubted !== undefined;
+export const hasUnverifiedIds = ({ batch }: PendingAppend): boolean => batch.unverified !== undefined;
 const isAppendable = ({ log, answer }: PendingAppend): boolean => log !== undefined && answer.errorCode === ErrorCodes.NONE;
 const isFrozen = (append: PendingAppend): boolean => isAppendable(append) && append.log?.isFrozen === true;
 const hasValueCheck = ({ batch }: PendingAppend): boolean => batch.valueCheck !== undefined;

@@ -17,11 +17,11 @@ import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
 /**
- * With `doubted`, the batch must not be appended before `confirm` has passed it. It is set, and may be empty, if `valueCheck` is.
+ * With `unverified`, the batch must not be appended before `confirm` has passed it. It is set, and may be empty, if `valueCheck` is.
  * `linked`: see `linked-produce.ts`.
  */
 export type ProducedBatch = CheckedBatch & {
-  readonly doubted?: readonly DoubtedId[];
+  readonly unverified?: readonly DoubtedId[];
   readonly valueCheck?: ValueDemand;
   readonly linked?: "append" | "forward";
 };
@@ -81,17 +81,17 @@ export class SchemaDemands {
       this.#report("no-id", demands[0]!, found.message);
       return found;
     }
-    if (valueCheck !== undefined) return { ...batch, doubted: found ?? [], valueCheck };
-    return found === undefined ? batch : { ...batch, doubted: found };
+    if (valueCheck !== undefined) return { ...batch, unverified: found ?? [], valueCheck };
+    return found === undefined ? batch : { ...batch, unverified: found };
   }
 
   /** Asks the registry and the checker. A refusal is returned, and "try again" is written into the answer. Never rejects. */
   async confirm({ context, response }: Request, { batch, answer, log }: Append, timeoutMs: number): Promise<BatchRefusal | undefined> {
-    const { bytes, doubted, valueCheck } = batch;
+    const { bytes, unverified, valueCheck } = batch;
     // A stored batch stays accepted, even if its schema has changed since.
-    if (doubted === undefined || log?.isDuplicate(batch) === true) return undefined;
-    const ofIds = doubted.length === 0 ? undefined : await this.#load().confirm(bytes, doubted, timeoutMs);
-    if (ofIds !== undefined) return this.#reject(ofIds, "not-registered", doubted[0]!.demand, answer);
+    if (unverified === undefined || log?.isDuplicate(batch) === true) return undefined;
+    const ofIds = unverified.length === 0 ? undefined : await this.#load().confirm(bytes, unverified, timeoutMs);
+    if (ofIds !== undefined) return this.#reject(ofIds, "not-registered", unverified[0]!.demand, answer);
     if (valueCheck?.mode !== "refuse") return undefined;
     const { found, usedMs } = await this.#loadValues().check(bytes, valueCheck, timeoutMs);
     response.throttleTimeMs = Math.max(response.throttleTimeMs, this.#countTime(context, usedMs));

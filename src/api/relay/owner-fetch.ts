@@ -94,7 +94,7 @@ export class OwnerFetch {
     }
     if (this.#hasFailed || partition?.ends === undefined || this.#hasOldEnds(partition, wanted, nowMs)) {
       one.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-      one.isInDoubt = true;
+      one.isUnverified = true;
     }
     return one;
   }

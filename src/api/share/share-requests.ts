@@ -155,7 +155,7 @@ export class LeaderHints {
     this.#context = context;
   }
 
-  /** A broker in doubt does not name itself. */
+  /** A broker that cannot verify its leadership does not name itself. */
   find({ topicId, partition }: PartitionPlace): LeaderIdAndEpoch {
     const { metadata, config } = this.#services;
     const topic = metadata.image.getTopicById(topicId);
