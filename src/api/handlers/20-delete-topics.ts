@@ -27,7 +27,7 @@ import { uploadBeforeDeletion } from "../topics/last-upload.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { ABOVE_MUTATION_QUOTA, outcomeError } from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
-import { findUndeleteObstacle } from "../topics/topic-undelete.ts";
+import { findUndeleteBlocker } from "../topics/topic-undelete.ts";
 
 interface TopicRef {
   readonly name: string | null;
@@ -138,7 +138,7 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
   }
 
   async #hide(topics: readonly TopicView[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
-    if (findUndeleteObstacle(this.services) === undefined) await uploadBeforeDeletion(this.services, topics, deadlineMs);
+    if (findUndeleteBlocker(this.services) === undefined) await uploadBeforeDeletion(this.services, topics, deadlineMs);
     return this.services.metadata.deleteTopics(topics.map(idOf), deadlineMs);
   }
 

@@ -80,7 +80,7 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartb
     const own = metadata.image.getConfigs(ConfigResourceType.GROUP, groupId);
     const heartbeatIntervalMs = Number(getEffectiveGroupSetting(config, own, "streams.heartbeat.interval.ms"));
     const { assigned, missingTopics } = answer;
-    const obstacle = missingTopics.length === 0 ? undefined : this.#topics.create(missingTopics, context, 2 * heartbeatIntervalMs);
+    const blocker = missingTopics.length === 0 ? undefined : this.#topics.create(missingTopics, context, 2 * heartbeatIntervalMs);
     return newStreamsGroupHeartbeatResponse({
       memberId,
       memberEpoch: answer.memberEpoch,
@@ -90,8 +90,8 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartb
         acceptableRecoveryLag: BigInt(getEffectiveGroupSetting(config, own, "streams.acceptable.recovery.lag")),
       }),
       status: answer.statuses.map(({ statusCode, statusDetail }) => {
-        const isExplained = statusCode === StatusCode.MISSING_INTERNAL_TOPICS && obstacle !== undefined;
-        return { statusCode, statusDetail: shorten(isExplained ? `${statusDetail}; ${obstacle}` : statusDetail) };
+        const isExplained = statusCode === StatusCode.MISSING_INTERNAL_TOPICS && blocker !== undefined;
+        return { statusCode, statusDetail: shorten(isExplained ? `${statusDetail}; ${blocker}` : statusDetail) };
       }),
       activeTasks: assigned === undefined ? null : toTaskLists(assigned.active.keys()),
       standbyTasks: assigned === undefined ? null : toTaskLists(assigned.standby),

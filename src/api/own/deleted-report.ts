@@ -4,7 +4,7 @@ import type { HiddenTopic } from "../../metadata/cluster-metadata.ts";
 import { listKeepingTables } from "../../metadata/undelete/kept-tables.ts";
 import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import { DELETED_TOPICS_CALL, type DeletedTopics } from "../../protocol/deleted-topics.ts";
-import { findUndeleteObstacle, listNewestFirst } from "../topics/topic-undelete.ts";
+import { findUndeleteBlocker, listNewestFirst } from "../topics/topic-undelete.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
 export const DELETED_TOPICS_SERVICE: OwnService<null, DeletedTopics> = {
@@ -15,7 +15,7 @@ export const DELETED_TOPICS_SERVICE: OwnService<null, DeletedTopics> = {
     const { metadata, config } = services;
     await metadata.readOn();
     const isVisible = getVisibility(services, context);
-    const obstacle = findUndeleteObstacle(services) ?? null;
+    const obstacle = findUndeleteBlocker(services) ?? null;
     const undeleteMs = obstacle === null ? getUndeleteMs(config) : 0;
     const withTable = listKeepingTables(metadata.image);
     const topics = listNewestFirst(metadata.image, ({ name }) => isVisible(name)).map(

@@ -94,11 +94,11 @@ function findCreationError({ config, metadata: { image } }: ApiServices, tenant:
     return refuse("tenants-too-many", `The cluster has ${MAX_TENANTS} tenants, which is the limit.`, "Reopen a closed one.");
   const prefix = toTenantPrefix(tenant.name);
   const operator = [...settings.superUsers, asker].find((principal) => principal.startsWith(`User:${prefix}`));
-  const obstacle =
+  const blocker =
     operator === undefined ? findObstacle(image, tenant) : { what: `the operator ${JSON.stringify(operator)}`, isAdoptable: false };
-  if (obstacle === undefined) return undefined;
-  const message = `The prefix ${prefix} is in use by ${obstacle.what}.`;
-  return obstacle.isAdoptable
+  if (blocker === undefined) return undefined;
+  const message = `The prefix ${prefix} is in use by ${blocker.what}.`;
+  return blocker.isAdoptable
     ? refuse("tenant-prefix-used", message, "Choose another name, or give such topics and groups to the tenant with --adopt.")
     : refuse("tenant-principal-exists", message, "That user would become a member. Choose another name, or remove it first.");
 }

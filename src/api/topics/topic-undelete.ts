@@ -29,7 +29,7 @@ export function listNewestFirst(image: ImageView, matches: (topic: HiddenTopic) 
 }
 
 /** Why a topic that is deleted now is not kept. */
-export function findUndeleteObstacle({ metadata, config }: Pick<ApiServices, "metadata" | "config">): string | undefined {
+export function findUndeleteBlocker({ metadata, config }: Pick<ApiServices, "metadata" | "config">): string | undefined {
   if (!allows(metadata.image, "pages")) return describeFormatNeed("pages", "Keeping deleted topics");
   if (config.getNumber("deleted.topic.retention.ms") === 0) return "Deleted topics are not kept, because deleted.topic.retention.ms is 0.";
   if (getUndeleteMs(config) === 0)
@@ -52,7 +52,7 @@ export async function planUndelete(services: ApiServices, request: TopicRequest,
   const [source] = listNewestFirst(metadata.image, ({ name, topicId }) => name === sourceName && (sourceId ?? topicId) === topicId);
   if (source === undefined) {
     const missing = `There is no deleted topic ${sourceName}${sourceId === undefined ? "" : ` with id ${sourceId}`}.`;
-    const why = findUndeleteObstacle(services) ?? "`weir topic list --deleted` shows what is kept.";
+    const why = findUndeleteBlocker(services) ?? "`weir topic list --deleted` shows what is kept.";
     return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `${missing} ${why}` };
   }
   const wanted = { ...request, configs: request.configs.filter(({ name }) => !UNDELETE_SETTINGS.has(name)) };

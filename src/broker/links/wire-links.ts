@@ -1,6 +1,6 @@
 /** Constructs what a broker does for links. */
 
-import { findUndeleteObstacle } from "../../api/topics/topic-undelete.ts";
+import { findUndeleteBlocker } from "../../api/topics/topic-undelete.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { forwardLetters } from "../../link/forward/dead-letters.ts";
 import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
@@ -58,7 +58,7 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
 async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]): Promise<string | undefined> {
   const describeFailure = (error: unknown) => `The newest records could not be uploaded for an undeletion: ${messageOf(error)}`;
   return (
-    findUndeleteObstacle(inputs) ?? inputs.cluster.admin.uploadTopics(topicIds, PEERS_DEADLINE_MS).then(() => undefined, describeFailure)
+    findUndeleteBlocker(inputs) ?? inputs.cluster.admin.uploadTopics(topicIds, PEERS_DEADLINE_MS).then(() => undefined, describeFailure)
   );
 }
 
