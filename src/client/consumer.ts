@@ -3,12 +3,16 @@
  * come in offset order; control batches and what lies below the asked offset are left out, as every Kafka client does.
  */
 
-import { Trouble } from "../base/trouble.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import { decompress } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { fetchApi, newFetchPartition, newFetchRequest, newFetchTopic, type PartitionData } from "../protocol/messages/fetch.ts";
-import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest, newListOffsetsTopic } from "../protocol/messages/list-offsets.ts";
+import {
+  type ListOffsetsRequest,
+  listOffsetsApi,
+  newListOffsetsPartition,
+  newListOffsetsRequest,
+} from "../protocol/messages/list-offsets.ts";
 import {
   BATCH_LOG_OVERHEAD,
   batchAttributes,
@@ -24,7 +28,7 @@ import { expectNone, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "./kafka-client.ts";
 import { reading } from "./plain-errors.ts";
 
-/** Timestamps of ListOffsets that are places. */
+/** The special timestamps of ListOffsets. */
 export const LATEST = -1n;
 export const EARLIEST = -2n;
 
@@ -45,63 +49,41 @@ export function byLeader(topic: TopicInfo, wanted: (partition: number) => boolea
   return leaders;
 }
 
-/** The first offset whose record is not older than `timestamp` (or a place); -1 when there is none. Rejects with a Trouble. */
+/** One ListOffsets request to one broker. The partitions' error codes are left to the caller. */
+export async function listOffsets(
+  client: KafkaClient,
+  nodeId: number,
+  wanted: readonly { readonly topic: string; readonly partition: number; readonly leaderEpoch?: number }[],
+  timestamp: bigint,
+  fields: Partial<Pick<ListOffsetsRequest, "isolationLevel" | "timeoutMs">> = {},
+) {
+  const topics = [...Map.groupBy(wanted, ({ topic }) => topic)].map(([name, ofTopic]) => ({
+    name,
+    partitions: ofTopic.map(({ partition, leaderEpoch = -1 }) =>
+      newListOffsetsPartition({ partitionIndex: partition, currentLeaderEpoch: leaderEpoch, timestamp }),
+    ),
+  }));
+  const response = await (await client.broker(nodeId)).request(listOffsetsApi, newListOffsetsRequest({ replicaId: -1, topics, ...fields }));
+  const rows = response.topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, errorCode, offset }) => ({ topic: name, partition: partitionIndex, errorCode, offset })),
+  );
+  return { rows, throttleTimeMs: response.throttleTimeMs };
+}
+
+/** By partition: the first offset whose record is not older than `timestamp`, or -1. Rejects with a Trouble. */
 export async function readOffsets(
   client: KafkaClient,
   topic: TopicInfo,
   timestamp: bigint,
   isCommitted = false,
 ): Promise<Map<number, bigint>> {
-  const leaders = [...byLeader(topic)];
-  const answers = await Promise.all(
-    leaders.map(([leaderId, partitions]) => askLeader(client, topic.name, leaderId, partitions, timestamp, isCommitted)),
-  );
-  return new Map(answers.flat());
-}
-
-/** As `readOffsets`, without the partitions that have no leader, or one that does not answer: `onTrouble` receives the reason. */
-export async function readKnownOffsets(
-  client: KafkaClient,
-  topic: TopicInfo,
-  timestamp: bigint,
-  onTrouble: (trouble: Trouble) => void,
-): Promise<Map<number, bigint>> {
-  const isLed = (partition: number): boolean => topic.partitions.some((each) => each.partition === partition && each.leaderId >= 0);
-  const work = [...byLeader(topic, isLed)].map(async ([leaderId, partitions]) => {
-    try {
-      return await askLeader(client, topic.name, leaderId, partitions, timestamp);
-    } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-      onTrouble(error);
-      return [];
-    }
+  const requests = [...byLeader(topic)].map(async ([leaderId, partitions]) => {
+    const wanted = partitions.map((partition) => ({ topic: topic.name, partition }));
+    const { rows } = await listOffsets(client, leaderId, wanted, timestamp, { isolationLevel: isCommitted ? 1 : 0 });
+    for (const { partition, errorCode } of rows) expectNone(errorCode, `offsets of ${topic.name}-${partition}`);
+    return rows.map(({ partition, offset }) => [partition, offset] as const);
   });
-  for (const { partition } of topic.partitions) {
-    if (!isLed(partition)) onTrouble(kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${topic.name}-${partition}`));
-  }
-  return new Map((await Promise.all(work)).flat());
-}
-
-async function askLeader(
-  client: KafkaClient,
-  name: string,
-  leaderId: number,
-  indexes: readonly number[],
-  timestamp: bigint,
-  isCommitted = false,
-): Promise<readonly (readonly [number, bigint])[]> {
-  const leader = await client.broker(leaderId);
-  const partitions = indexes.map((partitionIndex) => newListOffsetsPartition({ partitionIndex, timestamp }));
-  const request = newListOffsetsRequest({
-    replicaId: -1,
-    isolationLevel: isCommitted ? 1 : 0,
-    topics: [newListOffsetsTopic({ name, partitions })],
-  });
-  const answer = await leader.request(listOffsetsApi, request);
-  return (answer.topics[0]?.partitions ?? []).map(({ partitionIndex, errorCode, offset }) => {
-    expectNone(errorCode, `offsets of ${name}-${partitionIndex}`);
-    return [partitionIndex, offset];
-  });
+  return new Map((await Promise.all(requests)).flat());
 }
 
 export interface FetchAsk {

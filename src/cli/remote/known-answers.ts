@@ -1,8 +1,6 @@
 /** Views of a whole cluster while a broker of it does not answer: what the others know is shown, and what is missing is said. */
 import { Trouble } from "../../base/trouble.ts";
 import type { OnMissing } from "../../client/admin/groups/partition-bounds.ts";
-import { EARLIEST, LATEST, readKnownOffsets, readOffsets } from "../../client/consumer.ts";
-import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
 export interface KnownAnswer<Found> {
@@ -25,16 +23,4 @@ export async function readKnown<Found>(
   const found = await read(({ message }) => reasons.add(message));
   for (const reason of reasons) warn(`not everything can be shown: ${reason}`);
   return { found, exitCode: reasons.size === 0 ? 0 : 1 };
-}
-
-export interface LogBounds {
-  readonly starts: ReadonlyMap<number, bigint>;
-  readonly ends: ReadonlyMap<number, bigint>;
-}
-
-export async function readLogBounds(client: KafkaClient, topic: TopicInfo, onMissing: OnMissing): Promise<LogBounds> {
-  const read = (place: bigint): Promise<ReadonlyMap<number, bigint>> =>
-    onMissing === undefined ? readOffsets(client, topic, place) : readKnownOffsets(client, topic, place, onMissing);
-  const [starts, ends] = await Promise.all([read(EARLIEST), read(LATEST)]);
-  return { starts, ends };
 }

@@ -1,18 +1,22 @@
 /** `weir topic list|create|describe|delete|add-partitions`. */
+
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { ignoreTrouble, invalidValue, Trouble } from "../../base/trouble.ts";
 import { askBrokers } from "../../client/admin/ask-brokers.ts";
 import { findUndo, type Undo } from "../../client/admin/deleted-topics.ts";
+import { keyOf } from "../../client/admin/groups/group-view.ts";
+import { readPlaces } from "../../client/admin/groups/partition-bounds.ts";
 import { findUnitDoubt } from "../../client/admin/setting-values.ts";
 import { findDeletionLosses } from "../../client/admin/table-loss.ts";
 import { describeTableFates } from "../../client/admin/tables.ts";
 import * as changes from "../../client/admin/topic-changes.ts";
 import { findZoneWarning } from "../../client/admin/topic-zones.ts";
 import { sumTopics } from "../../client/admin/topics/topic-summaries.ts";
+import { EARLIEST, LATEST } from "../../client/consumer.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
-import { readKnown, readLogBounds } from "./known-answers.ts";
+import { readKnown } from "./known-answers.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
 
 const NO_NODE = -1;
@@ -85,20 +89,16 @@ export function parseTopicConfig(text: string): readonly [string, string] {
 export async function describeTopics(session: BrokerSession, names: readonly string[]): Promise<number> {
   const { client, output, print } = session;
   const { found: described, exitCode } = await readKnown(session, async (onMissing) => {
-    const topics = await client.owners(names.length === 0 ? null : names);
-    return Promise.all(
-      topics
-        .filter((topic) => names.length > 0 || !topic.isInternal)
-        .map(async (topic) => {
-          const { starts, ends } = await readLogBounds(client, topic, onMissing);
-          const partitions = topic.partitions.map((each) => ({
-            ...each,
-            startOffset: starts.get(each.partition) ?? null,
-            endOffset: ends.get(each.partition) ?? null,
-          }));
-          return { ...topic, partitions };
-        }),
-    );
+    const all = await client.owners(names.length === 0 ? null : names);
+    const topics = all.filter((topic) => names.length > 0 || !topic.isInternal);
+    const [starts, ends] = await Promise.all([EARLIEST, LATEST].map((place) => readPlaces(client, topics, place, onMissing)));
+    return topics.map((topic) => ({
+      ...topic,
+      partitions: topic.partitions.map((each) => {
+        const key = keyOf({ topic: topic.name, partition: each.partition });
+        return { ...each, startOffset: starts!.get(key) ?? null, endOffset: ends!.get(key) ?? null };
+      }),
+    }));
   });
   if (output === "json") {
     await print(renderJson(described));

@@ -9,6 +9,7 @@ import {
   newAlterConfigsResource,
   newIncrementalAlterConfigsRequest,
 } from "../../protocol/messages/incremental-alter-configs.ts";
+import type { ClientConnection } from "../client-connection.ts";
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { type Need, task } from "../plain-errors.ts";
@@ -57,12 +58,21 @@ function needOn({ resourceType, resourceName }: ConfigResource, operation: Need[
   return resourceType === ConfigResourceType.GROUP ? [operation, "group", resourceName] : [operation, "cluster"];
 }
 
+/** One DescribeConfigs request. The resources' error codes are left to the caller. `configurationKeys` null: all settings. */
+export async function describeConfigs(
+  connection: ClientConnection,
+  resourceType: number,
+  names: readonly string[],
+  configurationKeys: string[] | null = null,
+) {
+  const resources = names.map((resourceName) => newDescribeConfigsResource({ resourceType, resourceName, configurationKeys }));
+  return (await connection.request(describeConfigsApi, newDescribeConfigsRequest({ resources }))).results;
+}
+
 /** In order of name. */
 export async function readConfigs(client: KafkaClient, resource: ConfigResource): Promise<readonly DescribedConfig[]> {
   const { title, resourceType, resourceName } = resource;
-  const resources = [newDescribeConfigsResource({ resourceType, resourceName, configurationKeys: null })];
-  const connection = await connect(client, resource);
-  const [answer] = (await connection.request(describeConfigsApi, newDescribeConfigsRequest({ resources }))).results;
+  const [answer] = await describeConfigs(await connect(client, resource), resourceType, [resourceName]);
   expectNone(
     answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR,
     task(title, `see the settings of ${title}`, needOn(resource, "DESCRIBE_CONFIGS")),

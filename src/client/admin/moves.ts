@@ -9,12 +9,12 @@ import {
   newReassignablePartition,
   newReassignableTopic,
 } from "../../protocol/messages/alter-partition-reassignments.ts";
-import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
 import { OWNER_MOVE } from "../../protocol/own-tags.ts";
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
+import { describeConfigs } from "./configs.ts";
 
 export interface Move {
   readonly topic: string;
@@ -113,10 +113,7 @@ async function findHomes(client: KafkaClient, topics: readonly LedTopic[], other
 /** By topic name. It lacks topics whose settings this user may not read. The balancer brings their partitions home later. */
 async function readHomeZones(client: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   if (names.length === 0) return new Map();
-  const resources = names.map((resourceName) =>
-    newDescribeConfigsResource({ resourceType: ConfigResourceType.TOPIC, resourceName, configurationKeys: [ZONE_SETTING] }),
-  );
-  const { results } = await (await client.any()).request(describeConfigsApi, newDescribeConfigsRequest({ resources }));
+  const results = await describeConfigs(await client.any(), ConfigResourceType.TOPIC, names, [ZONE_SETTING]);
   return new Map(
     results.flatMap(({ resourceName, configs }) => {
       const zone = configs.find(({ name }) => name === ZONE_SETTING)?.value?.trim();

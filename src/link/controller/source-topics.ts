@@ -1,22 +1,13 @@
 /** Reads the topics of a source, many with one request. Each function rejects with a Trouble. */
+
 import { Trouble } from "../../base/trouble.ts";
+import { describeConfigs } from "../../client/admin/configs.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
-import { LATEST } from "../../client/consumer.ts";
+import { LATEST, listOffsets } from "../../client/consumer.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import {
-  type DescribeConfigsResourceResult,
-  describeConfigsApi,
-  newDescribeConfigsRequest,
-  newDescribeConfigsResource,
-} from "../../protocol/messages/describe-configs.ts";
-import {
-  listOffsetsApi,
-  newListOffsetsPartition,
-  newListOffsetsRequest,
-  newListOffsetsTopic,
-} from "../../protocol/messages/list-offsets.ts";
+import type { DescribeConfigsResourceResult } from "../../protocol/messages/describe-configs.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { SourceSetting } from "./copied-settings.ts";
 
@@ -57,9 +48,7 @@ export async function readSourceSettings(
   source: KafkaClient,
   names: readonly string[],
 ): Promise<Map<string, readonly SourceSetting[] | Trouble>> {
-  const resourceType = ConfigResourceType.TOPIC;
-  const resources = names.map((resourceName) => newDescribeConfigsResource({ resourceType, resourceName, configurationKeys: null }));
-  const { results } = await (await source.any()).request(describeConfigsApi, newDescribeConfigsRequest({ resources }));
+  const results = await describeConfigs(await source.any(), ConfigResourceType.TOPIC, names);
   const byName = new Map(results.map((result) => [result.resourceName, result]));
   const read = (topic: string): readonly SourceSetting[] | Trouble => {
     const { errorCode = ErrorCodes.UNKNOWN_SERVER_ERROR, configs = [] } = byName.get(topic) ?? {};
@@ -74,20 +63,13 @@ export async function readSourceSettings(
 /** By topic and partition. A partition without a leader is left out. */
 export async function readSourceEnds(source: KafkaClient, topics: readonly SourceTopic[]): Promise<Map<string, Map<number, number>>> {
   const ends = new Map(topics.map(({ name }) => [name, new Map<number, number>()]));
-  const all = topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ name, ...partition })));
+  const all = topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, leaderId }) => ({ topic: name, partition: partitionIndex, leaderId })),
+  );
   for (const [leaderId, led] of Map.groupBy(all, (each) => each.leaderId)) {
     if (leaderId < 0) continue;
-    const asked = [...Map.groupBy(led, (each) => each.name)].map(([name, partitions]) =>
-      newListOffsetsTopic({
-        name,
-        partitions: partitions.map(({ partitionIndex }) => newListOffsetsPartition({ partitionIndex, timestamp: LATEST })),
-      }),
-    );
-    const answer = await (await source.broker(leaderId)).request(listOffsetsApi, newListOffsetsRequest({ replicaId: -1, topics: asked }));
-    for (const { name, partitions } of answer.topics) {
-      for (const { partitionIndex, errorCode, offset } of partitions) {
-        if (errorCode === ErrorCodes.NONE) ends.get(name)?.set(partitionIndex, Number(offset));
-      }
+    for (const { topic, partition, errorCode, offset } of (await listOffsets(source, leaderId, led, LATEST)).rows) {
+      if (errorCode === ErrorCodes.NONE) ends.get(topic)?.set(partition, Number(offset));
     }
   }
   return ends;

@@ -2,10 +2,9 @@
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
-import { fetchFrom } from "../../client/consumer.ts";
+import { fetchFrom, listOffsets } from "../../client/consumer.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../protocol/messages/list-offsets.ts";
 import { newOffsetForLeaderEpochRequest, offsetForLeaderEpochApi } from "../../protocol/messages/offset-for-leader-epoch.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
@@ -70,15 +69,9 @@ export class SourceQuestions {
 
   /** Unlike a fetch, this is refused while a new leader's high watermark is below the former one's (KIP-207). */
   async listOffsets(nodeId: number, copies: readonly CopiedPartition[], timestamp: bigint): Promise<Answers<number>> {
-    const topics = [...Map.groupBy(copies, ({ topic }) => topic)].map(([name, ofTopic]) => ({
-      name,
-      partitions: ofTopic.map(({ partition, leader }) =>
-        newListOffsetsPartition({ partitionIndex: partition, currentLeaderEpoch: leader.epoch, timestamp }),
-      ),
-    }));
-    const request = newListOffsetsRequest({ replicaId: -1, topics, timeoutMs: 10_000 });
-    const answer = await this.#ask(async () => (await this.#client.broker(nodeId)).request(listOffsetsApi, request));
-    const rows = indexRows(answer.topics.map(({ name, partitions }) => [name, partitions.map((row) => [row.partitionIndex, row])]));
+    const wanted = copies.map(({ topic, partition, leader }) => ({ topic, partition, leaderEpoch: leader.epoch }));
+    const response = await this.#ask(() => listOffsets(this.#client, nodeId, wanted, timestamp, { timeoutMs: 10_000 }));
+    const rows = new Map(response.rows.map((row) => [`${row.topic}-${row.partition}`, row]));
     return collect(copies, rows, ({ offset }) => toOffset(offset) ?? invalidAnswer(`the offset ${offset}`));
   }
 

@@ -1,11 +1,11 @@
 /** The dry run's questions to the source: what the link may do there, and what will not move. Each function rejects with a Trouble. */
 
+import { describeConfigs } from "../../client/admin/configs.ts";
 import { expectNone } from "../../client/client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
-import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
 import { describeGroupsApi, newDescribeGroupsRequest } from "../../protocol/messages/describe-groups.ts";
 import { listTransactionsApi, newListTransactionsRequest } from "../../protocol/messages/list-transactions.ts";
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../protocol/messages/metadata.ts";
@@ -40,11 +40,7 @@ export async function checkAccess(
   let describesCluster = true;
   for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST) {
     const names = topics.slice(at, at + TOPICS_PER_REQUEST).map(({ name }) => name);
-    const resources = names.map((resourceName) =>
-      newDescribeConfigsResource({ resourceType: ConfigResourceType.TOPIC, resourceName, configurationKeys: null }),
-    );
-    const { results } = await connection.request(describeConfigsApi, newDescribeConfigsRequest({ resources }));
-    for (const { errorCode, resourceName, configs } of results) {
+    for (const { errorCode, resourceName, configs } of await describeConfigs(connection, ConfigResourceType.TOPIC, names)) {
       if (errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) lacking.get(Operation.DESCRIBE_CONFIGS)?.push(resourceName);
       const copied = translate(configs.map(toSourceSetting));
       for (const { name, reason } of copied.dropped) dropped.push(`${name} of ${resourceName} (${reason})`);

@@ -1,9 +1,8 @@
 /** Offsets of partitions of many topics, with one ListOffsets for each broker and place. */
 import { Trouble } from "../../../base/trouble.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
-import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../../protocol/messages/list-offsets.ts";
 import { kafkaTrouble } from "../../client-troubles.ts";
-import { EARLIEST, LATEST } from "../../consumer.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
 import { type AssignedPartition, keyOf } from "./group-view.ts";
 
@@ -52,16 +51,9 @@ export async function readPlaces(
       for (const each of led) noteMissing(kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${keyOf(each)}`), onMissing);
       return;
     }
-    const asked = [...Map.groupBy(led, ({ topic }) => topic)].map(([name, partitions]) => ({
-      name,
-      partitions: partitions.map(({ partition }) => newListOffsetsPartition({ partitionIndex: partition, timestamp })),
-    }));
-    const answer = await (await client.broker(leaderId)).request(listOffsetsApi, newListOffsetsRequest({ replicaId: -1, topics: asked }));
-    for (const { name: topic, partitions } of answer.topics) {
-      for (const { partitionIndex: partition, errorCode, offset } of partitions) {
-        if (errorCode === ErrorCodes.NONE) offsets.set(keyOf({ topic, partition }), offset);
-        else noteMissing(kafkaTrouble(errorCode, `offsets of ${topic}-${partition}`), onMissing);
-      }
+    for (const row of (await listOffsets(client, leaderId, led, timestamp)).rows) {
+      if (row.errorCode === ErrorCodes.NONE) offsets.set(keyOf(row), row.offset);
+      else noteMissing(kafkaTrouble(row.errorCode, `offsets of ${row.topic}-${row.partition}`), onMissing);
     }
   });
   await Promise.all(work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))));

@@ -1,10 +1,13 @@
 /** The routes for the partitions of a topic. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
+import { keyOf } from "../../../client/admin/groups/group-view.ts";
+import { readPlaces } from "../../../client/admin/groups/partition-bounds.ts";
 import { deleteRecords, growTopic } from "../../../client/admin/topic-changes.ts";
 import { emptyTopic, planEmptying } from "../../../client/admin/topics/empty-topic.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
-import { EARLIEST, LATEST, readKnownOffsets, readOffsets } from "../../../client/consumer.ts";
+import { EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
@@ -47,14 +50,14 @@ export function addPartitionRoutes(api: ApiRouter): void {
       const topic = await readTopic(kafka, context.req.valid("param").topic);
       const page = { ...topic, partitions: topic.partitions.slice(skip, skip + limit) };
       // The rows of an owner that does not answer have null as offsets.
-      const read = (place: bigint) => readKnownOffsets(kafka, page, place, () => {});
+      const read = (place: bigint) => readPlaces(kafka, [page], place, () => {});
       const [starts, ends] = await Promise.all([read(EARLIEST), read(LATEST)]);
       const items = page.partitions.map(({ partition, leaderId, leaderEpoch }) => ({
         partition,
         owner: leaderId < 0 ? null : leaderId,
         leaderEpoch,
-        startOffset: starts.get(partition)?.toString() ?? null,
-        endOffset: ends.get(partition)?.toString() ?? null,
+        startOffset: starts.get(keyOf({ topic: page.name, partition }))?.toString() ?? null,
+        endOffset: ends.get(keyOf({ topic: page.name, partition }))?.toString() ?? null,
       }));
       return context.json({ items, total: topic.partitions.length }, 200);
     },
