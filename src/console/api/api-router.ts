@@ -56,10 +56,28 @@ export const Int64 = z
   .refine((text) => !/^-?\d+$/.test(text) || BigInt.asIntN(64, BigInt(text)) === BigInt(text), "does not fit into 64 bits")
   .openapi("Int64", { description: "A 64-bit integer as decimal text.", example: "9007199254740993" });
 
+export const Int64OrNull = z.union([Int64, z.null()]);
+
+export const Offset = z
+  .string()
+  .regex(/^[0-9]{1,19}$/, "an offset is a number from 0 on, as decimal text")
+  .refine((text) => !/^\d+$/.test(text) || BigInt(text) < 2n ** 63n, "does not fit into 64 bits")
+  .openapi({ example: "0" });
+
+export const toInt64 = (value: bigint | number | null | undefined): string | null => value?.toString() ?? null;
+
+export const INT32_MAX = 2 ** 31 - 1;
+export const Count = z.number().int();
+export const Partition = Count.min(0).max(INT32_MAX);
+/** A boolean in a query. */
+export const Flag = z.enum(["true", "false"]);
+export const Order = z.enum(["asc", "desc"]).default("asc");
+
 export const TopicName = z
   .string()
   .regex(/^[\w.-]{1,249}$/, "a topic's name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-'")
   .openapi({ example: "orders" });
+export const TopicPath = z.object({ topic: TopicName });
 
 /** In a path, a query or a header. `z.coerce` would take empty text for 0, and the document would call the parameter optional. */
 export function wholeNumber(min: number, max: number) {
@@ -68,13 +86,13 @@ export function wholeNumber(min: number, max: number) {
 
 /** Of every list. */
 export const PageQuery = z.object({
-  search: z.string().max(1000).optional().openapi({ description: "A part of the name, in any case." }),
+  search: z.string().max(1000).optional().describe("A part of the name, in any case."),
   skip: wholeNumber(0, 1e9).default(0),
   limit: wholeNumber(1, 1000).default(50),
 });
 
 export function pageOf<Item extends z.ZodType>(item: Item) {
-  return z.object({ items: z.array(item), total: z.number().int().openapi({ description: "Of all pages." }) });
+  return z.object({ items: z.array(item), total: z.number().int().describe("Of all pages.") });
 }
 
 export const Problem = z
@@ -98,7 +116,7 @@ export function answers<Schema extends z.ZodType>(schema: Schema, description: s
 
 /** One event of a `text/event-stream`. */
 export const StreamEvent = z
-  .object({ event: z.string().optional(), id: z.string().optional(), data: z.string().optional().openapi({ description: "JSON." }) })
+  .object({ event: z.string().optional(), id: z.string().optional(), data: z.string().optional().describe("JSON.") })
   .openapi("StreamEvent");
 
 /** Spread into the responses of every route. */

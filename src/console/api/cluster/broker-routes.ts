@@ -11,10 +11,7 @@ import { readBrokers } from "./read-brokers.ts";
 
 const params = z.object({ id: wholeNumber(0, 0x7fff_ffff).openapi({ example: 1 }) });
 const DrainOrder = z.strictObject({
-  keepEmpty: z
-    .boolean()
-    .default(true)
-    .openapi({ description: "Marks the broker, so that it receives no partitions until it is undrained." }),
+  keepEmpty: z.boolean().default(true).describe("Marks the broker, so that it receives no partitions until it is undrained."),
 });
 
 export function addBrokerRoutes(api: ApiRouter): void {

@@ -1,9 +1,9 @@
 /** The cluster as a whole, and its brokers. */
+
 import { z } from "@hono/zod-openapi";
+import { Count } from "../api-router.ts";
 import { Latency, MissingBroker, NamedTopicStats, Rates, TopicStats } from "../stats/stats-schemas.ts";
 
-const count = z.number().int();
-const nodeId = z.number().int();
 /** A reference to a named schema cannot be null. */
 const orNull = <Schema extends z.ZodType>(schema: Schema) => z.union([schema, z.null()]);
 
@@ -13,11 +13,11 @@ export const Attention = z
     code: z.string().openapi({ description: "Stable.", example: "broker-silent" }),
     message: z.string(),
     remedy: z.string().nullable(),
-    broker: nodeId.nullable(),
-    atMs: z.number().optional().openapi({ description: "When it happened, if it is about the past." }),
+    broker: Count.nullable(),
+    atMs: z.number().optional().describe("When it happened, if it is about the past."),
     group: z.string().optional(),
     topic: z.string().optional(),
-    partition: count.optional(),
+    partition: Count.optional(),
     transactionalId: z.string().optional(),
   })
   .openapi("Attention");
@@ -25,32 +25,32 @@ export type Attention = z.infer<typeof Attention>;
 
 export const ClusterEvent = z
   .object({
-    id: z.string().openapi({ description: "The same at every broker." }),
+    id: z.string().describe("The same at every broker."),
     atMs: z.number(),
     kind: z.string().openapi({ description: "Stable. Later releases may add kinds.", example: "taken-over" }),
     severity: z.enum(["error", "warning", "info"]),
-    broker: nodeId.nullable(),
+    broker: Count.nullable(),
     message: z.string(),
-    details: z.record(z.string(), z.unknown()).openapi({ description: "The fields depend on the kind." }),
+    details: z.record(z.string(), z.unknown()).describe("The fields depend on the kind."),
   })
   .openapi("ClusterEvent");
 export type ClusterEvent = z.infer<typeof ClusterEvent>;
 
 export const ClusterEventList = z
-  .object({ items: z.array(ClusterEvent).openapi({ description: "The newest first." }), total: count })
+  .object({ items: z.array(ClusterEvent).describe("The newest first."), total: Count })
   .openapi("ClusterEventList");
 export type ClusterEventList = z.infer<typeof ClusterEventList>;
 
 const BrokerFailure = z
   .object({
-    broker: nodeId,
+    broker: Count,
     rack: z.string().nullable(),
     atMs: z.number(),
-    isRecent: z.boolean().openapi({ description: "It was within the last day." }),
+    isRecent: z.boolean().describe("It was within the last day."),
     status: z.enum(["lost", "replaced", "back"]),
-    replacedBy: nodeId.nullable(),
-    count: count.openapi({ description: "The failures that have followed each other within a day." }),
-    takeover: z.object({ by: nodeId.nullable(), partitions: count, tookMs: z.number() }).nullable(),
+    replacedBy: Count.nullable(),
+    count: Count.describe("The failures that have followed each other within a day."),
+    takeover: z.object({ by: Count.nullable(), partitions: Count, tookMs: z.number() }).nullable(),
     message: z.string(),
   })
   .openapi("BrokerFailure");
@@ -62,25 +62,25 @@ export const ClusterOverview = z
     atMs: z.number(),
     clusterId: z.string(),
     version: z.string(),
-    commit: z.string().openapi({ description: "The commit from which the answering broker was built." }),
+    commit: z.string().describe("The commit from which the answering broker was built."),
     health: z.object({
-      status: z.enum(["healthy", "degraded", "unhealthy", "unknown"]).openapi({ description: "Unknown without DESCRIBE on the cluster." }),
-      headline: z.string().openapi({ description: "A summary for people. It tells a problem of brokers from one of an application." }),
+      status: z.enum(["healthy", "degraded", "unhealthy", "unknown"]).describe("Unknown without DESCRIBE on the cluster."),
+      headline: z.string().describe("A summary for people. It tells a problem of brokers from one of an application."),
       reasons: z.array(z.string()),
     }),
-    attention: z.array(Attention).openapi({ description: "The most severe first." }),
-    events: orNull(ClusterEventList).openapi({ description: "The newest few." }),
-    totals: orNull(TopicStats).openapi({ description: "Of the topics that the user may describe, without internal topics." }),
+    attention: z.array(Attention).describe("The most severe first."),
+    events: orNull(ClusterEventList).describe("The newest few."),
+    totals: orNull(TopicStats).describe("Of the topics that the user may describe, without internal topics."),
     latency: Latency.nullable(),
     counts: z.object({
-      topics: count.nullable(),
-      partitions: count.nullable(),
-      offlinePartitions: count.nullable(),
-      brokers: count.nullable(),
-      servingBrokers: count.nullable(),
-      connections: count.nullable(),
+      topics: Count.nullable(),
+      partitions: Count.nullable(),
+      offlinePartitions: Count.nullable(),
+      brokers: Count.nullable(),
+      servingBrokers: Count.nullable(),
+      connections: Count.nullable(),
     }),
-    wal: WalUse.nullable().openapi({ description: "The fullest." }),
+    wal: WalUse.nullable().describe("The fullest."),
     busiestTopics: z.array(NamedTopicStats),
     missing: z.array(MissingBroker),
   })
@@ -90,8 +90,8 @@ export type ClusterOverview = z.infer<typeof ClusterOverview>;
 export const WalSide = z
   .object({
     kind: z.enum(["device", "bucket", "peer"]),
-    place: z.string().nullable().openapi({ description: "Of a device or a bucket." }),
-    holder: nodeId.nullable().openapi({ description: "The broker that stores a peer side." }),
+    place: z.string().nullable().describe("Of a device or a bucket."),
+    holder: Count.nullable().describe("The broker that stores a peer side."),
     holderZone: z.string().nullable(),
   })
   .openapi("WalSide");
@@ -99,39 +99,37 @@ export type WalSide = z.infer<typeof WalSide>;
 
 export const Broker = z
   .object({
-    id: nodeId,
+    id: Count,
     zone: z.string().nullable(),
-    state: z.string().openapi({ description: "serving, draining, silent, stopped or left. See also hasFailed." }),
-    hasFailed: z.boolean().openapi({ description: "It did not stop by itself. The state is stopped during its takeover, and then left." }),
-    failure: orNull(BrokerFailure).openapi({ description: "Its last one. After the broker is back, for a day." }),
+    state: z.string().describe("serving, draining, silent, stopped or left. See also hasFailed."),
+    hasFailed: z.boolean().describe("It did not stop by itself. The state is stopped during its takeover, and then left."),
+    failure: orNull(BrokerFailure).describe("Its last one. After the broker is back, for a day."),
     isController: z.boolean(),
     addresses: z.array(z.object({ listener: z.string(), address: z.string(), protocol: z.string() })),
     version: z.string().nullable(),
-    commit: z.string().nullable().openapi({ description: "The commit from which it was built. Versions before 0.2.0 report none." }),
+    commit: z.string().nullable().describe("The commit from which it was built. Versions before 0.2.0 report none."),
     sinceMs: z.number().nullable(),
-    partitions: count.openapi({ description: "Also of internal topics." }),
-    marks: z
-      .array(z.string())
-      .openapi({ description: "leaving, operator (kept empty), slow, notice, unwritable, unreadable, unproven or unreachable." }),
-    problems: z.array(z.string()).openapi({ description: "Why /readyz fails." }),
+    partitions: Count.describe("Also of internal topics."),
+    marks: z.array(z.string()).describe("leaving, operator (kept empty), slow, notice, unwritable, unreadable, unproven or unreachable."),
+    problems: z.array(z.string()).describe("Why /readyz fails."),
     warnings: z.array(z.string()),
     rates: orNull(Rates),
     latency: Latency.nullable(),
-    connections: count.nullable(),
+    connections: Count.nullable(),
     load: z
       .object({ workBytes: z.number(), capacityBytes: z.number(), use: z.number(), isSaturated: z.boolean() })
       .nullable()
-      .openapi({ description: "As the balancer sees it. Work and capacity are a second, and a use of 1 is the capacity." }),
+      .describe("As the balancer sees it. Work and capacity are a second, and a use of 1 is the capacity."),
     wal: z.object({
       id: z.string(),
       use: WalUse.nullable(),
       sides: z.array(WalSide),
-      survives: z.string().nullable().openapi({ description: "The loss of: nothing, process, machine, zone or all-machines." }),
+      survives: z.string().nullable().describe("The loss of: nothing, process, machine, zone or all-machines."),
       caveat: z.string().nullable(),
       degraded: z.string().nullable(),
     }),
-    takeover: z.object({ phase: z.enum(["suspected", "evacuating"]), by: nodeId.nullable(), attempt: count }).nullable(),
-    waitingPartitions: count.openapi({ description: "Nobody serves them, and their newest records are in a WAL of this broker." }),
+    takeover: z.object({ phase: z.enum(["suspected", "evacuating"]), by: Count.nullable(), attempt: Count }).nullable(),
+    waitingPartitions: Count.describe("Nobody serves them, and their newest records are in a WAL of this broker."),
   })
   .openapi("Broker", { description: "What a broker must report itself is null if it does not." });
 export type Broker = z.infer<typeof Broker>;
@@ -139,13 +137,13 @@ export type Broker = z.infer<typeof Broker>;
 export const PartitionMove = z
   .object({
     state: z.enum(["running", "waiting", "planned", "done"]),
-    from: nodeId,
-    to: nodeId.nullable().openapi({ description: "Null: the controller chooses a broker for each partition." }),
+    from: Count,
+    to: Count.nullable().describe("Null: the controller chooses a broker for each partition."),
     why: z.string(),
-    count,
-    partitions: z.array(z.object({ topic: z.string(), partition: count })).openapi({ description: "The first five." }),
-    atMs: z.number().nullable().openapi({ description: "When it ended." }),
-    pauseMs: z.number().nullable().openapi({ description: "How long producers waited." }),
+    count: Count,
+    partitions: z.array(z.object({ topic: z.string(), partition: Count })).describe("The first five."),
+    atMs: z.number().nullable().describe("When it ended."),
+    pauseMs: z.number().nullable().describe("How long producers waited."),
   })
   .openapi("PartitionMove");
 export type PartitionMove = z.infer<typeof PartitionMove>;
@@ -154,21 +152,21 @@ export const BrokerList = z
   .object({
     atMs: z.number(),
     brokers: z.array(Broker),
-    removed: z.array(Broker).openapi({ description: "Lost brokers that have left `brokers` after their takeover, and are still missed." }),
-    failures: z.array(Attention).openapi({ description: "Of the last day, also of brokers that are no longer listed." }),
-    mayAlter: z.boolean().openapi({ description: "The user may drain and forget brokers." }),
+    removed: z.array(Broker).describe("Lost brokers that have left `brokers` after their takeover, and are still missed."),
+    failures: z.array(Attention).describe("Of the last day, also of brokers that are no longer listed."),
+    mayAlter: z.boolean().describe("The user may drain and forget brokers."),
     balance: z
       .object({
-        mode: z.enum(["load", "joins", "off", "single", "unknown"]).openapi({
-          description: "joins: only for brokers that join. single: cluster.brokers=one. unknown: the planner does not answer.",
-        }),
-        planner: nodeId.nullable(),
+        mode: z
+          .enum(["load", "joins", "off", "single", "unknown"])
+          .describe("joins: only for brokers that join. single: cluster.brokers=one. unknown: the planner does not answer."),
+        planner: Count.nullable(),
         clusterUse: z.number().nullable(),
-        brokersWanted: count.nullable(),
-        holds: z.array(z.object({ rule: z.string(), message: z.string() })).openapi({ description: "The rules that hold moves back." }),
+        brokersWanted: Count.nullable(),
+        holds: z.array(z.object({ rule: z.string(), message: z.string() })).describe("The rules that hold moves back."),
       })
       .openapi("Balance"),
-    moves: z.array(PartitionMove).openapi({ description: "A broker remembers its last 20 batches while it runs." }),
+    moves: z.array(PartitionMove).describe("A broker remembers its last 20 batches while it runs."),
     missing: z.array(MissingBroker),
   })
   .openapi("BrokerList");
@@ -176,8 +174,8 @@ export type BrokerList = z.infer<typeof BrokerList>;
 
 export const DrainStart = z
   .object({
-    moving: count.openapi({ description: "Partitions whose moves have begun." }),
-    hidden: count.openapi({ description: "Partitions that were not moved, because ACLs hide their topics from the user." }),
+    moving: Count.describe("Partitions whose moves have begun."),
+    hidden: Count.describe("Partitions that were not moved, because ACLs hide their topics from the user."),
   })
   .openapi("DrainStart");
 export type DrainStart = z.infer<typeof DrainStart>;

@@ -24,7 +24,7 @@ const EventQuery = z.object({
     .string()
     .regex(/^([\w.-]{1,249}(,[\w.-]{1,249}){0,99})?$/, "use at most 100 names of topics, with commas")
     .default(""),
-  rounds: wholeNumber(1, 1e9).optional().openapi({ description: "Ends the stream after so many rounds." }),
+  rounds: wholeNumber(1, 1e9).optional().describe("Ends the stream after so many rounds."),
 });
 
 export function addEventRoutes(api: ApiRouter): void {

@@ -1,6 +1,6 @@
 /** The requests and responses of the routes for Kafka Connect. */
 import { z } from "@hono/zod-openapi";
-import { Int64, pageOf, wholeNumber } from "../api-router.ts";
+import { Count, Flag, INT32_MAX, Int64OrNull, pageOf, wholeNumber } from "../api-router.ts";
 
 export const ConnectorPath = z.object({
   connector: z.string().min(1).max(2000).openapi({
@@ -8,32 +8,27 @@ export const ConnectorPath = z.object({
     example: "orders-sink",
   }),
 });
-export const TaskPath = ConnectorPath.extend({ task: wholeNumber(0, 2 ** 31 - 1).openapi({ example: 0 }) });
+export const TaskPath = ConnectorPath.extend({ task: wholeNumber(0, INT32_MAX).openapi({ example: 0 }) });
 
 export const RestartQuery = z.object({
-  onlyFailed: z.enum(["true", "false"]).default("false").openapi({ description: "Whether instances that have not failed keep running." }),
+  onlyFailed: Flag.default("false").describe("Whether instances that have not failed keep running."),
 });
 
 export const ConnectState = z.enum(["RUNNING", "PAUSED", "STOPPED", "FAILED", "RESTARTING", "UNASSIGNED", "UNKNOWN"]);
 export type ConnectState = z.infer<typeof ConnectState>;
-
-const Count = z.number().int();
 
 export const ConnectorRow = z
   .object({
     name: z.string(),
     type: z.enum(["source", "sink", "unknown"]),
     class: z.string().nullable(),
-    state: ConnectState.openapi({ description: "The state of the connector itself. Its tasks can fail while it runs." }),
+    state: ConnectState.describe("The state of the connector itself. Its tasks can fail while it runs."),
     taskCount: Count,
     runningTasks: Count,
     failedTasks: Count,
-    group: z
-      .string()
-      .nullable()
-      .openapi({ description: "A sink's consumer group. Null: the cluster has none that the user may describe." }),
-    lag: z.union([Int64, z.null()]).openapi({ description: "The lag of that group in records. Null: not known." }),
-    lagMs: z.number().nullable().openapi({ description: "How long its oldest unread record has waited. Null: not known." }),
+    group: z.string().nullable().describe("A sink's consumer group. Null: the cluster has none that the user may describe."),
+    lag: Int64OrNull.describe("The lag of that group in records. Null: not known."),
+    lagMs: z.number().nullable().describe("How long its oldest unread record has waited. Null: not known."),
   })
   .openapi("ConnectorRow");
 export type ConnectorRow = z.infer<typeof ConnectorRow>;
@@ -44,10 +39,10 @@ export type ConnectorList = z.infer<typeof ConnectorList>;
 const Instance = z.object({
   state: ConnectState,
   worker: z.string().nullable().openapi({ example: "connect-1:8083" }),
-  trace: z.string().nullable().openapi({
-    description:
-      "The exceptions of a failure, with their first frames. Words that are not known to be harmless are replaced by an ellipsis.",
-  }),
+  trace: z
+    .string()
+    .nullable()
+    .describe("The exceptions of a failure, with their first frames. Words that are not known to be harmless are replaced by an ellipsis."),
 });
 
 export const ConnectorTask = Instance.extend({ id: Count }).openapi("ConnectorTask");
@@ -60,10 +55,10 @@ export const ConnectorDetail = z
     trace: Instance.shape.trace,
     tasks: z.array(ConnectorTask),
     settings: z
-      .array(z.object({ name: z.string(), value: z.string().nullable().openapi({ description: "Null: not known to be harmless." }) }))
+      .array(z.object({ name: z.string(), value: z.string().nullable().describe("Null: not known to be harmless.") }))
       .nullable()
-      .openapi({ description: "Null: the user lacks DESCRIBE_CONFIGS on the cluster." }),
-    allowed: z.object({ change: z.boolean().openapi({ description: "Whether the user may pause, resume and restart it." }) }),
+      .describe("Null: the user lacks DESCRIBE_CONFIGS on the cluster."),
+    allowed: z.object({ change: z.boolean().describe("Whether the user may pause, resume and restart it.") }),
   })
   .openapi("ConnectorDetail");
 export type ConnectorDetail = z.infer<typeof ConnectorDetail>;

@@ -1,4 +1,5 @@
 /** Changes the offsets of a group: by a plan of `client/`, or by a commit of given offsets. */
+
 import { Trouble } from "../../../base/trouble.ts";
 import { keyOf } from "../../../client/admin/groups/group-view.ts";
 import {
@@ -17,9 +18,9 @@ import {
 import { EARLIEST, LATEST } from "../../../client/consumer.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
+import { toInt64 } from "../api-router.ts";
 import { ApiProblem, remedyOf } from "../problems.ts";
 import type { GroupCopy, GroupCreation, GroupOffsets, GroupReset, GroupResetPlan, OffsetDeletion } from "./group-schemas.ts";
-import { toText } from "./group-stats.ts";
 
 const CONFLICTS = ["no-offsets", "offsets-exist", "offsets-changed", "wrong-group-type"];
 
@@ -60,7 +61,7 @@ function plan(kafka: KafkaClient, groupId: string, topics: readonly Choice[] | u
 async function finish(kafka: KafkaClient, planned: OffsetPlan, dryRun: boolean): Promise<GroupResetPlan> {
   const { change, group, outOfRange, warnings } = planned;
   if (!dryRun) await attempt(kafka, describeFailure(change, group.group), () => applyPlan(kafka, planned));
-  const partitions = planned.partitions.map((each) => ({ ...each, from: toText(each.from), to: toText(each.to) }));
+  const partitions = planned.partitions.map((each) => ({ ...each, from: toInt64(each.from), to: toInt64(each.to) }));
   return { dryRun, type: group.type, partitions, outOfRange, warnings: [...warnings] };
 }
 

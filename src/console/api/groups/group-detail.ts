@@ -1,4 +1,5 @@
 /** One group: its summary, its partitions and its members. The stats come from the functions that `weir group describe` uses. */
+
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { readRows } from "../../../client/admin/groups/committed-offsets.ts";
 import { sumLag } from "../../../client/admin/groups/group-lags.ts";
@@ -16,12 +17,12 @@ import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { STUCK_MS, weighTransaction } from "../../../protocol/lag/lag-report.ts";
+import { toInt64 } from "../api-router.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import { readLagTrend } from "../stats/read-stats.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
 import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
 import type { GroupScope } from "./group-scope.ts";
-import { toText } from "./group-stats.ts";
 import { toOpenTransaction } from "./transaction-routes.ts";
 
 interface VisibleGroup extends GroupView {
@@ -46,11 +47,11 @@ export async function readDetail(scope: GroupScope, groupId: string): Promise<Om
     assignor: group.assignor,
     epoch: group.epoch,
     members: group.areMembersHidden ? null : group.members.length,
-    lag: toText(lag),
+    lag: toInt64(lag),
     lagMs: isComplete ? lagMs : null,
     committedAtMs,
     ...sumCauses(rows),
-    topics: [...byTopic].map(([name, own]) => ({ name, partitions: own.length, lag: isComplete ? toText(sumLag(own)) : null })),
+    topics: [...byTopic].map(([name, own]) => ({ name, partitions: own.length, lag: isComplete ? toInt64(sumLag(own)) : null })),
     trend: await readLagTrend(kafka, groupId, lag),
     isComplete,
   };
@@ -68,7 +69,7 @@ export async function listPartitions(scope: GroupScope, groupId: string, query: 
 function toPartition({ lag, next, deleted, transaction, stuckMs: _, ...row }: Row): GroupPartition {
   return {
     ...row,
-    lag: toText(lag),
+    lag: toInt64(lag),
     next: next === null ? null : String(next),
     deleted: String(deleted),
     transaction: transaction && toOpenTransaction(transaction),
@@ -145,12 +146,12 @@ async function readPositions(scope: GroupScope, group: GroupView, wantsAges: boo
       scope.services.blockCodecs,
       (topic) => wantsAges && scope.mayReadTopic(topic),
     );
-    return shared.map(({ start, end, ...row }) => ({ ...row, offset: toText(start), end: toText(end), owner: null }));
+    return shared.map(({ start, end, ...row }) => ({ ...row, offset: toInt64(start), end: toInt64(end), owner: null }));
   }
   return (await readRows(scope.kafka, group, onMissing)).map(({ committed, end, member, client, host, ...row }) => ({
     ...row,
-    offset: toText(committed),
-    end: toText(end),
+    offset: toInt64(committed),
+    end: toInt64(end),
     members: member === null ? 0 : 1,
     owner: member === null ? null : { member, client: client ?? "", host: host ?? "" },
     oldestAgeSeconds: null,

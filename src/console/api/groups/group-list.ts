@@ -1,4 +1,5 @@
 /** The list of groups. The number of its requests depends on the brokers, and not on the groups. */
+
 import { Trouble } from "../../../base/trouble.ts";
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { type Listing, readListings } from "../../../client/admin/groups/group-listing.ts";
@@ -6,10 +7,10 @@ import { DESCRIBERS, type Described, type GroupType, type GroupView } from "../.
 import { noteMissing, type OnMissing } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ClientConnection } from "../../../client/client-connection.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
+import { toInt64 } from "../api-router.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import type { GroupList, GroupQuery, GroupRow } from "./group-schemas.ts";
 import type { GroupScope } from "./group-scope.ts";
-import { toText } from "./group-stats.ts";
 
 const TOPICS_OF_A_ROW = 5;
 
@@ -70,7 +71,7 @@ function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
     members,
     topics: [...topics].sort().slice(0, TOPICS_OF_A_ROW),
     topicCount: topics.size,
-    lag: toText(lag),
+    lag: toInt64(lag),
     lagMs,
     committedAtMs,
   };

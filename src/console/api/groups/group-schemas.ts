@@ -1,36 +1,22 @@
 /** What the routes for groups take and answer. */
 import { z } from "@hono/zod-openapi";
-import { Int64, PageQuery, pageOf, TopicName } from "../api-router.ts";
+import { Count, Int64, Int64OrNull, Offset, Order, PageQuery, Partition, pageOf, TopicName } from "../api-router.ts";
 
 /** With three bytes for each, the id and a suffix still fit into a string of Kafka's protocol. */
 const GROUP_ID_CHARACTERS_MAX = 10_000;
 const PARTITIONS_MAX = 100_000;
 
-const Count = z.number().int();
-const Partition = z
+const isComplete = z.boolean().describe("False: a broker has not answered, so something is missing.");
+const Lag = Int64OrNull.describe("Summed over the topics that the user may describe. Null: not known, or there are no offsets.");
+const LagMs = z
   .number()
-  .int()
-  .min(0)
-  .max(2 ** 31 - 1);
-const MaybeInt64 = z.union([Int64, z.null()]);
-const Offset = z
-  .string()
-  .regex(/^\d{1,19}$/, "an offset is a number from 0 on, as decimal text")
-  .refine((text) => !/^\d+$/.test(text) || BigInt(text) < 2n ** 63n, "does not fit into 64 bits")
-  .openapi({ example: "17" });
-const Order = z.enum(["asc", "desc"]).default("asc");
-const isComplete = z.boolean().openapi({ description: "False: a broker has not answered, so something is missing." });
-const Lag = MaybeInt64.openapi({
-  description: "Summed over the topics that the user may describe. Null: not known, or there are no offsets.",
-});
-const LagMs = z.number().nullable().openapi({
-  description: "For how long the oldest unread record has waited. Markers and aborted records do not count. Null: not known.",
-});
-const CommittedAtMs = z.number().nullable().openapi({ description: "The time of the last commit. Null in a share group." });
-const Deleted = Int64.openapi({
-  description: "Offsets that were deleted before the group had committed them. They count until an hour after the group has gone on.",
-});
-const Members = Count.nullable().openapi({ description: "Null: the user may not see the members, or they cannot be read." });
+  .nullable()
+  .describe("For how long the oldest unread record has waited. Markers and aborted records do not count. Null: not known.");
+const CommittedAtMs = z.number().nullable().describe("The time of the last commit. Null in a share group.");
+const Deleted = Int64.describe(
+  "Offsets that were deleted before the group had committed them. They count until an hour after the group has gone on.",
+);
+const Members = Count.nullable().describe("Null: the user may not see the members, or they cannot be read.");
 
 const ALLOWED = { description: "What the ACLs allow this user. A change of offsets also needs READ on each topic." };
 
@@ -46,8 +32,8 @@ export const GroupPath = z.object({
 
 export const GroupQuery = PageQuery.extend({
   type: GroupType.optional(),
-  state: z.string().max(100).optional().openapi({ description: "Such as Stable or Empty, in any case." }),
-  topic: TopicName.optional().openapi({ description: "Only groups that have offsets or assignments of this topic." }),
+  state: z.string().max(100).optional().describe("Such as Stable or Empty, in any case."),
+  topic: TopicName.optional().describe("Only groups that have offsets or assignments of this topic."),
   sort: z.enum(["name", "type", "state", "members", "lag", "lagMs", "committedAtMs"]).default("name"),
   order: Order,
 });
@@ -60,7 +46,7 @@ export const GroupRow = z
     state: z.string(),
     coordinator: Count,
     members: Members,
-    topics: z.array(z.string()).openapi({ description: "The first five by name." }),
+    topics: z.array(z.string()).describe("The first five by name."),
     topicCount: Count,
     lag: Lag,
     lagMs: LagMs,
@@ -84,16 +70,16 @@ export const OpenTransaction = z
     topic: z.string(),
     partition: Count,
     firstOffset: Int64,
-    waiting: Int64.openapi({ description: "The offsets from there to the end of the partition." }),
-    state: z.enum(["ongoing", "ending", "hanging", "copied", "unknown"]).openapi({
-      description: "hanging: no coordinator knows it. copied: it is open at the source of a link. unknown: a coordinator has not answered.",
-    }),
-    transactionalId: z.string().nullable().openapi({ description: "It needs DESCRIBE on that id." }),
-    producerId: MaybeInt64.openapi({ description: "It needs DESCRIBE on the transactional id, or READ on the topic." }),
+    waiting: Int64.describe("The offsets from there to the end of the partition."),
+    state: z
+      .enum(["ongoing", "ending", "hanging", "copied", "unknown"])
+      .describe("hanging: no coordinator knows it. copied: it is open at the source of a link. unknown: a coordinator has not answered."),
+    transactionalId: z.string().nullable().describe("It needs DESCRIBE on that id."),
+    producerId: Int64OrNull.describe("It needs DESCRIBE on the transactional id, or READ on the topic."),
     ageMs: z.number(),
-    timesOutInMs: z.number().nullable().openapi({ description: "Null: never, or it is not known." }),
+    timesOutInMs: z.number().nullable().describe("Null: never, or it is not known."),
     remedy: z.string(),
-    command: z.string().nullable().openapi({ description: "Aborts the transaction." }),
+    command: z.string().nullable().describe("Aborts the transaction."),
   })
   .openapi("OpenTransaction");
 export type OpenTransaction = z.infer<typeof OpenTransaction>;
@@ -117,15 +103,11 @@ export const GroupDetail = z
     stuck: z
       .object({ topic: z.string(), partition: Count, offset: Int64, forMs: z.number() })
       .nullable()
-      .openapi({ description: "The record that the members have not got past for the longest time, if that is five minutes or more." }),
-    transaction: z
-      .union([OpenTransaction, z.null()])
-      .openapi({ description: "Of those that hold a partition, the one with most records behind it." }),
-    heldPartitions: Count.openapi({ description: "How many partitions an open transaction holds." }),
+      .describe("The record that the members have not got past for the longest time, if that is five minutes or more."),
+    transaction: z.union([OpenTransaction, z.null()]).describe("Of those that hold a partition, the one with most records behind it."),
+    heldPartitions: Count.describe("How many partitions an open transaction holds."),
     topics: z.array(z.object({ name: z.string(), partitions: Count, lag: Lag })),
-    trend: z
-      .array(LagSample)
-      .openapi({ description: "The coordinator's samples of the last hour, rounded by up to 0.05 %, and the present lag." }),
+    trend: z.array(LagSample).describe("The coordinator's samples of the last hour, rounded by up to 0.05 %, and the present lag."),
     isComplete,
     allowed: z.object({ reset: z.boolean(), copy: z.boolean(), delete: z.boolean() }).openapi(ALLOWED),
   })
@@ -139,23 +121,17 @@ export const GroupPartition = z
   .object({
     topic: z.string(),
     partition: Count,
-    offset: MaybeInt64.openapi({ description: "The committed offset, or the start offset of a share group." }),
-    end: MaybeInt64,
-    lag: MaybeInt64,
+    offset: Int64OrNull.describe("The committed offset, or the start offset of a share group."),
+    end: Int64OrNull,
+    lag: Int64OrNull,
     lagMs: LagMs,
     committedAtMs: CommittedAtMs,
-    next: MaybeInt64.openapi({ description: "The offset of the oldest unread record." }),
+    next: Int64OrNull.describe("The offset of the oldest unread record."),
     deleted: Deleted,
-    transaction: z.union([OpenTransaction, z.null()]).openapi({ description: "It holds a consumer with read_committed at this offset." }),
-    members: Count.openapi({ description: "How many the partition is assigned to." }),
-    owner: z
-      .object({ member: z.string(), client: z.string(), host: z.string() })
-      .nullable()
-      .openapi({ description: "Null in a share group." }),
-    oldestAgeSeconds: z
-      .number()
-      .nullable()
-      .openapi({ description: "Of the oldest unfinished record of a share group. It needs READ on the topic." }),
+    transaction: z.union([OpenTransaction, z.null()]).describe("It holds a consumer with read_committed at this offset."),
+    members: Count.describe("How many the partition is assigned to."),
+    owner: z.object({ member: z.string(), client: z.string(), host: z.string() }).nullable().describe("Null in a share group."),
+    oldestAgeSeconds: z.number().nullable().describe("Of the oldest unfinished record of a share group. It needs READ on the topic."),
   })
   .openapi("GroupPartition");
 export type GroupPartition = z.infer<typeof GroupPartition>;
@@ -173,14 +149,12 @@ export const GroupMember = z
     host: z.string(),
     epoch: Count.nullable(),
     protocol: GroupType,
-    assigned: Assignment.openapi({ description: "By topic." }),
-    target: Assignment.nullable().openapi({
-      description: "What it shall own after the rebalance. Null in classic groups and share groups.",
-    }),
+    assigned: Assignment.describe("By topic."),
+    target: Assignment.nullable().describe("What it shall own after the rebalance. Null in classic groups and share groups."),
     tasks: z
       .object({ process: z.string(), active: Assignment, standby: Assignment })
       .nullable()
-      .openapi({ description: "In a streams group, by subtopology." }),
+      .describe("In a streams group, by subtopology."),
   })
   .openapi("GroupMember");
 export type GroupMember = z.infer<typeof GroupMember>;
@@ -199,7 +173,7 @@ const Topics = z
   .array(z.strictObject({ name: TopicName, partitions: Partitions }))
   .min(1)
   .max(1000);
-const OwnTopics = Topics.optional().openapi({ description: "Default: the group's topics, and of a streams group its input topics." });
+const OwnTopics = Topics.optional().describe("Default: the group's topics, and of a streams group its input topics.");
 const NewGroupId = z
   .string()
   .min(1)
@@ -221,7 +195,7 @@ export type GroupReset = z.infer<typeof GroupReset>;
 export const GroupCreation = z
   .strictObject({
     group: NewGroupId,
-    type: NewType.openapi({ description: "Default: consumer. It is a classic group until a member with another protocol joins." }),
+    type: NewType.describe("Default: consumer. It is a classic group until a member with another protocol joins."),
     to: z.discriminatedUnion("kind", STARTS),
     topics: Topics,
     dryRun,
@@ -231,10 +205,10 @@ export type GroupCreation = z.infer<typeof GroupCreation>;
 
 export const GroupCopy = z
   .strictObject({
-    target: NewGroupId.openapi({ description: "The group that receives the offsets. It is created if it is missing." }),
-    type: NewType.openapi({ description: "The type of a new target. Default: that of the source." }),
+    target: NewGroupId.describe("The group that receives the offsets. It is created if it is missing."),
+    type: NewType.describe("The type of a new target. Default: that of the source."),
     topics: OwnTopics,
-    overwrite: z.boolean().default(false).openapi({ description: "Whether other offsets of the target are replaced." }),
+    overwrite: z.boolean().default(false).describe("Whether other offsets of the target are replaced."),
     dryRun,
   })
   .openapi("GroupCopy");
@@ -243,12 +217,12 @@ export type GroupCopy = z.infer<typeof GroupCopy>;
 export const OffsetDeletion = z
   .strictObject({
     topic: TopicName,
-    partitions: Partitions.openapi({ description: "Default: all. A share group deletes only the offsets of whole topics." }),
+    partitions: Partitions.describe("Default: all. A share group deletes only the offsets of whole topics."),
     expected: z
       .array(z.strictObject({ partition: Partition, offset: z.union([Offset, z.null()]) }))
       .max(PARTITIONS_MAX)
       .optional()
-      .openapi({ description: "The offsets that a dry run has shown. If the group has others, the status is 409." }),
+      .describe("The offsets that a dry run has shown. If the group has others, the status is 409."),
     dryRun,
   })
   .openapi("OffsetDeletion");
@@ -262,12 +236,12 @@ export const GroupResetPlan = z
       z.object({
         topic: z.string(),
         partition: Count,
-        from: MaybeInt64,
-        to: MaybeInt64.openapi({ description: "Null only in a deletion." }),
-        metadata: z.string().optional().openapi({ description: "The metadata of a copied offset." }),
+        from: Int64OrNull,
+        to: Int64OrNull.describe("Null only in a deletion."),
+        metadata: z.string().optional().describe("The metadata of a copied offset."),
       }),
     ),
-    outOfRange: Count.openapi({ description: "The number of partitions that lack the requested offset, and get their start or end." }),
+    outOfRange: Count.describe("The number of partitions that lack the requested offset, and get their start or end."),
     warnings: z.array(z.string()),
   })
   .openapi("GroupResetPlan");
@@ -275,7 +249,7 @@ export type GroupResetPlan = z.infer<typeof GroupResetPlan>;
 
 export const GroupOffsets = z
   .strictObject({
-    type: NewType.openapi({ description: "The type that the group must have, or gets if it is missing." }),
+    type: NewType.describe("The type that the group must have, or gets if it is missing."),
     offsets: z
       .array(
         z.strictObject({
@@ -286,7 +260,7 @@ export const GroupOffsets = z
           expected: z
             .union([Offset, z.null()])
             .optional()
-            .openapi({ description: "The offset that a dry run has shown, or null for none. If it has changed, the status is 409." }),
+            .describe("The offset that a dry run has shown, or null for none. If it has changed, the status is 409."),
         }),
       )
       .min(1)
@@ -299,12 +273,12 @@ const LetterEnds = z.array(z.strictObject({ partition: Partition, offset: Offset
 
 export const DeadLetters = z
   .object({
-    topic: z.string().nullable().openapi({ description: "Null: the group has no dead-letter topic." }),
-    progressGroup: z.string().openapi({ description: "Its offsets say how far the letters were sent back." }),
-    waiting: Int64.openapi({ description: "The records beyond those offsets. Letters of other groups in the same topic count too." }),
+    topic: z.string().nullable().describe("Null: the group has no dead-letter topic."),
+    progressGroup: z.string().describe("Its offsets say how far the letters were sent back."),
+    waiting: Int64.describe("The records beyond those offsets. Letters of other groups in the same topic count too."),
     allowed: z
       .object({ read: z.boolean(), sendBack: z.boolean() })
-      .openapi({ description: "What the ACLs allow this user. Sending back also needs READ and WRITE on each source topic." }),
+      .describe("What the ACLs allow this user. Sending back also needs READ and WRITE on each source topic."),
   })
   .openapi("DeadLetters");
 export type DeadLetters = z.infer<typeof DeadLetters>;
@@ -320,17 +294,15 @@ export type LetterReturn = z.infer<typeof LetterReturn>;
 export const LetterStep = z
   .object({
     dryRun: z.boolean(),
-    until: LetterEnds.openapi({ description: "Pass those of the dry run to each step. Later letters are not sent." }),
-    sent: z
-      .array(z.object({ topic: z.string(), letters: Count }))
-      .openapi({ description: "In a dry run: what the first step would send." }),
-    withoutHeaders: Count.openapi({ description: "Sent from the letter's copy, because the original cannot be read." }),
+    until: LetterEnds.describe("Pass those of the dry run to each step. Later letters are not sent."),
+    sent: z.array(z.object({ topic: z.string(), letters: Count })).describe("In a dry run: what the first step would send."),
+    withoutHeaders: Count.describe("Sent from the letter's copy, because the original cannot be read."),
     skipped: z.object({
-      foreign: Count.openapi({ description: "Not from this group and its topics." }),
-      gone: Count.openapi({ description: "The topic is deleted, or the original cannot be read and the letter has no copy." }),
-      repeated: Count.openapi({ description: "A second letter for the same record." }),
+      foreign: Count.describe("Not from this group and its topics."),
+      gone: Count.describe("The topic is deleted, or the original cannot be read and the letter has no copy."),
+      repeated: Count.describe("A second letter for the same record."),
     }),
-    remaining: Int64.openapi({ description: "The records below `until` that are left for further steps." }),
+    remaining: Int64.describe("The records below `until` that are left for further steps."),
   })
   .openapi("LetterStep");
 export type LetterStep = z.infer<typeof LetterStep>;

@@ -2,11 +2,11 @@
 import { createRoute } from "@hono/zod-openapi";
 import type { TopicResult } from "../../../protocol/links/link-call.ts";
 import type * as Report from "../../../protocol/links/link-reports.ts";
-import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { type ApiRouter, answers, body, PROBLEMS, toInt64 } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { ask, TAGS } from "./link-requests.ts";
 import { Failover, LinkDeletionQuery, LinkPath, LinkPlan, NewLink, Promotion, SwitchResult } from "./link-schemas.ts";
-import { showProblem, toInt64 } from "./link-views.ts";
+import { showProblem } from "./link-views.ts";
 
 function showPlan(plan: Report.LinkPlan): LinkPlan {
   const { sourceClusterId, estimatedSeconds } = plan;

@@ -1,10 +1,6 @@
 /** What the routes for links take and answer. */
 import { z } from "@hono/zod-openapi";
-import { Int64, PageQuery, pageOf } from "../api-router.ts";
-
-const count = z.number().int();
-const described = <Schema extends z.ZodType>(schema: Schema, description: string) => schema.openapi({ description });
-const Int64OrNull = z.union([Int64, z.null()]);
+import { Count, Flag, Int64, Int64OrNull, Order, PageQuery, pageOf } from "../api-router.ts";
 
 const LinkName = z
   .string()
@@ -22,22 +18,22 @@ export const LinkProblem = z
   .object({
     code: z.string(),
     message: z.string(),
-    remedy: described(z.string().nullable(), "It may name the options of `weir link`."),
+    remedy: z.string().nullable().describe("It may name the options of `weir link`."),
     topic: z.string().nullable(),
   })
   .openapi("LinkProblem");
 export type LinkProblem = z.infer<typeof LinkProblem>;
 
 export const LinkNote = z
-  .object({ ...LinkProblem.shape, severity: described(z.enum(["problem", "warning"]), "A problem stops the link or a topic.") })
+  .object({ ...LinkProblem.shape, severity: z.enum(["problem", "warning"]).describe("A problem stops the link or a topic.") })
   .openapi("LinkNote");
 export type LinkNote = z.infer<typeof LinkNote>;
 
 /** Null: not known. */
 const Progress = z.object({
-  copiedShare: described(z.number().nullable(), "Of the source's offsets, from 0 to 1."),
+  copiedShare: z.number().nullable().describe("Of the source's offsets, from 0 to 1."),
   lagRecords: Int64OrNull,
-  lagSeconds: described(z.number().nullable(), "The loss window. Nothing that the source acknowledged earlier can be lost."),
+  lagSeconds: z.number().nullable().describe("The loss window. Nothing that the source acknowledged earlier can be lost."),
   bytesLeft: z.number().nullable(),
   bytesPerSecond: z.number(),
   secondsLeft: z.number().nullable(),
@@ -47,25 +43,24 @@ export type Progress = z.infer<typeof Progress>;
 export const LinkRow = z
   .object({
     name: z.string(),
-    from: described(z.string().nullable(), "Null: the file NAME.properties in `link.dir` has the address."),
-    state: described(
-      z.enum(["problem", "waiting", "copying", "following", "switched"]),
-      "`waiting`: it has no topic yet. `switched`: all topics are promoted or failed over.",
-    ),
-    topics: count,
-    problems: count,
-    warnings: count,
+    from: z.string().nullable().describe("Null: the file NAME.properties in `link.dir` has the address."),
+    state: z
+      .enum(["problem", "waiting", "copying", "following", "switched"])
+      .describe("`waiting`: it has no topic yet. `switched`: all topics are promoted or failed over."),
+    topics: Count,
+    problems: Count,
+    warnings: Count,
     ...Progress.shape,
   })
   .openapi("LinkRow");
 export type LinkRow = z.infer<typeof LinkRow>;
 
-const mayChange = described(z.boolean(), "Whether the ACLs allow the user to create, switch and delete links.");
+const mayChange = z.boolean().describe("Whether the ACLs allow the user to create, switch and delete links.");
 
 export const LinkList = pageOf(LinkRow).extend({ mayChange }).openapi("LinkList");
 export type LinkList = z.infer<typeof LinkList>;
 
-const Names = z.object({ first: described(z.array(z.string()), "At most 10."), total: count });
+const Names = z.object({ first: z.array(z.string()).describe("At most 10."), total: Count });
 
 export const LinkDetail = z
   .object({
@@ -75,38 +70,37 @@ export const LinkDetail = z
     excludePatterns: z.array(z.string()),
     forwards: z.boolean(),
     acls: AclMode,
-    topicStates: z.array(z.object({ state: TopicState, count })),
-    groups: count,
-    notes: described(z.array(LinkNote.extend({ count })), "The first problem or warning of each code, and how many have that code."),
+    topicStates: z.array(z.object({ state: TopicState, count: Count })),
+    groups: Count,
+    notes: z.array(LinkNote.extend({ count: Count })).describe("The first problem or warning of each code, and how many have that code."),
     sourceUse: z.object({
-      writtenTopics: described(Names, "Copies that a producer has written at the source itself in the last minute."),
-      groups: described(Names, "Groups with members at the source."),
-      switchedTopics: described(Names, "Topics that were used at the source after their switch."),
-      isComplete: described(z.boolean(), "False: the link has a problem, so there may be more."),
+      writtenTopics: Names.describe("Copies that a producer has written at the source itself in the last minute."),
+      groups: Names.describe("Groups with members at the source."),
+      switchedTopics: Names.describe("Topics that were used at the source after their switch."),
+      isComplete: z.boolean().describe("False: the link has a problem, so there may be more."),
     }),
     mayChange,
   })
   .openapi("LinkDetail");
 export type LinkDetail = z.infer<typeof LinkDetail>;
 
-const order = z.enum(["asc", "desc"]).default("asc");
 const linkPageOf = <Item extends z.ZodType>(item: Item) => pageOf(item).extend({ link: LinkDetail });
 
 export const LinkedTopicQuery = PageQuery.extend({
   state: TopicState.optional(),
   sort: z.enum(["name", "state", "copiedShare", "lagRecords", "lagSeconds", "secondsLeft", "directWriteAgeSeconds"]).default("name"),
-  order,
+  order: Order,
 });
 export type LinkedTopicQuery = z.infer<typeof LinkedTopicQuery>;
 
 export const LinkedTopicRow = z
   .object({
     topic: z.string(),
-    partitions: count,
+    partitions: Count,
     state: TopicState,
     problem: z.union([LinkProblem, z.null()]),
     ...Progress.shape,
-    directWriteAgeSeconds: described(z.number().nullable(), "Since a producer last wrote to the source itself. Null: none was seen."),
+    directWriteAgeSeconds: z.number().nullable().describe("Since a producer last wrote to the source itself. Null: none was seen."),
   })
   .openapi("LinkedTopicRow");
 export type LinkedTopicRow = z.infer<typeof LinkedTopicRow>;
@@ -114,14 +108,14 @@ export type LinkedTopicRow = z.infer<typeof LinkedTopicRow>;
 export const LinkedTopicList = linkPageOf(LinkedTopicRow).openapi("LinkedTopicList");
 export type LinkedTopicList = z.infer<typeof LinkedTopicList>;
 
-export const LinkedGroupQuery = PageQuery.extend({ sort: z.enum(["name", "state", "membersAtSource"]).default("name"), order });
+export const LinkedGroupQuery = PageQuery.extend({ sort: z.enum(["name", "state", "membersAtSource"]).default("name"), order: Order });
 export type LinkedGroupQuery = z.infer<typeof LinkedGroupQuery>;
 
 export const LinkedGroupRow = z
   .object({
     group: z.string(),
     state: z.enum(["copying", "moved"]),
-    membersAtSource: described(count.nullable(), "Null: the source does not answer."),
+    membersAtSource: Count.nullable().describe("Null: the source does not answer."),
     topics: Names,
   })
   .openapi("LinkedGroupRow");
@@ -136,10 +130,10 @@ export type LinkNoteList = z.infer<typeof LinkNoteList>;
 export const NewLink = z
   .strictObject({
     name: LinkName,
-    from: described(z.string().min(1).max(2000).optional(), "HOST:PORT,... Without it, NAME.properties in each broker's `link.dir`."),
-    topics: described(Patterns.default([]), "Empty: all topics but internal ones."),
+    from: z.string().min(1).max(2000).optional().describe("HOST:PORT,... Without it, NAME.properties in each broker's `link.dir`."),
+    topics: Patterns.default([]).describe("Empty: all topics but internal ones."),
     excludes: Patterns.default([]),
-    forwards: described(z.boolean().default(false), "Writes to the copies go to the source. Otherwise they are refused."),
+    forwards: z.boolean().default(false).describe("Writes to the copies go to the source. Otherwise they are refused."),
     acls: AclMode.default("once"),
     dryRun: z.boolean().default(false),
   })
@@ -149,13 +143,13 @@ export type NewLink = z.input<typeof NewLink>;
 export const LinkPlan = z
   .object({
     sourceClusterId: z.string(),
-    topics: z.array(z.object({ topic: z.string(), partitions: count, records: Int64, sizeBytes: z.number().nullable() })),
-    groups: count,
-    acls: count,
-    quotas: count,
-    estimatedSeconds: described(z.number().nullable(), "Only a dry run measures the speed."),
-    warnings: described(z.array(LinkProblem), "What will not move."),
-    obstacles: described(z.array(LinkProblem), "The link cannot be created while there is one."),
+    topics: z.array(z.object({ topic: z.string(), partitions: Count, records: Int64, sizeBytes: z.number().nullable() })),
+    groups: Count,
+    acls: Count,
+    quotas: Count,
+    estimatedSeconds: z.number().nullable().describe("Only a dry run measures the speed."),
+    warnings: z.array(LinkProblem).describe("What will not move."),
+    obstacles: z.array(LinkProblem).describe("The link cannot be created while there is one."),
   })
   .openapi("LinkPlan");
 export type LinkPlan = z.infer<typeof LinkPlan>;
@@ -165,23 +159,23 @@ const chosen = Patterns.min(1).openapi({ description: "Patterns. `*` chooses all
 export const Promotion = z
   .strictObject({
     topics: chosen,
-    force: described(z.boolean().default(false), "Also topics that clients still use at the source."),
+    force: z.boolean().default(false).describe("Also topics that clients still use at the source."),
     dryRun: z.boolean().default(true),
   })
   .openapi("Promotion");
 
 export const Failover = z
-  .strictObject({ topics: chosen, acceptDataLoss: described(z.boolean().default(false), "Without it, the answer only shows the loss.") })
+  .strictObject({ topics: chosen, acceptDataLoss: z.boolean().default(false).describe("Without it, the answer only shows the loss.") })
   .openapi("Failover");
 
 export const SwitchedTopic = z
   .object({
     topic: z.string(),
-    outcome: described(z.enum(["done", "unchanged", "planned", "refused"]), "`planned`: nothing was changed, and it would be done."),
+    outcome: z.enum(["done", "unchanged", "planned", "refused"]).describe("`planned`: nothing was changed, and it would be done."),
     problem: z.union([LinkProblem, z.null()]),
-    pauseMs: described(z.number().nullable(), "Of a promotion: how long producers have waited."),
-    lossSeconds: described(z.number().nullable(), "Of a failover: the loss window. Null: not known."),
-    lostRecords: described(Int64OrNull, "Of a failover: the records that the source is known to have beyond the copy."),
+    pauseMs: z.number().nullable().describe("Of a promotion: how long producers have waited."),
+    lossSeconds: z.number().nullable().describe("Of a failover: the loss window. Null: not known."),
+    lostRecords: Int64OrNull.describe("Of a failover: the records that the source is known to have beyond the copy."),
   })
   .openapi("SwitchedTopic");
 export type SwitchedTopic = z.infer<typeof SwitchedTopic>;
@@ -190,9 +184,6 @@ export const SwitchResult = z.object({ topics: z.array(SwitchedTopic) }).openapi
 export type SwitchResult = z.infer<typeof SwitchResult>;
 
 export const LinkDeletionQuery = z.object({
-  deleteTopics: described(z.enum(["true", "false"]).default("false"), "Also delete the topics that are still copies."),
-  acceptDataLoss: described(
-    z.enum(["true", "false"]).default("false"),
-    "Also if they cannot be undeleted, and the source may lack their records.",
-  ),
+  deleteTopics: Flag.default("false").describe("Also delete the topics that are still copies."),
+  acceptDataLoss: Flag.default("false").describe("Also if they cannot be undeleted, and the source may lack their records."),
 });

@@ -1,6 +1,8 @@
 /** Cuts a link's status, which names all its topics and groups, into a summary and pages. Pure. */
+
 import { isSwitched } from "../../../client/links/link-clusters.ts";
 import type * as Report from "../../../protocol/links/link-reports.ts";
+import { toInt64 } from "../api-router.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import type {
   LinkDetail,
@@ -18,7 +20,6 @@ const SHOWN_NAMES = 10;
 const RECENT_WRITE_SECONDS = 60;
 
 const toNames = (names: readonly string[]) => ({ first: names.slice(0, SHOWN_NAMES), total: names.length });
-export const toInt64 = (value: number | null | undefined): string | null => (value === null || value === undefined ? null : String(value));
 
 export function showProblem({ code, message, remedy, topic }: Report.LinkProblem): LinkProblem {
   return { code, message, remedy: remedy ?? null, topic: topic ?? null };

@@ -1,6 +1,6 @@
 /** Users, roles, ACLs and quotas in the API. Their names may hold any character, so they are in bodies and queries, never in a path. */
 import { z } from "@hono/zod-openapi";
-import { PageQuery } from "../api-router.ts";
+import { Count, INT32_MAX, PageQuery } from "../api-router.ts";
 
 export const TAGS = ["Access"];
 
@@ -30,15 +30,15 @@ const Operation = z.enum([
   "DESCRIBE_TOKENS",
   "TWO_PHASE_COMMIT",
 ]);
-const DryRun = z.boolean().default(false).openapi({ description: "Only say what would change." });
+const DryRun = z.boolean().default(false).describe("Only say what would change.");
 
 export const AccessRules = z
   .object({
-    principal: z.string().openapi({ description: "Of the user." }),
-    acls: z.enum(["off", "log-only", "enforced"]).openapi({ description: "By `authorizer.class.name` and `authorizer.log.only`." }),
-    isAllowedWithoutAcl: z.boolean().openapi({ description: "A resource without any ACL is open to everybody." }),
-    hasLogins: z.boolean().openapi({ description: "A Kafka listener of this broker asks for a login by SASL." }),
-    mayChangeRights: z.boolean().openapi({ description: "The user may change users, roles and ACLs, at least those of a tenant." }),
+    principal: z.string().describe("Of the user."),
+    acls: z.enum(["off", "log-only", "enforced"]).describe("By `authorizer.class.name` and `authorizer.log.only`."),
+    isAllowedWithoutAcl: z.boolean().describe("A resource without any ACL is open to everybody."),
+    hasLogins: z.boolean().describe("A Kafka listener of this broker asks for a login by SASL."),
+    mayChangeRights: z.boolean().describe("The user may change users, roles and ACLs, at least those of a tenant."),
     mayChangeQuotas: z.boolean(),
     roles: z.array(z.object({ name: RoleName, summary: z.string(), takes: z.array(Resource), needs: z.array(Resource) })),
   })
@@ -46,13 +46,13 @@ export const AccessRules = z
 export type AccessRules = z.infer<typeof AccessRules>;
 
 export const User = z
-  .object({ name: z.string(), credentials: z.array(z.object({ mechanism: Mechanism, iterations: z.number().int() })) })
+  .object({ name: z.string(), credentials: z.array(z.object({ mechanism: Mechanism, iterations: Count })) })
   .openapi("User");
 export type User = z.infer<typeof User>;
 
 export const UserRow = User.extend({
   roles: z.array(RoleName),
-  isSuperUser: z.boolean().optional().openapi({ description: "Only for users who may describe the settings of the cluster." }),
+  isSuperUser: z.boolean().optional().describe("Only for users who may describe the settings of the cluster."),
 }).openapi("UserRow");
 export type UserRow = z.infer<typeof UserRow>;
 
@@ -85,7 +85,7 @@ export const AclEdit = z
     name: Name.openapi({ description: "`*` stands for all. The cluster's name is `kafka-cluster`.", example: "orders" }),
     pattern: Pattern.default("LITERAL"),
     principal: Principal,
-    host: Name.default("*").openapi({ description: "`*`, an IP address or a network such as 10.0.0.0/8." }),
+    host: Name.default("*").describe("`*`, an IP address or a network such as 10.0.0.0/8."),
     operation: Operation,
     permission: Permission.default("ALLOW"),
     dryRun: DryRun,
@@ -94,7 +94,7 @@ export const AclEdit = z
 
 export const AclQuery = PageQuery.extend({
   resource: Resource.optional(),
-  name: Name.optional().openapi({ description: "Only ACLs that apply to the resource of this name, also by a prefix or `*`." }),
+  name: Name.optional().describe("Only ACLs that apply to the resource of this name, also by a prefix or `*`."),
   principal: Name.optional(),
   operation: Operation.optional(),
   permission: Permission.optional(),
@@ -102,20 +102,20 @@ export const AclQuery = PageQuery.extend({
 
 export const AclChange = z
   .object({
-    acls: z.array(AclRow).openapi({ description: "Those that are added or removed." }),
-    ownLoss: z.enum(["none", "some", "control"]).openapi({
-      description: "What the user loses: nothing, some permission, or the permission to change ACLs, and so to undo this.",
-    }),
+    acls: z.array(AclRow).describe("Those that are added or removed."),
+    ownLoss: z
+      .enum(["none", "some", "control"])
+      .describe("What the user loses: nothing, some permission, or the permission to change ACLs, and so to undo this."),
     warnings: z.array(z.string()),
   })
   .openapi("AclChange");
 export type AclChange = z.infer<typeof AclChange>;
 
-const Names = z.array(z.string()).openapi({ description: "A prefix ends with `*`." });
+const Names = z.array(z.string()).describe("A prefix ends with `*`.");
 export const RoleRow = z
   .object({
     principal: z.string(),
-    role: z.union([RoleName, z.null()]).openapi({ description: "null: ACLs that no role explains." }),
+    role: z.union([RoleName, z.null()]).describe("null: ACLs that no role explains."),
     topics: Names,
     groups: Names,
     transactionalIds: Names,
@@ -131,7 +131,7 @@ export const RoleEdit = z
       .array(z.strictObject({ resource: z.enum(["TOPIC", "GROUP", "TRANSACTIONAL_ID"]), name: Name, pattern: Pattern.default("LITERAL") }))
       .max(100)
       .default([])
-      .openapi({ description: "If empty, a role is granted for the whole cluster, and revoked wherever the principal has it." }),
+      .describe("If empty, a role is granted for the whole cluster, and revoked wherever the principal has it."),
     dryRun: DryRun,
   })
   .openapi("RoleEdit");
@@ -150,14 +150,14 @@ const NewValues = z.strictObject({
   consumer_byte_rate: wholeUpTo(Number.MAX_SAFE_INTEGER),
   request_percentage: Rate,
   controller_mutation_rate: Rate,
-  connection_creation_rate: wholeUpTo(2 ** 31 - 1).openapi({ description: "The only quota of an address, and of nothing else." }),
+  connection_creation_rate: wholeUpTo(INT32_MAX).describe("The only quota of an address, and of nothing else."),
 });
 export type QuotaName = keyof z.infer<typeof NewValues>;
 
 export const Quota = z
   .object({
     entity: entityOf(z.string()),
-    values: z.record(z.string(), z.number()).openapi({ description: "By Kafka's names. Kafka's protocol has them as doubles too." }),
+    values: z.record(z.string(), z.number()).describe("By Kafka's names. Kafka's protocol has them as doubles too."),
   })
   .openapi("Quota");
 export type Quota = z.infer<typeof Quota>;

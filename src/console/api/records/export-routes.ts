@@ -14,12 +14,12 @@ import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/
 import { type ShownRecord, toShownPart, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
 import { UserLimiter } from "../../access/user-limiter.ts";
 import type { HttpUser } from "../../users/http-user.ts";
-import { type ApiEnv, type ApiRouter, PROBLEMS } from "../api-router.ts";
+import { type ApiEnv, type ApiRouter, PROBLEMS, TopicPath } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import { parseCursor, writeCursor } from "./cursor.ts";
 import { LINES_TYPE } from "./parse-records.ts";
 import { type RawPage, type Reading, readRecords } from "./read-records.ts";
-import { ExportQuery, ReadQuery, TopicPath } from "./record-schemas.ts";
+import { ExportQuery, ReadQuery } from "./record-schemas.ts";
 
 const PAGE_RECORDS = 5000;
 const HELD_BYTES = 2;

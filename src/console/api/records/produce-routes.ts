@@ -7,13 +7,13 @@ import { PARTITIONERS, type PartitionerName } from "../../../client/records/key-
 import { describeMissingPartition } from "../../../client/records/record-lines.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
-import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
+import { type ApiRouter, answers, PROBLEMS, TopicPath } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import { encodeRecords } from "./encode-records.ts";
 import { ARRAY_TYPE, LINES_TYPE, type NamedRecord, parseRecords } from "./parse-records.ts";
 import { addRemedies, checkRawBody, ProduceChecks } from "./produce-checks.ts";
 import { type RecordLimits, throttled } from "./record-limits.ts";
-import { NewProducer, NewRecord, NotProduced, Produced, ProduceHeaders, ProduceQuery, TopicPath } from "./record-schemas.ts";
+import { NewProducer, NewRecord, NotProduced, Produced, ProduceHeaders, ProduceQuery } from "./record-schemas.ts";
 import { type PlacedRecord, RecordWriter, type Sequence } from "./write-records.ts";
 
 const HEADER_PREFIX = "weir-header-";

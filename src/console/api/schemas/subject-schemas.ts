@@ -1,25 +1,25 @@
 /** What the routes for the subjects of the schema registry take and answer. */
 import { z } from "@hono/zod-openapi";
-import { PageQuery, pageOf, TopicName, wholeNumber } from "../api-router.ts";
+import { Count, Flag, INT32_MAX, PageQuery, pageOf, TopicName, wholeNumber } from "../api-router.ts";
 
 export const SubjectName = z.string().min(1).max(1000).openapi({ example: "orders-value" });
-export const VersionNumber = wholeNumber(1, 2 ** 31 - 1).openapi({ example: 1 });
+export const VersionNumber = wholeNumber(1, INT32_MAX).openapi({ example: 1 });
 
 export const SubjectPath = z.object({ subject: SubjectName });
 export const VersionPath = SubjectPath.extend({ version: VersionNumber });
 export const DiffQuery = z.object({ from: VersionNumber, to: VersionNumber });
 
 export const ExampleQuery = z.object({
-  version: VersionNumber.optional().openapi({ description: "The default is the latest." }),
-  message: z.string().min(1).max(1000).optional().openapi({ description: "Of Protobuf. The default is the first." }),
+  version: VersionNumber.optional().describe("The default is the latest."),
+  message: z.string().min(1).max(1000).optional().describe("Of Protobuf. The default is the first."),
 });
 export const RecordExample = z.object({ json: z.string() }).openapi("RecordExample");
 export type RecordExample = z.infer<typeof RecordExample>;
 
 export const SubjectQuery = PageQuery.extend({
   limit: wholeNumber(1, 200).default(50),
-  topic: TopicName.optional().openapi({ description: "Only TOPIC-key and TOPIC-value." }),
-  deleted: z.enum(["true", "false"]).default("false").openapi({ description: "Lists the soft-deleted subjects instead." }),
+  topic: TopicName.optional().describe("Only TOPIC-key and TOPIC-value."),
+  deleted: Flag.default("false").describe("Lists the soft-deleted subjects instead."),
 });
 export type SubjectQuery = z.infer<typeof SubjectQuery>;
 
@@ -28,18 +28,13 @@ const RegistryState = z.enum(["writable", "foreign", "old-format"]).openapi("Reg
 });
 export type RegistryState = z.infer<typeof RegistryState>;
 
-const Setting = z
-  .object({ value: z.string(), isOwn: z.boolean().openapi({ description: "False: it is inherited." }) })
-  .openapi("SubjectSetting");
+const Setting = z.object({ value: z.string(), isOwn: z.boolean().describe("False: it is inherited.") }).openapi("SubjectSetting");
 export type Setting = z.infer<typeof Setting>;
 
 const SubjectRow = z
   .object({
     subject: z.string(),
-    latest: z
-      .object({ version: z.number().int(), id: z.number().int(), type: z.string() })
-      .nullable()
-      .openapi({ description: "Null if the user may not read it." }),
+    latest: z.object({ version: Count, id: Count, type: z.string() }).nullable().describe("Null if the user may not read it."),
     level: z.string().nullable(),
   })
   .openapi("SubjectRow");
@@ -48,7 +43,7 @@ export type SubjectRow = z.infer<typeof SubjectRow>;
 export const SubjectList = pageOf(SubjectRow)
   .extend({
     state: RegistryState,
-    level: z.string().openapi({ description: "Of the whole registry." }),
+    level: z.string().describe("Of the whole registry."),
     mode: z.string(),
     allowed: z.object({ configure: z.boolean() }),
   })
@@ -59,21 +54,21 @@ export const SubjectDetail = z
   .object({
     subject: z.string(),
     state: RegistryState,
-    versions: z.array(z.object({ version: z.number().int(), isDeleted: z.boolean() })),
+    versions: z.array(z.object({ version: Count, isDeleted: z.boolean() })),
     level: Setting,
     mode: Setting,
-    topic: z.string().nullable().openapi({ description: "The topic that the name stands for, if it exists." }),
+    topic: z.string().nullable().describe("The topic that the name stands for, if it exists."),
     allowed: z.object({ register: z.boolean(), delete: z.boolean(), configure: z.boolean() }),
   })
   .openapi("SubjectDetail");
 export type SubjectDetail = z.infer<typeof SubjectDetail>;
 
-const Place = z.object({ subject: z.string(), version: z.number().int() });
+const Place = z.object({ subject: z.string(), version: Count });
 
 export const SchemaVersion = Place.extend({
-  id: z.number().int(),
+  id: Count,
   type: z.string(),
-  text: z.string().openapi({ description: "Indented. No number is rounded." }),
+  text: z.string().describe("Indented. No number is rounded."),
   references: z.array(Place.extend({ name: z.string() })),
   referrers: z.array(Place),
   hasMoreReferrers: z.boolean(),

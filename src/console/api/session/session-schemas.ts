@@ -2,29 +2,29 @@
 import { z } from "@hono/zod-openapi";
 
 export const SingleSignOnInfo = z.object({
-  loginUrl: z.string().openapi({ description: "The login page below `console.url`. It is the redirect URI." }),
+  loginUrl: z.string().describe("The login page below `console.url`. It is the redirect URI."),
 });
 export type SingleSignOnInfo = z.infer<typeof SingleSignOnInfo>;
 
 export const Session = z
   .object({
-    access: z.enum(["open", "login"]).openapi({ description: "What `console.access` means at this broker." }),
+    access: z.enum(["open", "login"]).describe("What `console.access` means at this broker."),
     reason: z.string().openapi({ description: "Why.", example: "console.access=auto, and the broker has an authorizer" }),
     principal: z.string().nullable().openapi({ description: "Null: not logged in.", example: "User:alice" }),
     groups: z.array(z.string()).openapi({ description: "Of a token, or of single sign-on.", example: ["Group:kafka-admins"] }),
-    groupsWarning: z.string().nullable().openapi({ description: "Why groups are missing or have no effect. Null: all of them count." }),
+    groupsWarning: z.string().nullable().describe("Why groups are missing or have no effect. Null: all of them count."),
     tenant: z.string().nullable().openapi({ description: "The tenant whose member the user is.", example: "shop" }),
-    administers: z.array(z.string()).openapi({ description: "The tenants whose administrator the user is." }),
+    administers: z.array(z.string()).describe("The tenants whose administrator the user is."),
     allowed: z
       .object({ createTopics: z.boolean(), writeTopics: z.boolean() })
-      .openapi({ description: "What the ACLs allow this user for at least one topic name." }),
-    showsConnectors: z.boolean().openapi({ description: "Whether `console.connect.urls` is set, and the user may list connectors." }),
-    by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).openapi({ description: "How this request has logged in." }),
-    endsAtMs: z.number().nullable().openapi({ description: "When the cookie expires." }),
-    takesLogins: z.boolean().openapi({ description: "False: everybody may do everything without one." }),
-    takesPasswords: z.boolean().openapi({ description: "By `http.passwords.enable`." }),
-    hasUsers: z.boolean().openapi({ description: "Whether the cluster has a user with a password." }),
-    singleSignOn: SingleSignOnInfo.nullable().openapi({ description: "Null: this broker has no OpenID provider." }),
+      .describe("What the ACLs allow this user for at least one topic name."),
+    showsConnectors: z.boolean().describe("Whether `console.connect.urls` is set, and the user may list connectors."),
+    by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).describe("How this request has logged in."),
+    endsAtMs: z.number().nullable().describe("When the cookie expires."),
+    takesLogins: z.boolean().describe("False: everybody may do everything without one."),
+    takesPasswords: z.boolean().describe("By `http.passwords.enable`."),
+    hasUsers: z.boolean().describe("Whether the cluster has a user with a password."),
+    singleSignOn: SingleSignOnInfo.nullable().describe("Null: this broker has no OpenID provider."),
   })
   .openapi("Session");
 export type Session = z.infer<typeof Session>;
@@ -34,7 +34,7 @@ export const Credentials = z
   .openapi("Credentials");
 export type Credentials = z.infer<typeof Credentials>;
 
-export const ProviderPage = z.object({ url: z.string().openapi({ description: "Where the browser must go." }) }).openapi("ProviderPage");
+export const ProviderPage = z.object({ url: z.string().describe("Where the browser must go.") }).openapi("ProviderPage");
 
 export const ProviderAnswer = z
   .strictObject({ query: z.string().max(12_000).openapi({ example: "code=a1b2&state=c3d4" }) })

@@ -1,13 +1,13 @@
 /** Live stats, as all parts of the API show them. */
 import { z } from "@hono/zod-openapi";
-import { TopicName } from "../api-router.ts";
+import { Count, TopicName } from "../api-router.ts";
 
-const rate = z.number().openapi({ description: "A second, as the mean of the last 10 seconds." });
+const rate = z.number().describe("A second, as the mean of the last 10 seconds.");
 
 export const Rates = z.object({ producedBytes: rate, producedRecords: rate, fetchedBytes: rate, fetchedRecords: rate }).openapi("Rates");
 export type Rates = z.infer<typeof Rates>;
 
-const storedBytes = z.number().openapi({ description: "Of record batches in the object store and in WALs, before Weir's compression." });
+const storedBytes = z.number().describe("Of record batches in the object store and in WALs, before Weir's compression.");
 
 export const TopicStats = z.object({ ...Rates.shape, storedBytes }).openapi("TopicStats");
 export type TopicStats = z.infer<typeof TopicStats>;
@@ -16,19 +16,16 @@ export const NamedTopicStats = z.object({ name: TopicName, ...TopicStats.shape }
 export type NamedTopicStats = z.infer<typeof NamedTopicStats>;
 
 export const MissingBroker = z
-  .object({ id: z.number().int(), reason: z.string() })
+  .object({ id: Count, reason: z.string() })
   .openapi("MissingBroker", { description: "A broker whose share the stats lack." });
 export type MissingBroker = z.infer<typeof MissingBroker>;
 
 export const Latency = z
   .object({ p50Ms: z.number(), p99Ms: z.number() })
-  .openapi({ description: "Of the Produce requests of the last 10 seconds, estimated from the buckets of weir_request_seconds." });
+  .describe("Of the Produce requests of the last 10 seconds, estimated from the buckets of weir_request_seconds.");
 export type Latency = z.infer<typeof Latency>;
 
-export const HistoryRange = z
-  .enum(["hour", "day"])
-  .default("hour")
-  .openapi({ description: "An hour has steps of 10 s, and a day of 5 minutes." });
+export const HistoryRange = z.enum(["hour", "day"]).default("hour").describe("An hour has steps of 10 s, and a day of 5 minutes.");
 export type HistoryRange = z.infer<typeof HistoryRange>;
 
 const column = z.array(z.number().nullable());
@@ -36,14 +33,14 @@ const column = z.array(z.number().nullable());
 export const History = z
   .object({
     stepMs: z.number(),
-    timesMs: z.array(z.number()).openapi({ description: "The end of each step." }),
+    timesMs: z.array(z.number()).describe("The end of each step."),
     producedBytes: column,
     producedRecords: column,
     fetchedBytes: column,
     fetchedRecords: column,
     produceP50Ms: column,
     produceP99Ms: column,
-    isPartial: z.array(z.boolean()).openapi({ description: "The step lacks the share of a broker that has restarted or is lost." }),
+    isPartial: z.array(z.boolean()).describe("The step lacks the share of a broker that has restarted or is lost."),
     missing: z.array(MissingBroker),
   })
   .openapi("History", { description: "Columns of equal length. Rates are a second. Null stands for an unknown value." });
@@ -52,10 +49,10 @@ export type History = z.infer<typeof History>;
 export const LagHistory = z
   .object({
     stepMs: z.number(),
-    timesMs: z.array(z.number()).openapi({ description: "When the last sample of each step was due." }),
-    lag: column.openapi({ description: "Unread records." }),
-    lagMs: column.openapi({ description: "For how long the oldest unread record had waited." }),
-    isPartial: z.array(z.boolean()).openapi({ description: "The step lacks a topic whose lag could not be measured." }),
+    timesMs: z.array(z.number()).describe("When the last sample of each step was due."),
+    lag: column.describe("Unread records."),
+    lagMs: column.describe("For how long the oldest unread record had waited."),
+    isPartial: z.array(z.boolean()).describe("The step lacks a topic whose lag could not be measured."),
     missing: z.array(MissingBroker),
   })
   .openapi("LagHistory", {

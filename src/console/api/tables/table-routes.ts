@@ -5,27 +5,24 @@ import { describeDrop, dropTable, listTables, losesRows } from "../../../client/
 import { readConsoleUrl } from "../../../config/security/console-url.ts";
 import type { TableDetail, TableFields } from "../../../protocol/tables/table-report.ts";
 import { findOwnUrl } from "../../own-url.ts";
-import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
+import { type ApiRouter, answers, PageQuery, PROBLEMS, TopicPath, toInt64 } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
-import { TopicPath } from "../topics/topic-schemas.ts";
 import { DroppedTable, DropQuery, TableList, TableQuery, type TableRow, TopicTable } from "./table-schemas.ts";
 
 const tags = ["Tables"];
 
-const toText = (count: number | null): string | null => (count === null ? null : String(count));
-
 function showTable({ detail: _, ...table }: TableFields): TableRow {
   const gaps = table.gaps.map((gap) => ({ ...gap, from: String(gap.from), to: String(gap.to) }));
-  return { ...table, lagOffsets: toText(table.lagOffsets), rows: toText(table.rows), errorRows: toText(table.errorRows), gaps };
+  return { ...table, lagOffsets: toInt64(table.lagOffsets), rows: toInt64(table.rows), errorRows: toInt64(table.errorRows), gaps };
 }
 
 function showDetail(detail: TableDetail): TopicTable["detail"] {
-  const partitions = detail.partitions.map(({ partition, offset, end }) => ({ partition, offset: toText(offset), end: String(end) }));
+  const partitions = detail.partitions.map(({ partition, offset, end }) => ({ partition, offset: toInt64(offset), end: String(end) }));
   return {
     ...detail,
     columns: [...detail.columns],
-    unfitValues: toText(detail.unfitValues ?? null),
+    unfitValues: toInt64(detail.unfitValues),
     warnings: [...(detail.warnings ?? [])],
     partitions,
   };

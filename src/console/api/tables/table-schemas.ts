@@ -1,13 +1,9 @@
 /** What the routes for Iceberg tables take and answer. */
 import { z } from "@hono/zod-openapi";
 import { TABLE_STATES } from "../../../protocol/tables/table-report.ts";
-import { Int64, pageOf, TopicName } from "../api-router.ts";
+import { Count, Flag, Int64, Int64OrNull, pageOf, TopicName } from "../api-router.ts";
 
-const count = z.number().int();
-const Int64OrNull = z.union([Int64, z.null()]);
-const flag = z.enum(["true", "false"]).default("false");
-const describe = <Schema extends z.ZodType>(schema: Schema, description: string): Schema => schema.openapi({ description });
-const obstacle = describe(z.string().nullable(), "Why no table can be turned on, with the remedy.");
+const obstacle = z.string().nullable().describe("Why no table can be turned on, with the remedy.");
 
 export const TableRow = z
   .object({
@@ -17,18 +13,17 @@ export const TableRow = z
     mode: z.string().openapi({ example: "append" }),
     state: z.enum(TABLE_STATES),
     problem: z.object({ code: z.string(), message: z.string(), remedy: z.string().nullable() }).nullable(),
-    committer: describe(count.nullable(), "The broker that commits to the table."),
-    committedAtMs: count.nullable(),
-    lagOffsets: describe(Int64OrNull, "Uploaded offsets that the table lacks."),
-    lagMs: describe(z.number().nullable(), "For how long the oldest of them has been waiting."),
-    rows: describe(Int64OrNull, "Without replaced and deleted ones."),
-    errorRows: describe(Int64OrNull, "All that were ever written, also those that were replaced or deleted since."),
-    files: count.nullable(),
-    bytes: count.nullable(),
-    gaps: describe(
-      z.array(z.object({ partition: count, from: Int64, to: Int64, atMs: count.optional() })),
-      "The offsets from `from` and below `to` were deleted or compacted before the table had them.",
-    ),
+    committer: Count.nullable().describe("The broker that commits to the table."),
+    committedAtMs: Count.nullable(),
+    lagOffsets: Int64OrNull.describe("Uploaded offsets that the table lacks."),
+    lagMs: z.number().nullable().describe("For how long the oldest of them has been waiting."),
+    rows: Int64OrNull.describe("Without replaced and deleted ones."),
+    errorRows: Int64OrNull.describe("All that were ever written, also those that were replaced or deleted since."),
+    files: Count.nullable(),
+    bytes: Count.nullable(),
+    gaps: z
+      .array(z.object({ partition: Count, from: Int64, to: Int64, atMs: Count.optional() }))
+      .describe("The offsets from `from` and below `to` were deleted or compacted before the table had them."),
   })
   .openapi("TableRow", { description: "Null: it is not known." });
 export type TableRow = z.infer<typeof TableRow>;
@@ -50,42 +45,40 @@ export const TableQuery = z.object({
 
 export const TopicTable = z
   .object({
-    table: describe(z.union([TableRow, z.null()]), "Null: the topic has none."),
-    detail: describe(
-      z
-        .object({
-          catalogUri: describe(z.string().nullable(), "Null: the built-in catalog."),
-          warehouse: z.string().nullable(),
-          location: z.string().nullable(),
-          lastError: describe(z.string().nullable(), "Of the newest error row since the committer began."),
-          columns: z.array(z.object({ name: z.string(), type: z.string() })),
-          unfitValues: describe(Int64OrNull, "Values that were ever written as null, because their columns could not hold them."),
-          warnings: describe(z.array(z.string()), "Why a query may give a wrong result, such as a field with several columns."),
-          partitions: z.array(z.object({ partition: count, offset: Int64OrNull, end: Int64 })),
-        })
-        .nullable(),
-      "Null also if the committer has not answered. Location, last error, columns and warnings need READ.",
-    ),
-    readers: describe(
-      z.object({ duckdb: z.string(), pyiceberg: z.string(), spark: z.string() }).nullable(),
-      "The lines that read the table. Capitals stand for secrets.",
-    ),
+    table: z.union([TableRow, z.null()]).describe("Null: the topic has none."),
+    detail: z
+      .object({
+        catalogUri: z.string().nullable().describe("Null: the built-in catalog."),
+        warehouse: z.string().nullable(),
+        location: z.string().nullable(),
+        lastError: z.string().nullable().describe("Of the newest error row since the committer began."),
+        columns: z.array(z.object({ name: z.string(), type: z.string() })),
+        unfitValues: Int64OrNull.describe("Values that were ever written as null, because their columns could not hold them."),
+        warnings: z.array(z.string()).describe("Why a query may give a wrong result, such as a field with several columns."),
+        partitions: z.array(z.object({ partition: Count, offset: Int64OrNull, end: Int64 })),
+      })
+      .nullable()
+      .describe("Null also if the committer has not answered. Location, last error, columns and warnings need READ."),
+    readers: z
+      .object({ duckdb: z.string(), pyiceberg: z.string(), spark: z.string() })
+      .nullable()
+      .describe("The lines that read the table. Capitals stand for secrets."),
     obstacle,
   })
   .openapi("TopicTable");
 export type TopicTable = z.infer<typeof TopicTable>;
 
-export const DropQuery = z.object({ dryRun: flag, acceptDataLoss: flag });
+export const DropQuery = z.object({ dryRun: Flag.default("false"), acceptDataLoss: Flag.default("false") });
 
 export const DroppedTable = z
   .object({
     table: z.string().openapi({ example: "kafka.orders" }),
-    isOutside: describe(z.boolean(), "The table stays in an outside catalog. Weir only forgets it."),
-    isRebuilt: describe(z.boolean(), "`weir.table` is on, so a new table is built from the topic."),
-    deletedOffsets: describe(Int64, "So many offsets are no longer in the topic."),
-    isCompacted: describe(z.boolean(), "Log compaction has removed records of the topic."),
-    mayLackSchemas: describe(z.boolean().optional(), "A schema was deleted permanently after the table began. Its rows may use it."),
-    summary: describe(z.string(), "The same in sentences."),
+    isOutside: z.boolean().describe("The table stays in an outside catalog. Weir only forgets it."),
+    isRebuilt: z.boolean().describe("`weir.table` is on, so a new table is built from the topic."),
+    deletedOffsets: Int64.describe("So many offsets are no longer in the topic."),
+    isCompacted: z.boolean().describe("Log compaction has removed records of the topic."),
+    mayLackSchemas: z.boolean().optional().describe("A schema was deleted permanently after the table began. Its rows may use it."),
+    summary: z.string().describe("The same in sentences."),
   })
   .openapi("DroppedTable");
 export type DroppedTable = z.infer<typeof DroppedTable>;

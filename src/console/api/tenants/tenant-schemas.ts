@@ -1,11 +1,10 @@
 /** Tenants in the API. */
 import { z } from "@hono/zod-openapi";
 import { TENANT_NAME } from "../../../metadata/maps/tenants.ts";
-import { pageOf } from "../api-router.ts";
+import { Count, pageOf } from "../api-router.ts";
 import { Principal } from "../permissions/permission-schemas.ts";
 import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
-const count = z.number().int();
 const TenantName = z.string().regex(TENANT_NAME, "a tenant's name has 1 to 32 lower-case letters and digits").openapi({ example: "shop" });
 const Admins = z.array(Principal).max(100);
 const Limit = z.number().int().min(1).nullable();
@@ -21,27 +20,25 @@ const ABOUT_LIMITS = { description: "Null: no limit. The rates and the request t
 export const Tenant = z
   .object({
     name: TenantName,
-    admins: z.array(z.string()).openapi({ description: "Principals. They may do everything inside the tenant." }),
-    isClosed: z.boolean().openapi({ description: "Its members cannot log in. Its data stays." }),
+    admins: z.array(z.string()).describe("Principals. They may do everything inside the tenant."),
+    isClosed: z.boolean().describe("Its members cannot log in. Its data stays."),
     limits: z.object(LIMITS).openapi(ABOUT_LIMITS),
-    topics: count,
-    partitions: count,
-    users: count.openapi({ description: "Those with a password." }),
+    topics: Count,
+    partitions: Count,
+    users: Count.describe("Those with a password."),
   })
   .openapi("Tenant");
 export type Tenant = z.infer<typeof Tenant>;
 
 export const TenantRow = Tenant.extend({
   ...TopicStats.shape,
-  dollarsPerMonth: z.number().nullable().openapi({
-    description: "As `weir cluster cost --by tenant` has it. Null if a broker does not answer.",
-  }),
+  dollarsPerMonth: z.number().nullable().describe("As `weir cluster cost --by tenant` has it. Null if a broker does not answer."),
 }).openapi("TenantRow", { description: "The rates and the size are those of the topics that the user may describe." });
 export type TenantRow = z.infer<typeof TenantRow>;
 
 export const TenantList = pageOf(TenantRow)
   .extend({
-    mayChange: z.boolean().openapi({ description: "The user may create and change tenants." }),
+    mayChange: z.boolean().describe("The user may create and change tenants."),
     missing: z.array(MissingBroker),
   })
   .openapi("TenantList");
@@ -56,7 +53,7 @@ export const NewTenant = z
     name: TenantName,
     admins: Admins.default([]),
     limits: SomeLimits.default({}),
-    adopt: z.boolean().default(false).openapi({ description: "Topics and groups that have the prefix already become the tenant's." }),
+    adopt: z.boolean().default(false).describe("Topics and groups that have the prefix already become the tenant's."),
   })
   .openapi("NewTenant");
 

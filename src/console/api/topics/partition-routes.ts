@@ -10,7 +10,7 @@ import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
-import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { type ApiRouter, answers, body, PROBLEMS, TopicPath } from "../api-router.ts";
 import { change, refuseRowLosses } from "./topic-problems.ts";
 import {
   EmptiedTopic,
@@ -21,7 +21,6 @@ import {
   PartitionStart,
   PartitionTotal,
   RecordDeletion,
-  TopicPath,
 } from "./topic-schemas.ts";
 
 const tags = ["Topics"];

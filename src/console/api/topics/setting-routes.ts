@@ -5,10 +5,10 @@ import { findRecordLoss, type RecordLoss } from "../../../client/admin/record-lo
 import { findRetentionLoss } from "../../../client/admin/table-loss.ts";
 import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
 import { getBrokerDefault, getTopicSetting, TOPIC_SETTINGS } from "../../../config/topic-settings.ts";
-import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { type ApiRouter, answers, body, PROBLEMS, TopicPath } from "../api-router.ts";
 import { describeSettingKind } from "./setting-kinds.ts";
 import { change, refuseRowLosses } from "./topic-problems.ts";
-import { ChangedSettings, SettingChanges, SettingKinds, TopicPath, TopicSettings } from "./topic-schemas.ts";
+import { ChangedSettings, SettingChanges, SettingKinds, TopicSettings } from "./topic-schemas.ts";
 
 const tags = ["Topics"];
 

@@ -12,7 +12,7 @@ import { findCopy, LINKS } from "../../../metadata/links/link-maps.ts";
 import { findTenantOfMember, findTenantOfName } from "../../../metadata/maps/tenants.ts";
 import { isRegistryTopic } from "../../../metadata/registry-notes.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
-import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { type ApiRouter, answers, body, PROBLEMS, TopicPath } from "../api-router.ts";
 import { readTopicStats } from "../stats/read-stats.ts";
 import { addDeletedRoutes } from "./deleted-routes.ts";
 import { addEmptyingRoute, addPartitionRoutes, readTopic } from "./partition-routes.ts";
@@ -27,7 +27,6 @@ import {
   NewTopic,
   TopicDetail,
   TopicList,
-  TopicPath,
   TopicPrice,
   TopicQuery,
 } from "./topic-schemas.ts";

@@ -1,6 +1,6 @@
 /** What the routes for topics take and answer. */
 import { z } from "@hono/zod-openapi";
-import { Int64, PageQuery, pageOf, TopicName, wholeNumber } from "../api-router.ts";
+import { Count, Flag, Int64, Int64OrNull, Order, PageQuery, pageOf, TopicName, TopicPath, wholeNumber } from "../api-router.ts";
 import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
 const PARTITIONS_MAX = 1_000_000;
@@ -11,33 +11,30 @@ const VALUE_LENGTH_MAX = 8_000;
 const TIME_MAX_MS = 8.64e15;
 
 const PartitionCount = z.number().int().min(1).max(PARTITIONS_MAX);
-const SettingValue = z.string().max(VALUE_LENGTH_MAX).openapi({ description: "A duration or a size can have a unit: `3 days`, `50GB`." });
+const SettingValue = z.string().max(VALUE_LENGTH_MAX).describe("A duration or a size can have a unit: `3 days`, `50GB`.");
 const settingsOf = <Value extends z.ZodType>(value: Value) =>
   z
     .record(z.string().max(249), value)
     .refine((settings) => Object.keys(settings).length <= SETTINGS_MAX, `at most ${SETTINGS_MAX} settings`)
     .openapi({ maxProperties: SETTINGS_MAX, example: { "retention.ms": "86400000" } });
-const missing = z.array(MissingBroker).openapi({ description: "The stats lack the partitions of these brokers." });
+const missing = z.array(MissingBroker).describe("The stats lack the partitions of these brokers.");
 
-export const TopicPath = z.object({ topic: TopicName });
 export const PartitionPath = TopicPath.extend({ partition: wholeNumber(0, PARTITIONS_MAX) });
 
 export const TopicQuery = PageQuery.extend({
   sort: z.enum(["name", "partitions", "records", "storedBytes", "producedBytes", "fetchedBytes"]).default("name"),
-  order: z.enum(["asc", "desc"]).default("asc"),
-  internal: z.enum(["true", "false"]).default("false").openapi({ description: "Also the topics of the coordinators." }),
+  order: Order,
+  internal: Flag.default("false").describe("Also the topics of the coordinators."),
 });
 export type TopicQuery = z.infer<typeof TopicQuery>;
 
 export const TopicRow = z
   .object({
     name: TopicName,
-    partitions: z.number().int(),
+    partitions: Count,
     isInternal: z.boolean(),
     ...TopicStats.shape,
-    records: z
-      .union([Int64, z.null()])
-      .openapi({ description: "End offsets minus start offsets, so a compacted topic may have fewer. Null: a leader has not reported." }),
+    records: Int64OrNull.describe("End offsets minus start offsets, so a compacted topic may have fewer. Null: a leader has not reported."),
     cleanupPolicy: z.string().nullable().openapi({ description: "Null without DESCRIBE_CONFIGS on the topic.", example: "delete" }),
   })
   .openapi("TopicRow");
@@ -50,10 +47,11 @@ export const TopicDetail = z
   .object({
     ...TopicRow.shape,
     id: z.string(),
-    tenant: z.string().nullable().openapi({ description: "The tenant whose prefix it has." }),
-    copy: z.object({ link: z.string(), forwards: z.boolean(), isStopped: z.boolean() }).nullable().openapi({
-      description: "The link that writes the topic. Its name is empty for a member of a tenant. Null: it is an ordinary topic.",
-    }),
+    tenant: z.string().nullable().describe("The tenant whose prefix it has."),
+    copy: z
+      .object({ link: z.string(), forwards: z.boolean(), isStopped: z.boolean() })
+      .nullable()
+      .describe("The link that writes the topic. Its name is empty for a member of a tenant. Null: it is an ordinary topic."),
     allowed: z
       .object({
         read: z.boolean(),
@@ -67,7 +65,7 @@ export const TopicDetail = z
         price: z.boolean(),
         describeLinks: z.boolean(),
       })
-      .openapi({ description: "What the ACLs allow the user." }),
+      .describe("What the ACLs allow the user."),
     missing,
   })
   .openapi("TopicDetail");
@@ -82,13 +80,13 @@ export const NewTopic = z
   .openapi("NewTopic");
 export type NewTopic = z.infer<typeof NewTopic>;
 
-const warning = z.string().nullable().openapi({ description: "The change was made, but may not do what was meant." });
+const warning = z.string().nullable().describe("The change was made, but may not do what was meant.");
 
 export const CreatedTopic = z
   .object({
     name: TopicName,
     id: z.string(),
-    partitions: z.number().int().nullable().openapi({ description: "Null: the default, which the user may not see." }),
+    partitions: Count.nullable().describe("Null: the default, which the user may not see."),
     warning,
   })
   .openapi("CreatedTopic");
@@ -98,11 +96,11 @@ export const PartitionQuery = PageQuery.omit({ search: true });
 
 export const PartitionRow = z
   .object({
-    partition: z.number().int(),
-    owner: z.number().int().nullable().openapi({ description: "A node id. Null: the partition is offline." }),
-    leaderEpoch: z.number().int(),
-    startOffset: z.union([Int64, z.null()]).openapi({ description: "Null: the owner does not answer." }),
-    endOffset: z.union([Int64, z.null()]),
+    partition: Count,
+    owner: Count.nullable().describe("A node id. Null: the partition is offline."),
+    leaderEpoch: Count,
+    startOffset: Int64OrNull.describe("Null: the owner does not answer."),
+    endOffset: Int64OrNull,
   })
   .openapi("PartitionRow");
 export type PartitionRow = z.infer<typeof PartitionRow>;
@@ -126,23 +124,23 @@ export type RecordDeletion = z.infer<typeof RecordDeletion>;
 export const PartitionStart = z
   .object({
     startOffset: Int64,
-    deleted: Int64.nullable().openapi({ description: "The offsets that are gone for good. Null: they were not counted." }),
+    deleted: Int64.nullable().describe("The offsets that are gone for good. Null: they were not counted."),
   })
   .openapi("PartitionStart");
 export type PartitionStart = z.infer<typeof PartitionStart>;
 
 export const Emptying = z
   .strictObject({
-    dryRun: z.boolean().optional().openapi({ description: "Only count the records." }),
-    acceptDataLoss: z.boolean().optional().openapi({ description: "A topic with a table needs it." }),
+    dryRun: z.boolean().optional().describe("Only count the records."),
+    acceptDataLoss: z.boolean().optional().describe("A topic with a table needs it."),
   })
   .openapi("Emptying");
 
 export const EmptiedTopic = z
   .object({
-    deleted: Int64.openapi({ description: "The number of deleted offsets." }),
-    kept: Int64.openapi({ description: "The offsets from an open transaction on. They are not deleted." }),
-    tableLoss: z.string().optional().openapi({ description: "A sentence about what happens to the topic's table." }),
+    deleted: Int64.describe("The number of deleted offsets."),
+    kept: Int64.describe("The offsets from an open transaction on. They are not deleted."),
+    tableLoss: z.string().optional().describe("A sentence about what happens to the topic's table."),
   })
   .openapi("EmptiedTopic");
 export type EmptiedTopic = z.infer<typeof EmptiedTopic>;
@@ -151,9 +149,9 @@ export const SettingKind = z
   .object({
     name: z.string(),
     type: z.string().openapi({ description: "Kafka's name of the type.", example: "long" }),
-    documentation: z.string().openapi({ description: "Plain text." }),
-    hasEffect: z.boolean().openapi({ description: "False: Weir stores the setting, and does not need it." }),
-    note: z.string().openapi({ description: "What the setting does in Weir." }),
+    documentation: z.string().describe("Plain text."),
+    hasEffect: z.boolean().describe("False: Weir stores the setting, and does not need it."),
+    note: z.string().describe("What the setting does in Weir."),
   })
   .openapi("SettingKind");
 export type SettingKind = z.infer<typeof SettingKind>;
@@ -164,7 +162,7 @@ export type SettingKinds = z.infer<typeof SettingKinds>;
 export const TopicSetting = SettingKind.extend({
   value: z.string().nullable(),
   source: z.string().openapi({ description: "topic, dynamic broker, dynamic default, static broker or default.", example: "topic" }),
-  default: z.string().nullable().openapi({ description: "The value after a reset." }),
+  default: z.string().nullable().describe("The value after a reset."),
 }).openapi("TopicSetting");
 export type TopicSetting = z.infer<typeof TopicSetting>;
 
@@ -174,17 +172,17 @@ export type TopicSettings = z.infer<typeof TopicSettings>;
 export const SettingChanges = z
   .strictObject({
     settings: settingsOf(SettingValue.nullable()),
-    dryRun: z.boolean().optional().openapi({ description: "Only check the change, and count the records that it deletes." }),
-    acceptDataLoss: z.boolean().optional().openapi({ description: "A shorter `weir.table.retention.ms` of a table with rows needs it." }),
+    dryRun: z.boolean().optional().describe("Only check the change, and count the records that it deletes."),
+    acceptDataLoss: z.boolean().optional().describe("A shorter `weir.table.retention.ms` of a table with rows needs it."),
   })
   .openapi("SettingChanges");
 export type SettingChanges = z.infer<typeof SettingChanges>;
 
 export const RecordLoss = z
   .object({
-    isCounted: z.boolean().openapi({ description: "False: records may be deleted, and the numbers are 0 because they are not known." }),
-    deleted: Int64.openapi({ description: "About so many records are beyond the new retention." }),
-    compacted: Int64.openapi({ description: "Of so many other records, log compaction begins to keep only the newest of each key." }),
+    isCounted: z.boolean().describe("False: records may be deleted, and the numbers are 0 because they are not known."),
+    deleted: Int64.describe("About so many records are beyond the new retention."),
+    compacted: Int64.describe("Of so many other records, log compaction begins to keep only the newest of each key."),
     total: Int64,
   })
   .openapi("RecordLoss");
@@ -194,17 +192,17 @@ export const ChangedSettings = z
   .object({
     warning,
     loss: RecordLoss.optional(),
-    tableLoss: z.string().optional().openapi({ description: "The rows that its table loses, as a sentence." }),
+    tableLoss: z.string().optional().describe("The rows that its table loses, as a sentence."),
   })
   .openapi("ChangedSettings");
 export type ChangedSettings = z.infer<typeof ChangedSettings>;
 
 export const TopicPrice = z
   .object({
-    dollarsPerMonth: z.number().openapi({ description: "Its objects, and its share of the requests at the present rate." }),
-    service: z.string().optional().openapi({ description: "The object store whose prices are the default, such as S3." }),
+    dollarsPerMonth: z.number().describe("Its objects, and its share of the requests at the present rate."),
+    service: z.string().optional().describe("The object store whose prices are the default, such as S3."),
     objectBytes: z.number(),
-    measuredSeconds: z.number().openapi({ description: "The uptime of the broker that started last." }),
+    measuredSeconds: z.number().describe("The uptime of the broker that started last."),
   })
   .openapi("TopicPrice");
 export type TopicPrice = z.infer<typeof TopicPrice>;
@@ -212,9 +210,13 @@ export type TopicPrice = z.infer<typeof TopicPrice>;
 export const NewFork = z
   .strictObject({
     name: TopicName.openapi({ example: "orders-copy" }),
-    atMs: z.number().int().min(0).max(TIME_MAX_MS).optional().openapi({
-      description: "Each partition ends before its first batch with a record of this time or later. Without it, at its end.",
-    }),
+    atMs: z
+      .number()
+      .int()
+      .min(0)
+      .max(TIME_MAX_MS)
+      .optional()
+      .describe("Each partition ends before its first batch with a record of this time or later. Without it, at its end."),
     settings: settingsOf(SettingValue).optional(),
   })
   .openapi("NewFork");
@@ -223,24 +225,18 @@ export type NewFork = z.infer<typeof NewFork>;
 export const CreatedFork = z
   .object({
     name: TopicName,
-    forkedAt: z.array(Int64).nullable().openapi({ description: "By partition. Null: the user may not describe the fork's settings." }),
+    forkedAt: z.array(Int64).nullable().describe("By partition. Null: the user may not describe the fork's settings."),
     warning,
   })
   .openapi("CreatedFork");
 export type CreatedFork = z.infer<typeof CreatedFork>;
 
 export const PurgeQuery = z.object({
-  acceptDataLoss: z
-    .enum(["true", "false"])
-    .default("false")
-    .openapi({ description: "It is needed if a table has the only copy of rows, and the deletion cannot be undone." }),
+  acceptDataLoss: Flag.default("false").describe("It is needed if a table has the only copy of rows, and the deletion cannot be undone."),
 });
 
 export const DeletionQuery = PurgeQuery.extend({
-  purge: z
-    .enum(["true", "false"])
-    .default("false")
-    .openapi({ description: "Keep nothing, and remove the deleted topics of this name too." }),
+  purge: Flag.default("false").describe("Keep nothing, and remove the deleted topics of this name too."),
 });
 
 export const DeletedTopicPath = TopicPath.extend({
@@ -255,29 +251,27 @@ export const DeletedTopicRow = z
     name: TopicName,
     id: z.string(),
     cause: z.string().openapi({ description: "deletion, or retention for a copy from before a shorter retention.", example: "deletion" }),
-    partitions: z.number().int(),
-    sizeBytes: z.number().openapi({ description: "Before Weir's compression." }),
+    partitions: Count,
+    sizeBytes: z.number().describe("Before Weir's compression."),
     deletedAtMs: z.number(),
     expiresAtMs: z.number(),
-    holdsTableRows: z.boolean().optional().openapi({ description: "Its table may have the only copy of rows." }),
-    allowed: z
-      .object({ undelete: z.boolean(), purge: z.boolean() })
-      .openapi({ description: "An undeletion also needs CREATE for its name." }),
+    holdsTableRows: z.boolean().optional().describe("Its table may have the only copy of rows."),
+    allowed: z.object({ undelete: z.boolean(), purge: z.boolean() }).describe("An undeletion also needs CREATE for its name."),
   })
   .openapi("DeletedTopicRow");
 export type DeletedTopicRow = z.infer<typeof DeletedTopicRow>;
 
 export const DeletedTopicList = pageOf(DeletedTopicRow)
   .extend({
-    undeleteMs: z.number().openapi({ description: "How long a topic that is deleted now can be undeleted." }),
-    obstacle: z.string().nullable().openapi({ description: "Why that time is 0." }),
+    undeleteMs: z.number().describe("How long a topic that is deleted now can be undeleted."),
+    obstacle: z.string().nullable().describe("Why that time is 0."),
   })
   .openapi("DeletedTopicList");
 export type DeletedTopicList = z.infer<typeof DeletedTopicList>;
 
 export const Undeletion = z
   .strictObject({
-    name: TopicName.optional().openapi({ description: "Without it, the name that the topic had." }),
+    name: TopicName.optional().describe("Without it, the name that the topic had."),
     settings: settingsOf(SettingValue).optional(),
   })
   .openapi("Undeletion");
