@@ -24,10 +24,7 @@ export function addBrokerRoutes(api: ApiRouter): void {
       tags: ["Cluster"],
       responses: { 200: answers(BrokerList, "By node id."), ...PROBLEMS },
     }),
-    async (context) => {
-      const { kafka, openKafka, services, user } = context.var;
-      return context.json(await readBrokers(kafka, openKafka, services, user), 200);
-    },
+    async (context) => context.json(await readBrokers(context.var), 200),
   );
   api.openapi(
     createRoute({

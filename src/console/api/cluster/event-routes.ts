@@ -1,13 +1,14 @@
 /** The one event stream of a browser tab. Each round asks the handlers again, so a revoked right counts from the next event on. */
+
 import { createRoute, z } from "@hono/zod-openapi";
-import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiEnv, type ApiRouter, PROBLEMS, StreamEvent, wholeNumber } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
+import { mayOnCluster } from "../scope.ts";
 import { EVENT_HEADERS, openEventStream, type ServerEvent } from "../stats/event-stream.ts";
 import { readTopicStats } from "../stats/read-stats.ts";
 import { TopicsEvent } from "../stats/stats-schemas.ts";
-import { mayOnCluster, readBrokers } from "./read-brokers.ts";
+import { readBrokers } from "./read-brokers.ts";
 import { readOverview } from "./read-overview.ts";
 
 const LOGIN_ENDED: ServerEvent = ["end", { code: "login-ended", message: "the login has ended", remedy: "log in again" }];
@@ -50,7 +51,7 @@ export function addEventRoutes(api: ApiRouter): void {
         findEnd: () => (variables.user.isValid() ? undefined : LOGIN_ENDED),
         begin(ended) {
           const kafka = variables.openKafka(ended);
-          return () => makeRound(variables, kafka, query, ended);
+          return () => makeRound({ ...variables, kafka }, query, ended);
         },
       });
       return context.body(stream, 200, EVENT_HEADERS);
@@ -59,15 +60,15 @@ export function addEventRoutes(api: ApiRouter): void {
 }
 
 async function makeRound(
-  { services, user, openKafka }: ApiEnv["Variables"],
-  kafka: KafkaClient,
+  scope: ApiEnv["Variables"],
   { watch, topics }: Pick<z.infer<typeof EventQuery>, "watch" | "topics">,
   ended: AbortSignal,
 ): Promise<readonly ServerEvent[]> {
+  const { kafka, services } = scope;
   const readers = {
     cluster: () => readOverview(kafka, services),
     brokers() {
-      if (mayOnCluster(services, user, Operation.DESCRIBE)) return readBrokers(kafka, openKafka, services, user);
+      if (mayOnCluster(scope, Operation.DESCRIBE)) return readBrokers(scope);
       // The handler would log its refusal in every round.
       throw new ApiProblem(403, "cluster-authorization-failed", "the brokers are shown only with DESCRIBE on the cluster");
     },

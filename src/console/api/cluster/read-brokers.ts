@@ -6,14 +6,13 @@ import { askBrokers, tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { judgeFailures } from "../../../client/admin/attention.ts";
 import { describeBalance, describeBrokers } from "../../../client/admin/brokers.ts";
 import { addFailures, hasFailed, type ListedBroker, listRemoved, readClusterEvents } from "../../../client/admin/cluster-events.ts";
-import type { KafkaClient } from "../../../client/kafka-client.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import type { BalanceReport, BrokerBalance } from "../../../protocol/balance-report.ts";
 import type { SideReport } from "../../../protocol/broker-report.ts";
 import type { StatsReport } from "../../../protocol/stats-report.ts";
-import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
-import type { ConsoleServices } from "../../console-services.ts";
-import { type HttpUser, toWho } from "../../users/http-user.ts";
+import { Operation } from "../../../security/authorizer.ts";
+import type { ApiEnv } from "../api-router.ts";
+import { mayOnCluster } from "../scope.ts";
 import { estimateLatency, nameRates } from "../stats/add-stats.ts";
 import type { Broker, BrokerList, PartitionMove, WalSide } from "./cluster-schemas.ts";
 
@@ -21,18 +20,8 @@ const MOVES_MAX = 50;
 const NAMED_PARTITIONS = 5;
 const STATES: readonly PartitionMove["state"][] = ["running", "waiting", "planned", "done"];
 
-/** Asks quietly. The handlers still decide. */
-export function mayOnCluster({ authorizer }: ConsoleServices, user: HttpUser, operation: Operation): boolean {
-  return authorizer.isAllowed(toWho(user), operation, AclResource.CLUSTER, CLUSTER_NAME, true);
-}
-
 /** `openKafka`: the planner may be slow, and the requests of one connection are answered in order. */
-export async function readBrokers(
-  kafka: KafkaClient,
-  openKafka: (signal: AbortSignal) => KafkaClient,
-  services: ConsoleServices,
-  user: HttpUser,
-): Promise<BrokerList> {
+export async function readBrokers({ kafka, openKafka, services, user }: ApiEnv["Variables"]): Promise<BrokerList> {
   const { clock, config, metadata } = services;
   const reported = await describeBrokers(kafka);
   const failures = (await readClusterEvents(kafka, { limit: 0 }))?.failures ?? [];
@@ -49,7 +38,7 @@ export async function readBrokers(
     brokers: listed.map((broker) => describeBroker(broker, metadata.image, reports.get(broker.id), loadOf(broker.id))),
     removed: listRemoved(reported, failures).map((broker) => describeBroker(broker, metadata.image)),
     failures: judgeFailures(failures, listed),
-    mayAlter: mayOnCluster(services, user, Operation.ALTER),
+    mayAlter: mayOnCluster({ services, user }, Operation.ALTER),
     balance: {
       mode: balance?.mode ?? (isSingle ? "single" : "unknown"),
       planner: balance?.planner ?? null,

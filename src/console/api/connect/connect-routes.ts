@@ -1,15 +1,16 @@
 /** The routes for Kafka Connect. Connect knows only the broker's credentials, so the user's permissions are checked here. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { logAction } from "../../../api/audit.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { readConnectSettings } from "../../../config/security/connect-settings.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
+import { toWho } from "../../users/http-user.ts";
 import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
-import { toGroupScope } from "../groups/group-scope.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
-import { mayOnCluster, type Scope, whoIs } from "../permissions/access-routes.ts";
 import { ApiProblem } from "../problems.ts";
+import { mayOnCluster, type Scope } from "../scope.ts";
 import { ConnectClient, type RawConnector, WorkerTrouble } from "./connect-client.ts";
 import { ConnectorDetail, ConnectorList, ConnectorPath, RestartQuery, TaskPath } from "./connect-schemas.ts";
 import { describeInstances, hasFailure, readRows } from "./connector-views.ts";
@@ -27,7 +28,7 @@ export function addConnectRoutes(api: ApiRouter, services: ConsoleServices): voi
   const settings = readConnectSettings(services.config);
   const client = settings && new ConnectClient(settings, services);
   const authorize: Authorize = (scope, operation, request) => {
-    if (!services.authorizer.isAllowed(whoIs(scope), operation, AclResource.CLUSTER, CLUSTER_NAME, false, request)) {
+    if (!services.authorizer.isAllowed(toWho(scope.user), operation, AclResource.CLUSTER, CLUSTER_NAME, false, request)) {
       const message = "connectors are shown only with DESCRIBE on the cluster, and changed only with ALTER";
       throw new ApiProblem(403, "cluster-authorization-failed", message);
     }
@@ -71,7 +72,7 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       const found = (await readConnectors(context.var)).filter(({ name }) => isFound(name));
       const byName = sortBy(found, ({ name }) => name, "asc");
       const sorted = sortBy(byName, (each) => Number(hasFailure(each)), "desc");
-      return context.json({ items: await readRows(toGroupScope(context.var), takePage(sorted, query)), total: found.length }, 200);
+      return context.json({ items: await readRows(context.var, takePage(sorted, query)), total: found.length }, 200);
     },
   );
 
@@ -90,7 +91,7 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       const name = nameOf(context.req.valid("param"));
       const connector = (await readConnectors(context.var)).find((each) => each.name === name);
       if (connector === undefined) throw new ApiProblem(404, "connector-not-found", "Kafka Connect has no such connector");
-      const [row] = await readRows(toGroupScope(context.var), [connector]);
+      const [row] = await readRows(context.var, [connector]);
       const instances = describeInstances(connector, mayOnCluster(context.var, Operation.DESCRIBE_CONFIGS));
       return context.json({ ...row!, ...instances, allowed: { change: mayOnCluster(context.var, Operation.ALTER) } }, 200);
     },
@@ -111,7 +112,7 @@ function addChanges(api: ApiRouter, authorize: Authorize): void {
     const client = authorize(scope, Operation.ALTER, request);
     const audit = (result: string): void => {
       if (authorizer.isEnabled || config.get("audit.log") !== "")
-        logAction(logger, whoIs(scope), JSON.stringify(name) + detail, { api: request, count: 1, result });
+        logAction(logger, toWho(scope.user), JSON.stringify(name) + detail, { api: request, count: 1, result });
     };
     try {
       await client.change(name, method, action);

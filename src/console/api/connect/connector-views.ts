@@ -1,8 +1,10 @@
 /** Turns what Connect says into responses. Apart from a connector's name, no text passes without a check of its form. */
+
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { readListings } from "../../../client/admin/groups/group-listing.ts";
 import { noteMissing } from "../../../client/admin/groups/partition-bounds.ts";
-import type { GroupScope } from "../groups/group-scope.ts";
+import { Operation } from "../../../security/authorizer.ts";
+import { mayOnGroup, type Scope } from "../scope.ts";
 import type { Instance, RawConnector } from "./connect-client.ts";
 import { type ConnectorDetail, type ConnectorRow, ConnectState } from "./connect-schemas.ts";
 import { showSettings, tryShowValue } from "./harmless-settings.ts";
@@ -19,8 +21,8 @@ function findGroup({ name, status, info }: RawConnector): string | undefined {
 }
 
 /** By group. Connectors are shown without their lag while a broker is unavailable. */
-async function readSinkLags(scope: GroupScope, connectors: readonly RawConnector[]): Promise<ReadonlyMap<string | undefined, GroupLag>> {
-  const wanted = new Set(connectors.map(findGroup).filter((group) => group !== undefined && scope.mayDescribeGroup(group)));
+async function readSinkLags(scope: Scope, connectors: readonly RawConnector[]): Promise<ReadonlyMap<string | undefined, GroupLag>> {
+  const wanted = new Set(connectors.map(findGroup).filter((group) => group !== undefined && mayOnGroup(scope, Operation.DESCRIBE, group)));
   if (wanted.size === 0) return new Map();
   const ignore = (): void => {};
   try {
@@ -33,7 +35,7 @@ async function readSinkLags(scope: GroupScope, connectors: readonly RawConnector
   }
 }
 
-export async function readRows(scope: GroupScope, connectors: readonly RawConnector[]): Promise<ConnectorRow[]> {
+export async function readRows(scope: Scope, connectors: readonly RawConnector[]): Promise<ConnectorRow[]> {
   const lags = await readSinkLags(scope, connectors);
   return connectors.map((connector) => {
     const { name, status, info } = connector;

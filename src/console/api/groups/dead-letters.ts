@@ -3,6 +3,7 @@
  * a second group say how far they were sent, and a lock keeps two steps apart. So a repeated request sends no letter twice, at any broker.
  * Only a failure between a write and the commit does.
  */
+
 import { readConfigs } from "../../../client/admin/configs.ts";
 import { commitOffsets, flattenCommitted, readCommitted } from "../../../client/admin/groups/committed-offsets.ts";
 import { keyOf, readGroup } from "../../../client/admin/groups/group-view.ts";
@@ -16,12 +17,10 @@ import { ConfigResourceType } from "../../../protocol/config-resource.ts";
 import type { RecordInput } from "../../../protocol/records.ts";
 import { AclResource, Operation } from "../../../security/authorizer.ts";
 import { NAME_SETTING, toLetterTopic } from "../../../share/dead-letters/letter-targets.ts";
-import type { ConsoleServices } from "../../console-services.ts";
-import { type HttpUser, toWho } from "../../users/http-user.ts";
 import { ApiProblem } from "../problems.ts";
+import { mayOnAny, mayOnGroup, mayOnTopic, type Scope } from "../scope.ts";
 import { tryWithLock } from "./group-lock.ts";
 import type { DeadLetters, LetterReturn, LetterStep } from "./group-schemas.ts";
-import type { GroupScope } from "./group-scope.ts";
 import { FETCH_WAIT_MS, LetterSources, notReadYet, type Return, type Skip } from "./letter-sources.ts";
 
 const STEP_LETTERS_MAX = 500;
@@ -36,7 +35,7 @@ const PROGRESS_RETENTION_MS = 3_155_760_000_000n;
 const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
 
 /** A step ends at the first answer of a quota. */
-export interface ReturnScope extends GroupScope {
+export interface ReturnScope extends Scope {
   /** For fetches and writes. A quota pauses their connections, and must not hold up the commit or the lock. */
   readonly records: KafkaClient;
   onThrottle(throttleMs: number): void;
@@ -57,23 +56,17 @@ interface Letter {
   readonly outcome: Return | Skip | undefined;
 }
 
-export async function readDeadLetters(scope: GroupScope, groupId: string): Promise<Omit<DeadLetters, "allowed">> {
+export async function readDeadLetters(scope: Scope, groupId: string): Promise<Omit<DeadLetters, "allowed">> {
   const topic = await tryReadTopicName(scope, groupId);
   const { spans } = topic === undefined ? { spans: [] } : await readSpans(scope, groupId, topic, undefined);
   return { topic: topic ?? null, progressGroup: progressGroupOf(groupId), waiting: String(countWaiting(spans)) };
 }
 
 /** For what the page offers. It logs no denial. */
-export function findLetterPermissions(
-  { authorizer }: ConsoleServices,
-  user: HttpUser,
-  { topic, progressGroup }: Omit<DeadLetters, "allowed">,
-): DeadLetters["allowed"] {
-  const who = toWho(user);
-  const mayRead = (type: AclResource, name: string): boolean => authorizer.isAllowed(who, Operation.READ, type, name, true);
-  const read = topic !== null && mayRead(AclResource.TOPIC, topic);
-  const mayCommit = [progressGroup, `${progressGroup}.lock`].every((group) => mayRead(AclResource.GROUP, group));
-  return { read, sendBack: read && mayCommit && authorizer.isAllowedOnAny(who, Operation.WRITE, AclResource.TOPIC, true) };
+export function findLetterPermissions(scope: Scope, { topic, progressGroup }: Omit<DeadLetters, "allowed">): DeadLetters["allowed"] {
+  const read = topic !== null && mayOnTopic(scope, Operation.READ, topic);
+  const mayCommit = [progressGroup, `${progressGroup}.lock`].every((group) => mayOnGroup(scope, Operation.READ, group));
+  return { read, sendBack: read && mayCommit && mayOnAny(scope, Operation.WRITE, AclResource.TOPIC) };
 }
 
 export async function returnLetters(scope: ReturnScope, groupId: string, request: LetterReturn): Promise<LetterStep> {
@@ -90,7 +83,7 @@ export async function returnLetters(scope: ReturnScope, groupId: string, request
   });
 }
 
-async function tryReadTopicName({ kafka, services }: GroupScope, groupId: string): Promise<string | undefined> {
+async function tryReadTopicName({ kafka, services }: Scope, groupId: string): Promise<string | undefined> {
   const group = await readGroup(kafka, groupId).catch((error: unknown) => {
     // Only a classic group can be malformed.
     if (!(error instanceof DecodeError)) throw error;
@@ -105,8 +98,9 @@ async function tryReadTopicName({ kafka, services }: GroupScope, groupId: string
 }
 
 /** A topic that does not exist yet has no spans. */
-async function readSpans({ kafka, mayDescribeTopic }: GroupScope, groupId: string, topic: string, until: LetterStep["until"] | undefined) {
-  if (!mayDescribeTopic(topic))
+async function readSpans(scope: Scope, groupId: string, topic: string, until: LetterStep["until"] | undefined) {
+  const { kafka } = scope;
+  if (!mayOnTopic(scope, Operation.DESCRIBE, topic))
     throw new ApiProblem(403, "topic-authorization-failed", `the dead-letter topic of group ${groupId} may not be described`);
   const committed = new Map(
     flattenCommitted(await readCommitted(kafka, progressGroupOf(groupId))).map((each) => [keyOf(each), each.offset]),
@@ -159,7 +153,7 @@ async function runStep(scope: ReturnScope, groupId: string, topic: string, reque
 }
 
 /** Those of one step, in the order of their partitions and offsets. */
-async function readLetters(scope: GroupScope, groupId: string, topic: TopicInfo, spans: readonly Span[]): Promise<readonly Letter[]> {
+async function readLetters(scope: Scope, groupId: string, topic: TopicInfo, spans: readonly Span[]): Promise<readonly Letter[]> {
   const { kafka, services } = scope;
   const starts = await kafka.retrying(() => readShareStarts(kafka, groupId));
   const sources = new LetterSources(scope, groupId, new Set(starts.map((start) => start.topic)));

@@ -17,12 +17,13 @@ import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { STUCK_MS, weighTransaction } from "../../../protocol/lag/lag-report.ts";
+import { Operation } from "../../../security/authorizer.ts";
 import { toInt64 } from "../api-router.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
+import { mayOnTopic, type Scope } from "../scope.ts";
 import { readLagTrend } from "../stats/read-stats.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
 import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
-import type { GroupScope } from "./group-scope.ts";
 import { toOpenTransaction } from "./transaction-routes.ts";
 
 interface VisibleGroup extends GroupView {
@@ -32,7 +33,7 @@ interface VisibleGroup extends GroupView {
 type Position = Omit<GroupPartition, "lag" | keyof LagCause> & { readonly lag: bigint | null };
 type Row = Position & LagCause;
 
-export async function readDetail(scope: GroupScope, groupId: string): Promise<Omit<GroupDetail, "allowed">> {
+export async function readDetail(scope: Scope, groupId: string): Promise<Omit<GroupDetail, "allowed">> {
   const { kafka } = scope;
   const group = await readVisibleGroup(scope, groupId);
   const { rows, isComplete, lagMs, committedAtMs } = await readPartitions(scope, group, false);
@@ -57,7 +58,7 @@ export async function readDetail(scope: GroupScope, groupId: string): Promise<Om
   };
 }
 
-export async function listPartitions(scope: GroupScope, groupId: string, query: PartitionQuery): Promise<GroupPartitionList> {
+export async function listPartitions(scope: Scope, groupId: string, query: PartitionQuery): Promise<GroupPartitionList> {
   const { rows, isComplete } = await readPartitions(scope, await readVisibleGroup(scope, groupId), true);
   const isFound = matches(query.search);
   const found = rows.filter(({ topic }) => isFound(topic));
@@ -92,7 +93,7 @@ function sumCauses(rows: readonly Row[]): Pick<GroupDetail, "deleted" | "stuck" 
 }
 
 export async function listMembers(
-  scope: GroupScope,
+  scope: Scope,
   groupId: string,
   query: Pick<PartitionQuery, "search" | "skip" | "limit">,
 ): Promise<GroupMemberList> {
@@ -109,12 +110,13 @@ export async function listMembers(
 }
 
 /** Kafka shows the assignments of a classic group to all who may describe the group. The console leaves out hidden topics. */
-async function readVisibleGroup({ kafka, mayDescribeTopic }: GroupScope, groupId: string): Promise<VisibleGroup> {
+async function readVisibleGroup(scope: Scope, groupId: string): Promise<VisibleGroup> {
+  const { kafka } = scope;
   try {
     const group = await readGroup(kafka, groupId);
     const members = group.members.map((member) => ({
       ...member,
-      assigned: member.assigned.filter(({ topic }) => mayDescribeTopic(topic)),
+      assigned: member.assigned.filter(({ topic }) => mayOnTopic(scope, Operation.DESCRIBE, topic)),
     }));
     return { ...group, members, areMembersHidden: false };
   } catch (error) {
@@ -126,7 +128,7 @@ async function readVisibleGroup({ kafka, mayDescribeTopic }: GroupScope, groupId
   }
 }
 
-async function readPartitions(scope: GroupScope, group: GroupView, wantsAges: boolean) {
+async function readPartitions(scope: Scope, group: GroupView, wantsAges: boolean) {
   let isComplete = true;
   const onMissing = (): void => {
     isComplete = false;
@@ -137,14 +139,14 @@ async function readPartitions(scope: GroupScope, group: GroupView, wantsAges: bo
   return { ...times, rows: positions.map((position, index): Row => ({ ...position, ...partitions[index]! })), isComplete };
 }
 
-async function readPositions(scope: GroupScope, group: GroupView, wantsAges: boolean, onMissing: () => void): Promise<Position[]> {
+async function readPositions(scope: Scope, group: GroupView, wantsAges: boolean, onMissing: () => void): Promise<Position[]> {
   if (group.type === "share") {
     const shared = await readShareRows(
       scope.kafka,
       group,
       onMissing,
       scope.services.blockCodecs,
-      (topic) => wantsAges && scope.mayReadTopic(topic),
+      (topic) => wantsAges && mayOnTopic(scope, Operation.READ, topic),
     );
     return shared.map(({ start, end, ...row }) => ({ ...row, offset: toInt64(start), end: toInt64(end), owner: null }));
   }

@@ -7,10 +7,11 @@ import { DESCRIBERS, type Described, type GroupType, type GroupView } from "../.
 import { noteMissing, type OnMissing } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ClientConnection } from "../../../client/client-connection.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
+import { Operation } from "../../../security/authorizer.ts";
 import { toInt64 } from "../api-router.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
+import { mayOnGroup, mayOnTopic, type Scope } from "../scope.ts";
 import type { GroupList, GroupQuery, GroupRow } from "./group-schemas.ts";
-import type { GroupScope } from "./group-scope.ts";
 
 const TOPICS_OF_A_ROW = 5;
 
@@ -22,7 +23,7 @@ interface Entry {
   measured: GroupLag | undefined;
 }
 
-export async function listGroups(scope: GroupScope, query: GroupQuery): Promise<Omit<GroupList, "allowed">> {
+export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<GroupList, "allowed">> {
   let isComplete = true;
   const onMissing = (): void => {
     isComplete = false;
@@ -77,8 +78,8 @@ function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
   };
 }
 
-async function fill(scope: GroupScope, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
-  const allowed = entries.filter(({ listing }) => scope.mayDescribeGroup(listing.groupId));
+async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
+  const allowed = entries.filter(({ listing }) => mayOnGroup(scope, Operation.DESCRIBE, listing.groupId));
   const work = [...Map.groupBy(allowed, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) =>
     fillMembers(scope, await scope.kafka.broker(nodeId), own, onMissing),
   );
@@ -95,12 +96,7 @@ async function fill(scope: GroupScope, entries: readonly Entry[], onMissing: OnM
 
 const idsOf = (entries: readonly Entry[]): string[] => entries.map(({ listing }) => listing.groupId);
 
-async function fillMembers(
-  scope: GroupScope,
-  coordinator: ClientConnection,
-  entries: readonly Entry[],
-  onMissing: OnMissing,
-): Promise<void> {
+async function fillMembers(scope: Scope, coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   for (const [type, ofType] of Map.groupBy(entries, (entry) => entry.type)) {
     const answers = await DESCRIBERS[type](coordinator, idsOf(ofType));
     for (const [index, entry] of ofType.entries()) {
@@ -108,7 +104,8 @@ async function fillMembers(
       if (view === undefined) continue;
       entry.members = view.members.length;
       const assigned = new Set(view.members.flatMap((member) => member.assigned.map(({ topic }) => topic)));
-      for (const topic of [...assigned, ...(view.inputTopics ?? [])]) if (scope.mayDescribeTopic(topic)) entry.topics.add(topic);
+      for (const topic of [...assigned, ...(view.inputTopics ?? [])])
+        if (mayOnTopic(scope, Operation.DESCRIBE, topic)) entry.topics.add(topic);
     }
   }
 }

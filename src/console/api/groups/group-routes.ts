@@ -1,16 +1,18 @@
 /** The routes for groups of all four types. */
+
 import { createRoute, z } from "@hono/zod-openapi";
 import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";
+import { AclResource, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { busy, Claim, RecordLimits, throttled } from "../records/record-limits.ts";
+import { mayOnAny, mayOnGroup, type Scope } from "../scope.ts";
 import { readLagHistory } from "../stats/read-stats.ts";
 import { HistoryRange, LagHistory } from "../stats/stats-schemas.ts";
 import { findLetterPermissions, readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
 import { commitForGroup, copyGroup, createGroup, deleteGroupOffsets, resetGroup } from "./group-changes.ts";
 import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
 import { listGroups } from "./group-list.ts";
-import { findGroupPermissions, mayCreateGroups } from "./group-permissions.ts";
 import {
   DeadLetters,
   GroupCopy,
@@ -29,7 +31,6 @@ import {
   OffsetDeletion,
   PartitionQuery,
 } from "./group-schemas.ts";
-import { toGroupScope } from "./group-scope.ts";
 import { addTransactionRoutes } from "./transaction-routes.ts";
 
 const tags = ["Groups"];
@@ -38,6 +39,9 @@ const STEPS_AT_ONCE = 8;
 /** URLs drop the segments "." and "..", also if they are percent-encoded. So such ids arrive with a leading "~". */
 const idOf = ({ req }: { readonly req: { valid(target: "param"): { group: string } } }): string =>
   req.valid("param").group.replace(/^~/, "");
+
+const mayCreateGroups = (scope: Scope): boolean =>
+  [AclResource.GROUP, AclResource.TOPIC].every((type) => mayOnAny(scope, Operation.READ, type));
 
 export function addGroupRoutes(api: ApiRouter, { clock }: ConsoleServices): void {
   addViews(api);
@@ -60,7 +64,7 @@ function addViews(api: ApiRouter): void {
       responses: { 200: answers(GroupList, "One page."), ...PROBLEMS },
     }),
     async (context) => {
-      const list = await context.var.kafka.retrying(() => listGroups(toGroupScope(context.var), context.req.valid("query")));
+      const list = await context.var.kafka.retrying(() => listGroups(context.var, context.req.valid("query")));
       return context.json({ ...list, allowed: { create: mayCreateGroups(context.var) } }, 200);
     },
   );
@@ -75,8 +79,10 @@ function addViews(api: ApiRouter): void {
       responses: { 200: answers(GroupDetail, "The group."), ...PROBLEMS },
     }),
     async (context) => {
-      const detail = await context.var.kafka.retrying(() => readDetail(toGroupScope(context.var), idOf(context)));
-      return context.json({ ...detail, allowed: findGroupPermissions(context.var, detail.group) }, 200);
+      const detail = await context.var.kafka.retrying(() => readDetail(context.var, idOf(context)));
+      const may = (operation: Operation): boolean => mayOnGroup(context.var, operation, detail.group);
+      const allowed = { reset: may(Operation.READ), copy: mayCreateGroups(context.var), delete: may(Operation.DELETE) };
+      return context.json({ ...detail, allowed }, 200);
     },
   );
   api.openapi(
@@ -90,7 +96,7 @@ function addViews(api: ApiRouter): void {
       responses: { 200: answers(GroupPartitionList, "One page. The search is for topics."), ...PROBLEMS },
     }),
     async (context) => {
-      const read = () => listPartitions(toGroupScope(context.var), idOf(context), context.req.valid("query"));
+      const read = () => listPartitions(context.var, idOf(context), context.req.valid("query"));
       return context.json(await context.var.kafka.retrying(read), 200);
     },
   );
@@ -105,7 +111,7 @@ function addViews(api: ApiRouter): void {
       responses: { 200: answers(GroupMemberList, "One page, by member id. It is empty if the members are hidden."), ...PROBLEMS },
     }),
     async (context) => {
-      const read = () => listMembers(toGroupScope(context.var), idOf(context), context.req.valid("query"));
+      const read = () => listMembers(context.var, idOf(context), context.req.valid("query"));
       return context.json(await context.var.kafka.retrying(read), 200);
     },
   );
@@ -232,9 +238,8 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       responses: { 200: answers(DeadLetters, "The topic and the count."), ...PROBLEMS },
     }),
     async (context) => {
-      const { kafka, services, user } = context.var;
-      const letters = await kafka.retrying(() => readDeadLetters(toGroupScope(context.var), idOf(context)));
-      return context.json({ ...letters, allowed: findLetterPermissions(services, user, letters) }, 200);
+      const letters = await context.var.kafka.retrying(() => readDeadLetters(context.var, idOf(context)));
+      return context.json({ ...letters, allowed: findLetterPermissions(context.var, letters) }, 200);
     },
   );
   api.openapi(
@@ -258,7 +263,8 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       // A step must store its progress, also if the user has left.
       const ended = new AbortController();
       const scope = {
-        ...toGroupScope({ ...context.var, kafka: context.var.openKafka(ended.signal) }),
+        ...context.var,
+        kafka: context.var.openKafka(ended.signal),
         records: context.var.openKafka(ended.signal),
         onThrottle: (ms: number) => limits.noteThrottle(principal, ms),
       };

@@ -1,4 +1,5 @@
 /** Finds the record that a dead letter stands for. A letter has none of the original's headers, and perhaps no copy, so the original is preferred. */
+
 import { Trouble, unlessTrouble } from "../../../base/trouble.ts";
 import { keyOf } from "../../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../../client/admin/groups/partition-bounds.ts";
@@ -6,7 +7,8 @@ import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { findNamePrefix } from "../../../metadata/maps/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
-import type { GroupScope } from "./group-scope.ts";
+import { Operation } from "../../../security/authorizer.ts";
+import { mayOnTopic, type Scope } from "../scope.ts";
 
 const FETCH_BYTES = 64 * 1024;
 export const FETCH_WAIT_MS = 1_000;
@@ -21,7 +23,7 @@ export interface Return {
 export type Skip = "foreign" | "gone" | "repeated";
 
 export class LetterSources {
-  readonly #scope: GroupScope;
+  readonly #scope: Scope;
   readonly #groupId: string;
   readonly #ownTopics: ReadonlySet<string>;
   readonly #topics = new Map<string, TopicInfo | undefined>();
@@ -30,7 +32,7 @@ export class LetterSources {
   #fetched: { readonly topic: string; readonly records: readonly ConsumedRecord[] } | undefined;
 
   /** Any producer can write a letter. Only `ownTopics`, which the group reads, receive one. */
-  constructor(scope: GroupScope, groupId: string, ownTopics: ReadonlySet<string>) {
+  constructor(scope: Scope, groupId: string, ownTopics: ReadonlySet<string>) {
     this.#scope = scope;
     this.#groupId = groupId;
     this.#ownTopics = ownTopics;
@@ -76,7 +78,7 @@ export class LetterSources {
   }
 
   async #tryReadOriginal(topic: TopicInfo, partition: number, offset: bigint, hasCopy: boolean): Promise<DecodedRecord | undefined> {
-    if (hasCopy && !this.#scope.mayReadTopic(topic.name)) return undefined;
+    if (hasCopy && !mayOnTopic(this.#scope, Operation.READ, topic.name)) return undefined;
     const find = () =>
       (this.#fetched?.topic === topic.name ? this.#fetched.records : []).find(
         (each) => each.partition === partition && each.offset === offset,

@@ -1,9 +1,10 @@
 /** The routes that show links. Each page of a list comes with its link, so that one status serves a whole view. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
-import { mayOnCluster, type Scope } from "../permissions/access-routes.ts";
+import { mayOnCluster, type Scope } from "../scope.ts";
 import { addLinkChanges } from "./link-changes.ts";
 import { ask, TAGS } from "./link-requests.ts";
 import {

@@ -1,20 +1,13 @@
 /** Which rules are in force, and what the user may change. It names no resource and no other user. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
-import { AclResource, CLUSTER_NAME, nameOf, Operation, type Who } from "../../../security/authorizer.ts";
+import { AclResource, nameOf, Operation } from "../../../security/authorizer.ts";
 import { ROLE_NAMES, ROLES } from "../../../security/roles.ts";
 import { toWho } from "../../users/http-user.ts";
-import { type ApiEnv, type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
+import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
+import { mayOnCluster } from "../scope.ts";
 import { AccessRules, type AclRow, TAGS } from "./permission-schemas.ts";
-
-export type Scope = Pick<ApiEnv["Variables"], "kafka" | "services" | "user">;
-
-export const whoIs = ({ user }: Scope): Who => toWho(user);
-
-/** It decides what is shown, so a refusal is not logged. */
-export function mayOnCluster(scope: Scope, operation: Operation): boolean {
-  return scope.services.authorizer.isAllowed(whoIs(scope), operation, AclResource.CLUSTER, CLUSTER_NAME, true);
-}
 
 const SCOPES = [AclResource.TOPIC, AclResource.GROUP, AclResource.TRANSACTIONAL_ID];
 const toWord = (type: number) => nameOf(AclResource, type) as AclRow["resource"];
@@ -31,7 +24,7 @@ export function addAccessRoutes(api: ApiRouter): void {
     }),
     (context) => {
       const { config, authorizer } = context.var.services;
-      const who = whoIs(context.var);
+      const who = toWho(context.var.user);
       // The role admin is for the whole cluster.
       const roles = ROLE_NAMES.filter((name) => name !== "admin" || authorizer.findTenant(who) === undefined);
       const settings = readAuthorizerSettings(config);

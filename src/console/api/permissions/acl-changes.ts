@@ -1,4 +1,5 @@
 /** Adds or removes ACLs as the user, or says what that would do. */
+
 import { createAcls, deleteAcls, everythingOf, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
@@ -8,8 +9,9 @@ import { parseAclHost } from "../../../security/acl-host.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
 import { narrowToTenant, tryReadAclTenant, tryReadPrincipalTenant } from "../../../security/tenants/tenant-acls.ts";
+import { toWho } from "../../users/http-user.ts";
 import { ApiProblem } from "../problems.ts";
-import { mayOnCluster, type Scope, whoIs } from "./access-routes.ts";
+import { mayOnCluster, type Scope } from "../scope.ts";
 import { findOwnLoss } from "./own-loss.ts";
 import type { AclChange, AclRow } from "./permission-schemas.ts";
 
@@ -36,12 +38,13 @@ export async function changeAcls(
   const before = await findAcls(scope.kafka, [everythingOf(null)]);
   const tenants = mayOnCluster(scope, Operation.ALTER)
     ? []
-    : scope.services.authorizer.listAdministered(whoIs(scope)).map(({ name }) => name);
+    : scope.services.authorizer.listAdministered(toWho(scope.user)).map(({ name }) => name);
   const changed = tenants.length === 0 ? choose(before) : choose(before).map((acl) => keepInside(tenants, kind, acl));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
   const settings = readAuthorizerSettings(scope.services.config);
   // No ACL takes anything from a tenant's administrator.
-  const ownLoss = settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(whoIs(scope), settings, { before, after, changed });
+  const ownLoss =
+    settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(toWho(scope.user), settings, { before, after, changed });
   const warnings = (kind === "add" ? changed : [])
     .filter(({ host }) => parseAclHost(host) === "none")
     .map(({ host }) => `The host ${JSON.stringify(host)} matches no client. Use an IP address or a network such as 10.0.0.0/8.`);

@@ -1,4 +1,5 @@
 /** Users with SCRAM credentials. A password is hashed on the runtime's threads, and only the result reaches the handler. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
 import { deleteUser, readUsers, setPassword } from "../../../client/admin/users.ts";
@@ -10,7 +11,7 @@ import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
 import { MIN_ITERATIONS } from "../../../security/scram.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
-import { mayOnCluster, type Scope } from "./access-routes.ts";
+import { mayOnCluster, type Scope } from "../scope.ts";
 import { NewPassword, NewUser, TAGS, User, UserRemoval, UserRow } from "./permission-schemas.ts";
 import { searchPage } from "./search-page.ts";
 

@@ -2,6 +2,7 @@
  * Decodes the records of one read by their schemas, with the user's permissions. A slow registry or decoder delays the read only briefly.
  * Its records then have a problem instead of their JSON.
  */
+
 import { keepTrouble, Trouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
 import {
@@ -15,7 +16,8 @@ import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import { answerError, RegistryErrorCodes } from "../../../protocol/registry-request.ts";
 import { type RecordPart, splitSchemaId } from "../../../schema/wire-format.ts";
 import { ApiProblem } from "../problems.ts";
-import { askAsUser, type Scope } from "../schemas/user-registry.ts";
+import { askAsUser } from "../schemas/user-registry.ts";
+import type { UserScope } from "../scope.ts";
 import type { OneRecordQuery } from "./record-schemas.ts";
 
 export const RECORDS_AT_ONCE = 500;
@@ -68,19 +70,19 @@ function giveUp(record: CodedRecord, outage: Trouble, choices: ByPart<SubjectCho
 }
 
 export class RecordDecoding {
-  readonly #scope: Scope;
+  readonly #scope: UserScope;
   readonly #topic: string;
   readonly #choices: ByPart<SubjectChoice>;
   #kept: Opened | undefined;
 
-  constructor(scope: Scope, topic: string, choices: ByPart<SubjectChoice> = {}) {
+  constructor(scope: UserScope, topic: string, choices: ByPart<SubjectChoice> = {}) {
     this.#scope = scope;
     this.#topic = topic;
     this.#choices = choices;
   }
 
   /** Rejects if the query names a subject that cannot be used. */
-  static async open(scope: Scope, topic: string, query: OneRecordQuery): Promise<RecordDecoding> {
+  static async open(scope: UserScope, topic: string, query: OneRecordQuery): Promise<RecordDecoding> {
     const choices = { key: readChoice(query, "key"), value: readChoice(query, "value") };
     const decoding = new RecordDecoding(scope, topic, choices);
     if ((choices.key ?? choices.value) === undefined) return decoding;

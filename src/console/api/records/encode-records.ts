@@ -1,25 +1,27 @@
 /** Encodes the keys or values of a request by a subject. They come as JSON text. If one does not fit its schema, nothing is stored. */
+
 import { isUtf8 } from "node:buffer";
 import type { GivenRecord } from "../../../client/records/record-lines.ts";
 import { RecordCodec } from "../../../client/registry/record-codec.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import { ApiProblem } from "../problems.ts";
-import { askAsUser, type Scope } from "../schemas/user-registry.ts";
+import { askAsUser } from "../schemas/user-registry.ts";
+import type { UserScope } from "../scope.ts";
 import { RECORDS_AT_ONCE } from "./decode-records.ts";
 import type { ProduceQuery } from "./record-schemas.ts";
 
 /** Beyond the size of the JSON. A schema's defaults can make a record far larger than its text. */
 const MAX_GROWTH_BYTES = 16 * 1024 ** 2;
 
-export function openCodec(scope: Scope): RecordCodec {
+export function openCodec(scope: UserScope): RecordCodec {
   const { services } = scope;
   return new RecordCodec(new RegistryClient(askAsUser(scope)), () => services.getSchemaDecoder(), services.clock);
 }
 
 /** `sharedKey`: of the records that name none. */
 export async function encodeRecords(
-  scope: Scope,
+  scope: UserScope,
   query: ProduceQuery,
   records: readonly GivenRecord[],
   sharedKey: GivenRecord["key"],
@@ -41,7 +43,7 @@ export async function encodeRecords(
 }
 
 /** Undefined: the query names no subject for this part. A null stays null. */
-async function encodePart(scope: Scope, query: ProduceQuery, part: RecordPart, given: readonly GivenRecord["key"][]) {
+async function encodePart(scope: UserScope, query: ProduceQuery, part: RecordPart, given: readonly GivenRecord["key"][]) {
   const [subject, version, messageName] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
   const id = query[`${part}SchemaId`];
   if (subject === undefined) {

@@ -2,6 +2,7 @@
  * Chooses the partitioner of a request that writes records, and finds its warnings. The topic is read with the user's own permissions, so a
  * user who may only write learns nothing of its keys or settings.
  */
+
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
 import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
@@ -16,10 +17,10 @@ import {
 } from "../../../client/records/key-partitions.ts";
 import { type GivenRecord, looksExported } from "../../../client/records/record-lines.ts";
 import { listTimeWarnings, type WarningCode, type WriteWarning } from "../../../client/records/write-warnings.ts";
-import { AclResource, Operation } from "../../../security/authorizer.ts";
+import { Operation } from "../../../security/authorizer.ts";
 import type { ApiEnv } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
-import { quietPermissions } from "../topics/topic-list.ts";
+import { mayOnTopic } from "../scope.ts";
 import { RecordDecoding } from "./decode-records.ts";
 import { ARRAY_TYPE, LINES_TYPE } from "./parse-records.ts";
 import type { RecordLimits } from "./record-limits.ts";
@@ -78,7 +79,7 @@ export class ProduceChecks {
     chosen: { readonly partition?: number | undefined; readonly partitioner?: PartitionerName | undefined },
   ): Promise<{ readonly partitioner: PartitionerName; readonly warnings: readonly WriteWarning[] }> {
     const { name, partitions } = topic;
-    const may = (operation: Operation): boolean => quietPermissions(scope)(operation, AclResource.TOPIC, name);
+    const may = (operation: Operation): boolean => mayOnTopic(scope, operation, name);
     const unplaced = records.flatMap(({ key, partition }) => (key && (partition ?? chosen.partition) === undefined ? [key] : []));
     const named = records.flatMap(({ key, partition }) => (key && partition !== undefined ? [{ key, partition }] : []));
     const samples = unplaced.length > 0 && chosen.partitioner === undefined && may(Operation.READ);

@@ -1,17 +1,19 @@
 /** A page of subjects. The registry lists only names, so the broker searches them, and asks about the subjects of one page. */
+
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { Turns } from "../../../base/turns.ts";
 import { RegistryRefusal, unlessRefused } from "../../../client/registry/answers.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import { findTenantOfName } from "../../../metadata/maps/tenants.ts";
 import { RegistryErrorCodes } from "../../../protocol/registry-request.ts";
+import type { UserScope } from "../scope.ts";
 import type { SubjectQuery, SubjectRow } from "./subject-schemas.ts";
-import { askAsUser, makePermissions, type Scope } from "./user-registry.ts";
+import { askAsUser, makePermissions } from "./user-registry.ts";
 
 const ROWS_AT_ONCE = 8;
 
 /** One answer has the names of about 300,000 subjects. Only more than that are read in pages, which is slower. */
-async function listNames(scope: Scope, { topic, deleted }: SubjectQuery): Promise<readonly string[]> {
+async function listNames(scope: UserScope, { topic, deleted }: SubjectQuery): Promise<readonly string[]> {
   const ask = askAsUser(scope);
   const target = `/subjects?deletedOnly=${deleted}${topic === undefined ? "" : `&subjectPrefix=${topic}-`}`;
   const answer = await ask({ method: "GET", target, body: new Uint8Array() });
@@ -23,7 +25,7 @@ async function listNames(scope: Scope, { topic, deleted }: SubjectQuery): Promis
 }
 
 /** The subjects of a tenant's topic may be in either context. They are listed under the topic's stored name, which finds both. */
-async function listOfTenantTopic(scope: Scope, query: SubjectQuery, topic: string): Promise<string[]> {
+async function listOfTenantTopic(scope: UserScope, query: SubjectQuery, topic: string): Promise<string[]> {
   const permissions = makePermissions(scope);
   const own = (await listNames(scope, { ...query, topic: undefined })).filter(
     (subject) => /-(?:key|value)$/.test(subject) && permissions.findTopic(subject) === topic,
@@ -31,7 +33,7 @@ async function listOfTenantTopic(scope: Scope, query: SubjectQuery, topic: strin
   return [...new Set(own.map((subject) => topic + subject.slice(subject.lastIndexOf("-"))))].sort();
 }
 
-export async function listSubjects(scope: Scope, query: SubjectQuery): Promise<{ items: SubjectRow[]; total: number }> {
+export async function listSubjects(scope: UserScope, query: SubjectQuery): Promise<{ items: SubjectRow[]; total: number }> {
   const { topic, skip, limit } = query;
   const wanted = query.search?.toLowerCase() ?? "";
   const turns = new Turns(scope.services.clock, "the schema registry");

@@ -1,4 +1,5 @@
 /** What the pages need of the schema registry, and its own API lacks: search, summaries, indented schemas and their differences. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { type SubjectVersion, unlessRefused } from "../../../client/registry/answers.ts";
 import { qualifyReference, RegistryClient } from "../../../client/registry/registry-client.ts";
@@ -6,11 +7,11 @@ import { diffLines, prettySchema } from "../../../client/registry/schema-diff.ts
 import { allows } from "../../../metadata/cluster-format.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
-import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import { Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { openCodec } from "../records/encode-records.ts";
-import { quietPermissions } from "../topics/topic-list.ts";
+import { mayOnCluster, type UserScope } from "../scope.ts";
 import { listSubjects, readLevel } from "./subject-list.ts";
 import {
   DiffQuery,
@@ -26,7 +27,7 @@ import {
   SubjectQuery,
   VersionPath,
 } from "./subject-schemas.ts";
-import { askAsUser, makePermissions, type Scope } from "./user-registry.ts";
+import { askAsUser, makePermissions } from "./user-registry.ts";
 
 const MAX_REFERRERS = 50;
 const tags = ["Schemas"];
@@ -82,13 +83,13 @@ const EXAMPLE = createRoute({
   responses: { 200: answers(RecordExample, "JSON as text, with a placeholder in each field."), ...PROBLEMS },
 });
 
-const openRegistry = (scope: Scope): RegistryClient => new RegistryClient(askAsUser(scope));
+const openRegistry = (scope: UserScope): RegistryClient => new RegistryClient(askAsUser(scope));
 
 export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices): void {
   api.openapi(LIST, async (context) => {
     const page = await listSubjects(context.var, context.req.valid("query"));
     const { level, mode } = await readSettings(openRegistry(context.var), "");
-    const isOperator = quietPermissions(context.var)(Operation.ALTER_CONFIGS, AclResource.CLUSTER, CLUSTER_NAME);
+    const isOperator = mayOnCluster(context.var, Operation.ALTER_CONFIGS);
     const allowed = { configure: isOperator || makePermissions(context.var).administersContext() };
     return context.json({ ...page, state: getState(metadata.image), level: level.value, mode: mode.value, allowed }, 200);
   });

@@ -4,12 +4,10 @@ import type { AskRegistry } from "../../../client/registry/registry-client.ts";
 import { type Action, RegistryPermissions } from "../../../registry/registry-permissions.ts";
 import { TenantSubjects } from "../../../registry/tenant-subjects.ts";
 import { toWho } from "../../users/http-user.ts";
-import type { ApiEnv } from "../api-router.ts";
-
-export type Scope = Pick<ApiEnv["Variables"], "services" | "user">;
+import type { UserScope } from "../scope.ts";
 
 /** For what a page offers. The registry checks each request itself. */
-export function makePermissions({ services, user }: Scope) {
+export function makePermissions({ services, user }: UserScope) {
   const names = new TenantSubjects(services.metadata.image, toWho(user), true);
   const permissions = new RegistryPermissions(services.authorizer, toWho(user), names);
   return {
@@ -21,7 +19,7 @@ export function makePermissions({ services, user }: Scope) {
   };
 }
 
-export function askAsUser(scope: Scope): AskRegistry {
+export function askAsUser(scope: UserScope): AskRegistry {
   const caller = toWho(scope.user);
   return (request) => scope.services.registry.ask({ ...request, hasStoredNames: true }, caller);
 }

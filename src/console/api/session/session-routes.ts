@@ -1,20 +1,23 @@
 /** The login of the pages. Programs need none of it: they send HTTP Basic, a token or a certificate with each request. */
+
 import { createRoute } from "@hono/zod-openapi";
-import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import { AclResource, Operation } from "../../../security/authorizer.ts";
 import { isGroup } from "../../../security/sasl/token-groups.ts";
 import type { Login, Logins } from "../../access/logins.ts";
 import { toWho } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { mayOnAny, mayOnCluster } from "../scope.ts";
 import { Credentials, ProviderAnswer, ProviderPage, Session } from "./session-schemas.ts";
 
 const COMMON = { path: "/session" as const, tags: ["Session"], security: [] };
 
-function describe(logins: Logins, { services: { authorizer, config } }: ApiEnv["Variables"], login: Login): Session {
+function describe(logins: Logins, { services }: ApiEnv["Variables"], login: Login): Session {
+  const { authorizer, config } = services;
   const { by, principal, groups = [], session } = login;
-  const who = toWho(login);
+  const scope = { services, user: login };
   const isAdmitted = by !== "nothing" || logins.access.mode === "open";
-  const onAnyTopic = (operation: Operation): boolean => authorizer.isAllowedOnAny(who, operation, AclResource.TOPIC, true);
-  const mayCreate = onAnyTopic(Operation.CREATE) || authorizer.isAllowed(who, Operation.CREATE, AclResource.CLUSTER, CLUSTER_NAME, true);
+  const onAnyTopic = (operation: Operation): boolean => mayOnAny(scope, operation, AclResource.TOPIC);
+  const mayCreate = onAnyTopic(Operation.CREATE) || mayOnCluster(scope, Operation.CREATE);
   const hasConnect = config.getList("console.connect.urls").length > 0;
   return {
     access: logins.access.mode === "open" ? "open" : "login",
@@ -23,9 +26,9 @@ function describe(logins: Logins, { services: { authorizer, config } }: ApiEnv["
     groups: groups.filter(isGroup),
     groupsWarning: logins.findGroupsWarning(login),
     tenant: authorizer.findTenant(login)?.name ?? null,
-    administers: authorizer.listAdministered(who).map(({ name }) => name),
+    administers: authorizer.listAdministered(toWho(login)).map(({ name }) => name),
     allowed: { createTopics: isAdmitted && mayCreate, writeTopics: isAdmitted && onAnyTopic(Operation.WRITE) },
-    showsConnectors: isAdmitted && hasConnect && authorizer.isAllowed(who, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME, true),
+    showsConnectors: isAdmitted && hasConnect && mayOnCluster(scope, Operation.DESCRIBE),
     by,
     endsAtMs: session?.endsAtMs ?? null,
     takesLogins: logins.takesLogins,

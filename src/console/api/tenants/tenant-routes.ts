@@ -1,4 +1,5 @@
 /** The routes that list, create, change, close and reopen tenants, as `weir tenant` does. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { Trouble } from "../../../base/trouble.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
@@ -8,8 +9,8 @@ import type { TenantQuestion, TenantReport, TenantSettings } from "../../../prot
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
-import { mayOnCluster, type Scope } from "../permissions/access-routes.ts";
 import { ApiProblem } from "../problems.ts";
+import { mayOnCluster, type Scope } from "../scope.ts";
 import { readTenantStats } from "../stats/read-stats.ts";
 import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 

@@ -1,13 +1,14 @@
 /** The routes that list, undelete and purge deleted topics. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../../client/admin/deleted-topics.ts";
 import { findPurgeLoss } from "../../../client/admin/table-loss.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import type { DeletedTopic } from "../../../protocol/deleted-topics.ts";
-import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
-import { quietPermissions } from "./topic-list.ts";
+import { mayOnCluster, mayOnTopic } from "../scope.ts";
 import { change, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
 import { CreatedTopic, DeletedTopicList, DeletedTopicPath, PurgeQuery, Undeletion } from "./topic-schemas.ts";
 
@@ -34,10 +35,10 @@ export function addDeletedRoutes(api: ApiRouter): void {
       const { topics, undeleteMs, obstacle } = await kafka.retrying(() => listDeleted(kafka));
       const isFound = matches(query.search);
       const found = topics.filter(({ name }) => isFound(name));
-      const may = quietPermissions(context.var);
+
       const items = takePage(found, query).map(({ topicId, ...topic }) => {
-        const undelete = may(Operation.READ, AclResource.TOPIC, topic.name);
-        const purge = may(Operation.DELETE, AclResource.TOPIC, topic.name) || may(Operation.DELETE, AclResource.CLUSTER, CLUSTER_NAME);
+        const undelete = mayOnTopic(context.var, Operation.READ, topic.name);
+        const purge = mayOnTopic(context.var, Operation.DELETE, topic.name) || mayOnCluster(context.var, Operation.DELETE);
         return { ...topic, id: topicId, allowed: { undelete, purge } };
       });
       return context.json({ items, total: found.length, undeleteMs, obstacle }, 200);

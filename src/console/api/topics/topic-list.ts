@@ -4,29 +4,20 @@
  */
 
 import type { TopicView } from "../../../metadata/cluster-metadata.ts";
-import { AclResource, Operation } from "../../../security/authorizer.ts";
-import { toWho } from "../../users/http-user.ts";
-import type { ApiEnv } from "../api-router.ts";
+import { Operation } from "../../../security/authorizer.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
+import { mayOnTopic, type Scope } from "../scope.ts";
 import { readTopicStats } from "../stats/read-stats.ts";
 import type { TopicList, TopicQuery } from "./topic-schemas.ts";
 
-type Scope = Pick<ApiEnv["Variables"], "services" | "user" | "kafka">;
-
-/** For what is shown. It logs no refusal. */
-export function quietPermissions({ services: { authorizer }, user }: Scope) {
-  const who = toWho(user);
-  return (operation: Operation, type: AclResource, name: string): boolean => authorizer.isAllowed(who, operation, type, name, true);
-}
-
 export async function listTopics(scope: Scope, query: TopicQuery): Promise<TopicList> {
   const { search, sort, order, internal } = query;
-  const may = quietPermissions(scope);
+
   const isFound = matches(search);
   const found: TopicView[] = [];
   for (const topic of scope.services.metadata.image.topics()) {
     const isWanted = (internal === "true" || !topic.isInternal) && isFound(topic.name);
-    if (isWanted && may(Operation.DESCRIBE, AclResource.TOPIC, topic.name)) found.push(topic);
+    if (isWanted && mayOnTopic(scope, Operation.DESCRIBE, topic.name)) found.push(topic);
   }
   const ofAll = sort === "name" || sort === "partitions" ? undefined : await readTopicStats(scope.kafka);
   const keyOf = ({ name, partitionCount }: TopicView) => {

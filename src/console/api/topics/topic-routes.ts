@@ -1,4 +1,5 @@
 /** The routes that list, describe, create, fork and delete topics. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";
 import { findUndo } from "../../../client/admin/deleted-topics.ts";
@@ -11,13 +12,14 @@ import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS } from "../../../metadata/links/link-maps.ts";
 import { findTenantOfMember, findTenantOfName } from "../../../metadata/maps/tenants.ts";
 import { isRegistryTopic } from "../../../metadata/registry-notes.ts";
-import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS, TopicPath } from "../api-router.ts";
+import { mayOnCluster, mayOnTopic } from "../scope.ts";
 import { readTopicStats } from "../stats/read-stats.ts";
 import { addDeletedRoutes } from "./deleted-routes.ts";
 import { addEmptyingRoute, addPartitionRoutes, readTopic } from "./partition-routes.ts";
 import { addSettingRoutes } from "./setting-routes.ts";
-import { listTopics, quietPermissions } from "./topic-list.ts";
+import { listTopics } from "./topic-list.ts";
 import { change, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
 import {
   CreatedFork,
@@ -78,9 +80,9 @@ function addReads(api: ApiRouter): void {
       const { kafka } = context.var;
       const { name, topicId, isInternal, partitions } = await readTopic(kafka, context.req.valid("param").topic);
       const stats = await readTopicStats(kafka, [name]);
-      const may = quietPermissions(context.var);
-      const onTopic = (operation: Operation): boolean => may(operation, AclResource.TOPIC, name);
-      const onCluster = (operation: Operation): boolean => may(operation, AclResource.CLUSTER, CLUSTER_NAME);
+
+      const onTopic = (operation: Operation): boolean => mayOnTopic(context.var, operation, name);
+      const onCluster = (operation: Operation): boolean => mayOnCluster(context.var, operation);
       const view = context.var.services.metadata.image.getTopic(name);
       const isOfRegistry = view !== undefined && isRegistryTopic(view);
       const allowed = {
