@@ -90,6 +90,7 @@ export const PageQuery = z.object({
   skip: wholeNumber(0, 1e9).default(0),
   limit: wholeNumber(1, 1000).default(50),
 });
+export type PageQuery = z.infer<typeof PageQuery>;
 
 export function pageOf<Item extends z.ZodType>(item: Item) {
   return z.object({ items: z.array(item), total: z.number().int().describe("Of all pages.") });

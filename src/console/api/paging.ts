@@ -1,4 +1,5 @@
 /** Search, order and pages of the routes that list things. */
+import type { PageQuery } from "./api-router.ts";
 
 type Key = string | number | bigint | null;
 
@@ -18,4 +19,12 @@ export function matches(search: string | undefined): (text: string) => boolean {
 
 export function takePage<Item>(items: readonly Item[], { skip, limit }: { readonly skip: number; readonly limit: number }): Item[] {
   return items.slice(skip, skip + limit);
+}
+
+/** One page of a list that is small enough to be read whole. `textsOf`: what is searched, and what the rows are sorted by. */
+export function searchPage<Row>(rows: readonly Row[], query: PageQuery, textsOf: (row: Row) => readonly string[]) {
+  const keyOf = (row: Row): string => textsOf(row).join("\0").toLowerCase();
+  const isFound = matches(query.search);
+  const found = rows.filter((row) => isFound(keyOf(row)));
+  return { items: takePage(sortBy(found, keyOf, "asc"), query), total: found.length };
 }

@@ -19,7 +19,7 @@ export class ApiProblem extends Error {
     status: number,
     code: string,
     message: string,
-    more: { remedy?: string; field?: string; headers?: Record<string, string> } = {},
+    more: { remedy?: string | undefined; field?: string; headers?: Record<string, string> } = {},
   ) {
     super(message);
     this.status = status;
@@ -30,8 +30,12 @@ export class ApiProblem extends Error {
   }
 }
 
-/** By the code of a Trouble. The first match counts. */
-const STATUSES: readonly (readonly [RegExp, number])[] = [
+/** HTTP statuses by the code of a Trouble. The first match counts. */
+export type Statuses = readonly (readonly [RegExp, number])[];
+
+export const findStatus = (statuses: Statuses, code: string): number | undefined => statuses.find(([pattern]) => pattern.test(code))?.[1];
+
+const STATUSES: Statuses = [
   [/authorization-failed$|^forbidden$/, 403],
   [/^unknown-topic|not-found$|^no-table$/, 404],
   [/already-exists$|^broker-in-use$|^non-empty-group$|^group-subscribed-to-topic$|^security-disabled$|in-progress$/, 409],
@@ -60,7 +64,7 @@ export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleService
     return new ApiProblem(503, error.code, `${who} does not answer`, { remedy });
   }
   if (error instanceof Trouble) {
-    const status = STATUSES.find(([pattern]) => pattern.test(error.code))?.[1] ?? (error.retryable ? 503 : 400);
+    const status = findStatus(STATUSES, error.code) ?? (error.retryable ? 503 : 400);
     return new ApiProblem(status, error.code, nameAddressedBrokers(error.message), remedyOf(error));
   }
   if (error instanceof AssertionFailure) onBug(error);

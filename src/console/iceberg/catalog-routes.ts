@@ -147,7 +147,7 @@ async function vend({ services, who, table }: Call, { location }: TablePointer) 
 /** The request is not at fault, and a 404 would say that the table does not exist. */
 function blameStore(error: unknown): never {
   if (!(error instanceof Trouble)) throw error;
-  throw new ApiProblem(error.retryable ? 503 : 500, error.code, error.message, error.remedy === undefined ? {} : { remedy: error.remedy });
+  throw new ApiProblem(error.retryable ? 503 : 500, error.code, error.message, { remedy: error.remedy });
 }
 
 async function findTable({ services, who, table }: Call, needs: readonly Operation[]): Promise<TablePointer> {

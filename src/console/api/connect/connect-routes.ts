@@ -46,7 +46,7 @@ function toConnectProblem(error: unknown, isChange: boolean): unknown {
   const status = (isChange ? STATUSES[error.code] : undefined) ?? 503;
   const mayTakeEffect = isChange && status === 503 && error instanceof WorkerTrouble && !error.isUnsent;
   const remedy = mayTakeEffect ? `${error.remedy}. The change can still take effect` : error.remedy;
-  return new ApiProblem(status, error.code, error.message, remedy === undefined ? {} : { remedy });
+  return new ApiProblem(status, error.code, error.message, { remedy });
 }
 
 function addReads(api: ApiRouter, authorize: Authorize): void {

@@ -18,7 +18,7 @@ import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { STUCK_MS, weighTransaction } from "../../../protocol/lag/lag-report.ts";
 import { Operation } from "../../../security/authorizer.ts";
-import { toInt64 } from "../api-router.ts";
+import { type PageQuery, toInt64 } from "../api-router.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import { mayOnTopic, type Scope } from "../scope.ts";
 import { readLagTrend } from "../stats/read-stats.ts";
@@ -92,21 +92,12 @@ function sumCauses(rows: readonly Row[]): Pick<GroupDetail, "deleted" | "stuck" 
   };
 }
 
-export async function listMembers(
-  scope: Scope,
-  groupId: string,
-  query: Pick<PartitionQuery, "search" | "skip" | "limit">,
-): Promise<GroupMemberList> {
+export async function listMembers(scope: Scope, groupId: string, query: PageQuery): Promise<GroupMemberList> {
   const { members } = await readVisibleGroup(scope, groupId);
   const isFound = matches(query.search);
   const found = members.filter(({ member, instance, client, host }) => [member, instance ?? "", client, host].some(isFound));
-  return {
-    items: takePage(
-      sortBy(found, ({ member }) => member, "asc"),
-      query,
-    ).map(toMember),
-    total: found.length,
-  };
+  const sorted = sortBy(found, ({ member }) => member, "asc");
+  return { items: takePage(sorted, query).map(toMember), total: found.length };
 }
 
 /** Kafka shows the assignments of a classic group to all who may describe the group. The console leaves out hidden topics. */
@@ -160,18 +151,8 @@ async function readPositions(scope: Scope, group: GroupView, wantsAges: boolean,
   }));
 }
 
-function toMember({
-  member,
-  instance,
-  client,
-  host,
-  epoch,
-  protocol,
-  assigned,
-  target,
-  process: processId,
-  ...tasks
-}: MemberView): GroupMember {
+function toMember(view: MemberView): GroupMember {
+  const { member, instance, client, host, epoch, protocol, assigned, target, process: processId, ...tasks } = view;
   const bySubtopology = (own: readonly Task[] = []) => byName(own.map(({ subtopology, partition }) => ({ topic: subtopology, partition })));
   return {
     member,

@@ -3,12 +3,12 @@ import { Trouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { type AnswerTo, askLinks } from "../../../client/links/ask-links.ts";
 import type { LinkQuestion } from "../../../protocol/links/link-call.ts";
-import { ApiProblem } from "../problems.ts";
+import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 
 export const TAGS = ["Links"];
 
 /** By the code of a refusal. The first match counts. The rest are failures of this cluster, such as those of its object store. */
-const STATUSES: readonly (readonly [RegExp, number])[] = [
+const STATUSES: Statuses = [
   [/authorization-failed$/, 403],
   [/^link-unknown$/, 404],
   [/^usage$|^link-request-invalid$/, 400],
@@ -20,10 +20,10 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
 function explainRefusal(error: unknown): unknown {
   if (!(error instanceof Trouble) || error.retryable) return error;
   const { code, message, remedy } = error;
-  const status = STATUSES.find(([pattern]) => pattern.test(code))?.[1] ?? 503;
+  const status = findStatus(STATUSES, code) ?? 503;
   if (code === "cluster-authorization-failed")
     return new ApiProblem(status, code, "links are shown only with DESCRIBE on the cluster, and changed only with ALTER");
-  return new ApiProblem(status, code, message, remedy === undefined || status === 403 ? {} : { remedy });
+  return new ApiProblem(status, code, message, status === 403 ? {} : { remedy });
 }
 
 /** Only a status is retried, because a change without an answer may have taken effect. */

@@ -1,14 +1,15 @@
 /** Single ACLs, as `weir acl list`, `add` and `remove` have them. */
+
 import { createRoute, type z } from "@hono/zod-openapi";
 import { describe, findAcls } from "../../../client/admin/acl-requests.ts";
 import { type Acl, matchesAcl, PatternType, Permission } from "../../../security/acl.ts";
 import { findAclHostError } from "../../../security/acl-host.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS, pageOf } from "../api-router.ts";
+import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls, toRow } from "./acl-changes.ts";
 import { AclChange, AclEdit, AclQuery, AclRow, TAGS } from "./permission-schemas.ts";
-import { searchPage } from "./search-page.ts";
 
 export function addAclRoutes(api: ApiRouter): void {
   api.openapi(

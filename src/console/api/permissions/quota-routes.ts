@@ -9,9 +9,9 @@ import { alterClientQuotasApi, newAlterClientQuotasRequest } from "../../../prot
 import { describeClientQuotasApi, newDescribeClientQuotasRequest } from "../../../protocol/messages/describe-client-quotas.ts";
 import { QuotaKey } from "../../../security/quota-entity.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
+import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { NewQuota, Quota, QuotaRemoval, TAGS } from "./permission-schemas.ts";
-import { searchPage } from "./search-page.ts";
 
 /** The API's names, and Kafka's. */
 const ENTITY_TYPES = [

@@ -1,14 +1,15 @@
 /** Roles, as `weir acl roles`, `grant` and `revoke` have them. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { everythingOf, findAcls, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
 import { type AclPattern, PatternType } from "../../../security/acl.ts";
 import { AclResource, nameOf } from "../../../security/authorizer.ts";
 import { findForeignType, findMissingType, listRevocations, summarizeRoles } from "../../../security/roles.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
+import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls } from "./acl-changes.ts";
 import { AclChange, RoleEdit, RoleRow, TAGS } from "./permission-schemas.ts";
-import { searchPage } from "./search-page.ts";
 
 export function addRoleRoutes(api: ApiRouter): void {
   api.openapi(

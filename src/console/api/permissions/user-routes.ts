@@ -10,10 +10,10 @@ import { summarizeRoles } from "../../../security/roles.ts";
 import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
 import { MIN_ITERATIONS } from "../../../security/scram.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
+import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
 import { NewPassword, NewUser, TAGS, User, UserRemoval, UserRow } from "./permission-schemas.ts";
-import { searchPage } from "./search-page.ts";
 
 export function addUserRoutes(api: ApiRouter): void {
   const hasher = new PasswordHasher();

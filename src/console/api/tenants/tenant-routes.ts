@@ -9,7 +9,7 @@ import type { TenantQuestion, TenantReport, TenantSettings } from "../../../prot
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
-import { ApiProblem } from "../problems.ts";
+import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
 import { readTenantStats } from "../stats/read-stats.ts";
 import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
@@ -101,8 +101,7 @@ function addChanges(api: ApiRouter): void {
 
 const show = (tenant: TenantReport): Tenant => ({ ...tenant, admins: [...tenant.admins] });
 
-/** By the code of a refusal. The first match counts. */
-const STATUSES: readonly (readonly [RegExp, number])[] = [
+const STATUSES: Statuses = [
   [/^tenant-unknown$/, 404],
   [/^tenant-(?:.*-invalid|unchanged)$/, 400],
   [/^(?:tenants?|cluster-format|authorizer)-/, 409],
@@ -113,10 +112,10 @@ async function change({ kafka }: Scope, question: TenantQuestion): Promise<Tenan
   try {
     return show((await askTenants(kafka, question))[0]!);
   } catch (error) {
-    const status = error instanceof Trouble ? STATUSES.find(([pattern]) => pattern.test(error.code))?.[1] : undefined;
+    const status = error instanceof Trouble ? findStatus(STATUSES, error.code) : undefined;
     if (status === undefined) throw error;
     const { code, message, remedy: forCommands } = error as Trouble;
     const remedy = code === "tenant-prefix-used" ? "choose another name, or adopt such topics and groups" : forCommands;
-    throw new ApiProblem(status, code, message, remedy === undefined ? {} : { remedy });
+    throw new ApiProblem(status, code, message, { remedy });
   }
 }
