@@ -1,6 +1,6 @@
 /** The page "Access": users, roles, ACLs, quotas and tenants, and the rules that are in force. */
 import type { AccessRules } from "../../api/permissions/permission-schemas.ts";
-import { Await, Badge, Card, Command, Empty, getTenant, Notice, PageHeader, useApi } from "../kit/kit.ts";
+import { Await, Card, Command, Empty, getTenant, Notice, PageHeader, StatusBadge, useApi } from "../kit/kit.ts";
 import { Acls } from "./acls.tsx";
 import { Quotas } from "./quotas.tsx";
 import { Roles } from "./roles.tsx";
@@ -32,13 +32,7 @@ export function AccessPage({ section = "users" }: { section?: string }) {
       <PageHeader
         title="Access"
         description="Who can log in, what they may do, and how much."
-        badges={
-          state && (
-            <Badge dot tone={state[0]}>
-              {state[1]}
-            </Badge>
-          )
-        }
+        badges={state && <StatusBadge look={state} />}
         tabs={sections.map(({ name, label }) => ({ href: `/access/${name}`, label, isCurrent: name === section }))}
       />
       <Await loaded={loaded}>

@@ -3,11 +3,11 @@ import { useState } from "preact/hooks";
 import type { AclRow } from "../../api/permissions/permission-schemas.ts";
 import {
   Badge,
-  Button,
   type Column,
   explainPrefix,
   Facts,
   getTenant,
+  IconButton,
   SearchField,
   Select,
   TextField,
@@ -58,19 +58,13 @@ const COLUMNS: readonly Column<AclRow>[] = [
 
 export function Acls({ rules, onPermissionsChange }: SectionProps) {
   const [{ resource, name, permission }, change] = useQuery({ resource: "", name: "", permission: "", page: "1" });
-  const rows = useRows<AclRow>("/access/acls", { resource, name, permission });
+  const rows = useRows<AclRow>("/access/acls", onPermissionsChange, { resource, name, permission });
   const [task, setTask] = useState<AclRow | "add">();
-  const ends = {
-    onClose: () => setTask(undefined),
-    onDone: () => {
-      rows.loaded.reload();
-      onPermissionsChange();
-    },
-  };
+  const ends = { onClose: () => setTask(undefined), onDone: rows.reload };
   const filter = (field: string) => (value: string) => change({ [field]: value, page: "1" });
   const remove = (acl: AclRow) => {
     const label = toVisibleText(`Remove ${acl.permission} ${acl.operation} on ${acl.resource} ${acl.name} for ${acl.principal}`);
-    return <Button kind="quiet" small icon="trash" label={label} onClick={() => setTask(acl)} />;
+    return <IconButton icon="trash" label={label} onClick={() => setTask(acl)} />;
   };
   const filters = (
     <>

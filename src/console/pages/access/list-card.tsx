@@ -1,7 +1,7 @@
 /** What the four lists of the page share: a search, a table, its pages, and a button that adds a row. */
 import type { ComponentChildren } from "preact";
 import type { AccessRules } from "../../api/permissions/permission-schemas.ts";
-import { Await, Button, Card, type Column, Empty, Pager, type Query, SearchField, Table, useApi, useList } from "../kit/kit.ts";
+import { Button, Card, type Column, Empty, PagedTable, type Query, SearchField, useApi, useList } from "../kit/kit.ts";
 
 export interface SectionProps {
   rules: AccessRules;
@@ -9,11 +9,16 @@ export interface SectionProps {
   onPermissionsChange: () => void;
 }
 
-export function useRows<Row>(path: string, filters: Query = {}) {
+/** `reload` is for a change of ACLs. It also calls `onPermissionsChange`. */
+export function useRows<Row>(path: string, onPermissionsChange?: () => void, filters: Query = {}) {
   const list = useList();
   const { search, skip, limit } = list;
   const loaded = useApi<{ items: Row[]; total: number }>(path, { query: { search, skip, limit, ...filters }, refreshMs: 10_000 });
-  return { list, loaded, isFiltered: skip > 0 || [search, ...Object.values(filters)].some(Boolean) };
+  const reload = () => {
+    loaded.reload();
+    onPermissionsChange?.();
+  };
+  return { list, loaded, reload, isFiltered: skip > 0 || [search, ...Object.values(filters)].some(Boolean) };
 }
 
 interface ListCardProps<Row> {
@@ -50,14 +55,7 @@ export function ListCard<Row>({ things, rows: { list, loaded, isFiltered }, colu
   );
   return (
     <Card flush actions={actions}>
-      <Await loaded={loaded}>
-        {({ items, total }) => (
-          <>
-            <Table label={things} columns={columns} rows={items} rowKey={(row) => JSON.stringify(row)} empty={empty} />
-            <Pager paging={list} total={total} />
-          </>
-        )}
-      </Await>
+      <PagedTable loaded={loaded} list={list} label={things} columns={columns} rowKey={(row) => JSON.stringify(row)} empty={empty} />
     </Card>
   );
 }

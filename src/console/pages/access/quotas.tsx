@@ -4,11 +4,11 @@ import { parseAmount } from "../../../base/units.ts";
 import type { Quota, QuotaName } from "../../api/permissions/permission-schemas.ts";
 import {
   api,
-  Button,
   type Column,
   ConfirmDialog,
   FormDialog,
   formatByteRate,
+  IconButton,
   Select,
   TextField,
   toast,
@@ -85,20 +85,8 @@ export function Quotas({ rules }: SectionProps) {
   };
   const buttons = (quota: Quota) => (
     <>
-      <Button
-        kind="quiet"
-        small
-        icon="edit"
-        label={`Change the quota of ${nameOf(quota.entity)}`}
-        onClick={() => setTask({ kind: "set", quota })}
-      />
-      <Button
-        kind="quiet"
-        small
-        icon="trash"
-        label={`Remove the quota of ${nameOf(quota.entity)}`}
-        onClick={() => setTask({ kind: "remove", quota })}
-      />
+      <IconButton icon="edit" label={`Change the quota of ${nameOf(quota.entity)}`} onClick={() => setTask({ kind: "set", quota })} />
+      <IconButton icon="trash" label={`Remove the quota of ${nameOf(quota.entity)}`} onClick={() => setTask({ kind: "remove", quota })} />
     </>
   );
   return (

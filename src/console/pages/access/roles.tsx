@@ -3,10 +3,10 @@ import { useState } from "preact/hooks";
 import type { AccessRules, RoleEdit, RoleRow } from "../../api/permissions/permission-schemas.ts";
 import {
   Badge,
-  Button,
   type Column,
   explainPrefix,
   getTenant,
+  IconButton,
   Select,
   TextArea,
   toSentence,
@@ -48,25 +48,11 @@ const COLUMNS: readonly Column<RoleRow>[] = [
 ];
 
 export function Roles({ rules, onPermissionsChange }: SectionProps) {
-  const rows = useRows<RoleRow>("/access/roles");
+  const rows = useRows<RoleRow>("/access/roles", onPermissionsChange);
   const [task, setTask] = useState<RoleRow | "grant">();
-  const ends = {
-    onClose: () => setTask(undefined),
-    onDone: () => {
-      rows.loaded.reload();
-      onPermissionsChange();
-    },
-  };
+  const ends = { onClose: () => setTask(undefined), onDone: rows.reload };
   const revoke = (row: RoleRow) =>
-    row.role && (
-      <Button
-        kind="quiet"
-        small
-        icon="trash"
-        label={`Revoke ${row.role} from ${toVisibleText(row.principal)}`}
-        onClick={() => setTask(row)}
-      />
-    );
+    row.role && <IconButton icon="trash" label={`Revoke ${row.role} from ${toVisibleText(row.principal)}`} onClick={() => setTask(row)} />;
   return (
     <>
       <ListCard

@@ -4,7 +4,6 @@ import type { Tenant, TenantList, TenantRow } from "../../api/tenants/tenant-sch
 import {
   api,
   Badge,
-  Button,
   Checkbox,
   type Column,
   ConfirmDialog,
@@ -14,6 +13,7 @@ import {
   formatCount,
   formatDollars,
   formatInteger,
+  IconButton,
   TextArea,
   TextField,
   toast,
@@ -101,10 +101,8 @@ export function Tenants() {
   };
   const buttons = (tenant: Tenant) => (
     <>
-      <Button kind="quiet" small icon="edit" label={`Change ${tenant.name}`} onClick={() => setTask({ kind: "edit", tenant })} />
-      <Button
-        kind="quiet"
-        small
+      <IconButton icon="edit" label={`Change ${tenant.name}`} onClick={() => setTask({ kind: "edit", tenant })} />
+      <IconButton
         icon={tenant.isClosed ? "play" : "access"}
         label={`${tenant.isClosed ? "Reopen" : "Close"} ${tenant.name}`}
         onClick={() => setTask({ kind: "close", tenant })}

@@ -9,6 +9,7 @@ import {
   ConfirmDialog,
   explainPrefix,
   FormDialog,
+  IconButton,
   Notice,
   TextField,
   toast,
@@ -24,7 +25,7 @@ import { GrantDialog } from "./roles.tsx";
 type Task = { kind: "create" } | { kind: "password" | "delete" | "grant"; name: string };
 
 export function Users({ rules, onPermissionsChange }: SectionProps) {
-  const rows = useRows<UserRow>("/access/users");
+  const rows = useRows<UserRow>("/access/users", onPermissionsChange);
   const [task, setTask] = useState<Task>();
   const onClose = () => setTask(undefined);
   const isOwn = (name: string) => `User:${name}` === rules.principal;
@@ -33,10 +34,7 @@ export function Users({ rules, onPermissionsChange }: SectionProps) {
     toast(done);
     rows.loaded.reload();
   };
-  const onGranted = () => {
-    rows.loaded.reload();
-    onPermissionsChange();
-  };
+
   const showRoles = (user: UserRow) => (
     <span class="row">
       <RolesOf user={user} />
@@ -71,14 +69,8 @@ export function Users({ rules, onPermissionsChange }: SectionProps) {
   ];
   const buttons = ({ name }: UserRow) => (
     <>
-      <Button
-        kind="quiet"
-        small
-        icon="edit"
-        label={`Change the password of ${toVisibleText(name)}`}
-        onClick={() => setTask({ kind: "password", name })}
-      />
-      <Button kind="quiet" small icon="trash" label={`Delete ${toVisibleText(name)}`} onClick={() => setTask({ kind: "delete", name })} />
+      <IconButton icon="edit" label={`Change the password of ${toVisibleText(name)}`} onClick={() => setTask({ kind: "password", name })} />
+      <IconButton icon="trash" label={`Delete ${toVisibleText(name)}`} onClick={() => setTask({ kind: "delete", name })} />
     </>
   );
   return (
@@ -97,7 +89,7 @@ export function Users({ rules, onPermissionsChange }: SectionProps) {
         A user has a name and a password, for Kafka clients and for this console.
       </ListCard>
       {task?.kind === "create" && <PasswordDialog onClose={onClose} onSubmit={(body) => send("", body, "User created")} />}
-      {task?.kind === "grant" && <GrantDialog roles={rules.roles} grantee={task.name} onDone={onGranted} onClose={onClose} />}
+      {task?.kind === "grant" && <GrantDialog roles={rules.roles} grantee={task.name} onDone={rows.reload} onClose={onClose} />}
       {task?.kind === "password" && (
         <PasswordDialog
           user={task.name}

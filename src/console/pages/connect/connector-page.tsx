@@ -13,6 +13,7 @@ import {
   ErrorNotice,
   formatInteger,
   groupUrl,
+  NameLink,
   Notice,
   PageHeader,
   Stat,
@@ -88,11 +89,7 @@ function Errors({ connector }: { connector: ConnectorDetail }) {
 }
 
 function Summary({ connector: { type, group, lag, lagMs, runningTasks, taskCount, worker } }: { connector: ConnectorDetail }) {
-  const groupLink = group !== null && (
-    <a href={groupUrl(group)}>
-      <UserText text={group} />
-    </a>
-  );
+  const groupLink = group !== null && <NameLink href={groupUrl(group)} text={group} />;
   return (
     <Stats>
       <Stat label="Type" value={TYPE_NAMES[type]} hint={worker && <UserText text={`On ${worker}`} />} />

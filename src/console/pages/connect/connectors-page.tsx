@@ -2,16 +2,15 @@
 import type { ConnectorList, ConnectorRow } from "../../api/connect/connect-schemas.ts";
 import { LagTime } from "../groups/group-parts.tsx";
 import {
-  Await,
   Card,
   type Column,
   connectorUrl,
   Empty,
   formatInteger,
+  NameLink,
+  PagedTable,
   PageHeader,
-  Pager,
   SearchField,
-  Table,
   UNKNOWN,
   UserText,
   useApi,
@@ -22,11 +21,7 @@ import { ConnectorBadges, REFRESH_MS, TYPE_NAMES } from "./connector-parts.tsx";
 const COLUMNS: readonly Column<ConnectorRow>[] = [
   {
     title: "Connector",
-    cell: ({ name }) => (
-      <a href={connectorUrl(name)}>
-        <UserText text={name} truncate />
-      </a>
-    ),
+    cell: ({ name }) => <NameLink href={connectorUrl(name)} text={name} truncate />,
   },
   { title: "State", cell: (row) => <ConnectorBadges connector={row} /> },
   { title: "Type", wide: true, cell: ({ type }) => TYPE_NAMES[type] },
@@ -45,20 +40,14 @@ export function ConnectorsPage() {
     <>
       <PageHeader title="Connectors" description="The connectors of Kafka Connect. Those with a failure come first." />
       <Card flush actions={<SearchField label="Search connectors" value={search} onChange={list.setSearch} />}>
-        <Await loaded={connectors}>
-          {({ items, total }) => (
-            <>
-              <Table
-                label="Connectors"
-                columns={COLUMNS}
-                rows={items}
-                rowKey={({ name }) => name}
-                empty={total === 0 ? empty : undefined}
-              />
-              <Pager paging={list} total={total} />
-            </>
-          )}
-        </Await>
+        <PagedTable
+          loaded={connectors}
+          list={list}
+          label="Connectors"
+          columns={COLUMNS}
+          rowKey={({ name }) => name}
+          empty={connectors.data?.total === 0 ? empty : undefined}
+        />
       </Card>
     </>
   );

@@ -5,6 +5,7 @@ import {
   ApiError,
   Await,
   api,
+  awaitQuota,
   Button,
   Card,
   Dialog,
@@ -25,16 +26,14 @@ import {
 } from "../kit/kit.ts";
 import { REFRESH_MS, TopicLink } from "./group-parts.tsx";
 
-const QUOTA_PAUSE_MS = 1000;
-
 const sum = (steps: readonly LetterStep[], count: (step: LetterStep) => number): number =>
   steps.reduce((total, step) => total + count(step), 0);
 const countSent = ({ sent }: LetterStep): number => sent.reduce((total, { letters }) => total + letters, 0);
 const countPassed = (step: LetterStep): number => countSent(step) + step.skipped.foreign + step.skipped.gone + step.skipped.repeated;
 
-async function awaitQuota(error: unknown): Promise<undefined> {
+async function retryAfterQuota(error: unknown): Promise<undefined> {
   if (!(error instanceof ApiError) || error.status !== 429) throw error;
-  await new Promise((resolve) => setTimeout(resolve, QUOTA_PAUSE_MS));
+  await awaitQuota();
 }
 
 function Outcome({ steps }: { steps: readonly LetterStep[] }) {
@@ -98,7 +97,7 @@ function ReturnDialog({ group, onClose, onChanged }: { group: string; onClose: (
   const send = async ({ until }: LetterStep) => {
     setSteps((old) => old ?? []);
     for (let remaining = ""; remaining !== "0" && !isClosed.current; ) {
-      const step = await api<LetterStep>(path, { body: { dryRun: false, until } }).catch(awaitQuota);
+      const step = await api<LetterStep>(path, { body: { dryRun: false, until } }).catch(retryAfterQuota);
       if (step === undefined) continue;
       setSteps((old = []) => [...old, step]);
       remaining = step.remaining;

@@ -1,6 +1,6 @@
 /** What the list of groups and the page of one group share. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
-import { Badge, Notice, type Tone, topicUrl, UNKNOWN, UserText } from "../kit/kit.ts";
+import { Badge, NameLink, Notice, type Tone, topicUrl, UNKNOWN } from "../kit/kit.ts";
 
 export const REFRESH_MS = 5000;
 
@@ -35,11 +35,7 @@ export function StateBadge({ state }: { state: string }) {
 }
 
 export function TopicLink({ topic }: { topic: string }) {
-  return (
-    <a href={topicUrl(topic)}>
-      <UserText text={topic} />
-    </a>
-  );
+  return <NameLink href={topicUrl(topic)} text={topic} />;
 }
 
 export function IncompleteNotice({ isComplete }: { isComplete: boolean | undefined }) {

@@ -9,7 +9,6 @@ import type {
   OpenTransaction,
 } from "../../api/groups/group-schemas.ts";
 import {
-  Await,
   Card,
   type Column,
   Empty,
@@ -17,9 +16,8 @@ import {
   formatCount,
   formatInteger,
   groupUrl,
-  Pager,
+  PagedTable,
   SearchField,
-  Table,
   UNKNOWN,
   UserText,
   useApi,
@@ -72,21 +70,14 @@ export function PartitionsCard({ detail: { group, type, topics } }: { detail: Gr
       description={partitions > 0 && `${formatCount(partitions, "partition")} in ${formatCount(topics.length, "topic")}`}
       actions={<SearchField label="Search topics" value={list.search} onChange={list.setSearch} />}
     >
-      <Await loaded={loaded}>
-        {({ items, total }) => (
-          <>
-            <Table
-              label="Partitions"
-              columns={listPartitionColumns(type === "share", show)}
-              rows={items}
-              rowKey={({ topic, partition }) => `${topic} ${partition}`}
-              sorting={list}
-              empty={empty}
-            />
-            <Pager paging={list} total={total} />
-          </>
-        )}
-      </Await>
+      <PagedTable
+        loaded={loaded}
+        list={list}
+        label="Partitions"
+        columns={listPartitionColumns(type === "share", show)}
+        rowKey={({ topic, partition }) => `${topic} ${partition}`}
+        empty={empty}
+      />
       {shown && <TransactionDialog open={shown} onClose={() => show(undefined)} />}
     </Card>
   );
@@ -163,14 +154,14 @@ export function MembersCard({ detail: { group, type, members } }: { detail: Grou
     );
   return (
     <Card flush title="Members" actions={<SearchField label="Search members" value={search} onChange={list.setSearch} />}>
-      <Await loaded={loaded}>
-        {({ items, total }) => (
-          <>
-            <Table label="Members" columns={listMemberColumns(type)} rows={items} rowKey={({ member }) => member} empty={empty} />
-            <Pager paging={list} total={total} />
-          </>
-        )}
-      </Await>
+      <PagedTable
+        loaded={loaded}
+        list={list}
+        label="Members"
+        columns={listMemberColumns(type)}
+        rowKey={({ member }) => member}
+        empty={empty}
+      />
     </Card>
   );
 }

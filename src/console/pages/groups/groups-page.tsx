@@ -2,7 +2,6 @@
 import { useState } from "preact/hooks";
 import type { GroupList, GroupRow } from "../../api/groups/group-schemas.ts";
 import {
-  Await,
   Button,
   Card,
   type Column,
@@ -12,11 +11,10 @@ import {
   formatInteger,
   groupUrl,
   LinkButton,
+  PagedTable,
   PageHeader,
-  Pager,
   SearchField,
   Select,
-  Table,
   UNKNOWN,
   UserText,
   useApi,
@@ -119,14 +117,7 @@ export function GroupsPage() {
         title={groups.data === undefined ? "All groups" : formatCount(groups.data.total, "group")}
         actions={filters}
       >
-        <Await loaded={groups}>
-          {({ items, total }) => (
-            <>
-              <Table label="Groups" columns={COLUMNS} rows={items} rowKey={({ group }) => group} sorting={list} empty={empty} />
-              <Pager paging={list} total={total} />
-            </>
-          )}
-        </Await>
+        <PagedTable loaded={groups} list={list} label="Groups" columns={COLUMNS} rowKey={({ group }) => group} empty={empty} />
       </Card>
     </>
   );

@@ -75,3 +75,6 @@ export async function api<Answer = undefined>(path: string, options?: ApiOptions
   const text = await (await fetchApi(path, options)).text();
   return text === "" ? (undefined as Answer) : JSON.parse(text);
 }
+
+/** The pause before the retry of a request that exceeded a quota. */
+export const awaitQuota = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 1000));

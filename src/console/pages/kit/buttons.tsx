@@ -12,7 +12,7 @@ interface Look {
   children?: ComponentChildren;
 }
 
-interface ButtonProps extends Look {
+export interface ButtonProps extends Look {
   onClick?: (() => unknown) | undefined;
   type?: "button" | "submit";
   disabled?: boolean | undefined;
@@ -64,5 +64,10 @@ export function CopyButton({ text, label = "Copy" }: { text: string; label?: str
       toast("The browser does not let this page copy. Select the text instead.", "danger");
     }
   };
-  return <Button kind="quiet" small icon="copy" label={label} onClick={copy} />;
+  return <IconButton icon="copy" label={label} onClick={copy} />;
+}
+
+/** A small button with only an icon, as in the rows of a table. */
+export function IconButton(props: { icon: IconName; label: string; onClick: () => unknown }) {
+  return <Button kind="quiet" small {...props} />;
 }

@@ -52,6 +52,15 @@ export function Badge({ tone = "neutral", dot, children }: { tone?: Tone | undef
   return <span class={`badge tone-${tone}${dot ? " dot" : ""}`}>{children}</span>;
 }
 
+/** A state, as its tone and its label. */
+export function StatusBadge({ look: [tone, label] }: { look: readonly [Tone, string] }) {
+  return (
+    <Badge dot tone={tone}>
+      {label}
+    </Badge>
+  );
+}
+
 /** Names with their values. */
 export function Facts({ items }: { items: readonly (readonly [string, ComponentChildren])[] }) {
   return (

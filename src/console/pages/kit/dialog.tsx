@@ -1,7 +1,7 @@
 /** Modal dialogs. One is open while it is rendered. The browser keeps the focus inside, and returns it afterwards. */
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Button } from "./buttons.tsx";
+import { Button, type ButtonProps, IconButton } from "./buttons.tsx";
 import { TextField } from "./fields.tsx";
 import { useAction } from "./hooks.ts";
 import { ErrorNotice } from "./states.tsx";
@@ -44,7 +44,7 @@ export function Dialog({ title, onClose, onKeep, wide, children }: DialogProps) 
         <h2 id={id}>
           <UserText text={title} />
         </h2>
-        <Button kind="quiet" small icon="close" label="Close" onClick={onKeep ?? onClose} />
+        <IconButton icon="close" label="Close" onClick={onKeep ?? onClose} />
       </div>
       <div class="stack">{children}</div>
     </dialog>
@@ -99,5 +99,16 @@ export function ConfirmDialog({ confirmLabel, onConfirm, typeToConfirm, children
       {children}
       {typeToConfirm && <TextField label={`Type ${toVisibleText(typeToConfirm)} to confirm`} value={typed} onChange={setTyped} mono />}
     </FormDialog>
+  );
+}
+
+/** A button that opens a dialog. */
+export function DialogButton({ dialog, ...button }: ButtonProps & { dialog: (onClose: () => void) => ComponentChildren }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <Button {...button} onClick={() => setOpen(true)} />
+      {isOpen && dialog(() => setOpen(false))}
+    </>
   );
 }

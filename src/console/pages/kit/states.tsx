@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { ApiError } from "./api.ts";
 import { Button } from "./buttons.tsx";
-import { Badge, type Tone } from "./cards.tsx";
+import { StatusBadge, type Tone } from "./cards.tsx";
 import { streamState } from "./events.ts";
 import { toSentence } from "./format.ts";
 import type { Loaded } from "./hooks.ts";
@@ -22,12 +22,7 @@ const STREAM_LOOKS = { connecting: ["neutral", "Connecting"], live: ["ok", "Live
 
 /** Whether the stats of the event stream are current. */
 export function LiveBadge() {
-  const [tone, label] = STREAM_LOOKS[streamState.value];
-  return (
-    <Badge dot tone={tone}>
-      {label}
-    </Badge>
-  );
+  return <StatusBadge look={STREAM_LOOKS[streamState.value]} />;
 }
 
 export function Empty(props: { icon?: IconName; title: string; action?: ComponentChildren; children?: ComponentChildren }) {

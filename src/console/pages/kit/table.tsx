@@ -1,10 +1,12 @@
 /** Tables. The broker searches, sorts and pages a list, and the URL remembers how. */
+
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { Button } from "./buttons.tsx";
 import { formatInteger } from "./format.ts";
-import { useQuery } from "./hooks.ts";
+import { type Loaded, useQuery } from "./hooks.ts";
 import { Icon } from "./icons.tsx";
+import { Await } from "./states.tsx";
 
 export interface Column<Row> {
   /** Empty for a column of buttons. */
@@ -151,5 +153,24 @@ export function Pager({ paging: { skip, limit, setSkip }, total }: { paging: Pag
       <Button small icon="left" label="Previous page" disabled={skip === 0} onClick={() => setSkip(Math.min(lastSkip, skip - limit))} />
       <Button small icon="right" label="Next page" disabled={skip >= lastSkip} onClick={() => setSkip(skip + limit)} />
     </div>
+  );
+}
+
+interface PagedTableProps<Row> extends Omit<TableProps<Row>, "rows" | "sorting"> {
+  loaded: Loaded<{ readonly items: readonly Row[]; readonly total: number }>;
+  list: List;
+}
+
+/** One page of a list of the API, once it is loaded. */
+export function PagedTable<Row>({ loaded, list, ...table }: PagedTableProps<Row>) {
+  return (
+    <Await loaded={loaded}>
+      {({ items, total }) => (
+        <>
+          <Table {...table} rows={items} sorting={list} />
+          <Pager paging={list} total={total} />
+        </>
+      )}
+    </Await>
   );
 }

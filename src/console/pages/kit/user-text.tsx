@@ -44,3 +44,11 @@ export function UserText({ text, truncate, multiline, mono }: UserTextProps) {
 export function QuotingText({ text }: { text: string }) {
   return <>{text.split(/`([^`]+)`/).map((part, index) => part && <UserText key={index} text={part} mono={index % 2 === 1} />)}</>;
 }
+
+export function NameLink({ href, ...name }: UserTextProps & { href: string }) {
+  return (
+    <a href={href}>
+      <UserText {...name} />
+    </a>
+  );
+}

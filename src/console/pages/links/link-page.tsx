@@ -23,6 +23,7 @@ import {
   type List,
   type Loaded,
   linkUrl,
+  NameLink,
   PageHeader,
   Pager,
   SearchField,
@@ -200,11 +201,7 @@ const GROUP_COLUMNS: readonly Column<LinkedGroupRow>[] = [
   {
     title: "Group",
     sort: "name",
-    cell: ({ group }) => (
-      <a href={groupUrl(group)}>
-        <UserText text={group} truncate />
-      </a>
-    ),
+    cell: ({ group }) => <NameLink href={groupUrl(group)} text={group} truncate />,
   },
   { title: "State", sort: "state", cell: ({ state }) => <StateBadge state={state} /> },
   { title: "Topics", wide: true, cell: ({ topics }) => <Names names={topics} /> },

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { LinkedTopicRow, LinkProblem, LinkRow } from "../../api/links/link-schemas.ts";
-import { Badge, type Column, formatDuration, Meter, Notice, Pager, Table, type Tone, UNKNOWN, UserText } from "../kit/kit.ts";
+import { type Column, formatDuration, Meter, Notice, Pager, QuotingText, StatusBadge, Table, type Tone, UNKNOWN } from "../kit/kit.ts";
 import "./links.css";
 
 export const REFRESH_MS = 5000;
@@ -23,12 +23,7 @@ export const STATES = {
 } as const satisfies Record<LinkedTopicRow["state"] | LinkRow["state"] | "moved", readonly [Tone, string]>;
 
 export function StateBadge({ state }: { state: keyof typeof STATES }) {
-  const [tone, label] = STATES[state];
-  return (
-    <Badge dot tone={tone}>
-      {label}
-    </Badge>
-  );
+  return <StatusBadge look={STATES[state]} />;
 }
 
 export const isCopy = (state: LinkedTopicRow["state"]): boolean => ["copying", "following", "promoting", "stopped"].includes(state);
@@ -49,24 +44,18 @@ export function Copied({ share }: { share: number | null }) {
   );
 }
 
-/** The broker puts commands between backticks. */
-function WithCommands({ text }: { text: string }) {
-  const parts = text.split(/`([^`]+)`/);
-  return <>{parts.map((part, index) => part !== "" && <UserText key={index} text={part} mono={index % 2 === 1} />)}</>;
-}
-
 /** A message often begins with the name of a topic, so its first letter keeps its case. */
 export function ProblemText({ problem: { message, remedy, topic }, hideTopic }: { problem: LinkProblem; hideTopic?: boolean }) {
   const isNamed = hideTopic || topic === null || message.split(/[\s,:]+/).includes(topic);
   return (
     <div class="links-problem">
       <p>
-        <WithCommands text={isNamed ? message : `${topic}: ${message}`} />
+        <QuotingText text={isNamed ? message : `${topic}: ${message}`} />
       </p>
       {remedy !== null && (
         <p class="small">
           <span class="strong">Remedy: </span>
-          <WithCommands text={remedy} />
+          <QuotingText text={remedy} />
         </p>
       )}
     </div>

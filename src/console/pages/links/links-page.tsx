@@ -2,7 +2,6 @@
 import { useState } from "preact/hooks";
 import type { LinkList, LinkRow } from "../../api/links/link-schemas.ts";
 import {
-  Await,
   Badge,
   Button,
   Card,
@@ -12,9 +11,9 @@ import {
   formatCount,
   formatInteger,
   linkUrl,
+  NameLink,
+  PagedTable,
   PageHeader,
-  Pager,
-  Table,
   UserText,
   useApi,
   useList,
@@ -25,11 +24,7 @@ import { Copied, formatSeconds, formatSource, REFRESH_MS, StateBadge } from "./l
 const COLUMNS: readonly Column<LinkRow>[] = [
   {
     title: "Link",
-    cell: ({ name }) => (
-      <a href={linkUrl(name)}>
-        <UserText text={name} truncate />
-      </a>
-    ),
+    cell: ({ name }) => <NameLink href={linkUrl(name)} text={name} truncate />,
   },
   { title: "Source", wide: true, cell: (row) => <UserText text={formatSource(row)} truncate mono /> },
   {
@@ -74,20 +69,14 @@ export function LinksPage() {
     <>
       <PageHeader title="Links" description="Copies of the topics of other clusters, with the same offsets." actions={create} />
       <Card flush>
-        <Await loaded={links}>
-          {({ items, total }) => (
-            <>
-              <Table
-                label="Links"
-                columns={COLUMNS}
-                rows={items}
-                rowKey={({ name }) => name}
-                empty={total === 0 ? <NoLinks /> : undefined}
-              />
-              <Pager paging={list} total={total} />
-            </>
-          )}
-        </Await>
+        <PagedTable
+          loaded={links}
+          list={list}
+          label="Links"
+          columns={COLUMNS}
+          rowKey={({ name }) => name}
+          empty={links.data?.total === 0 ? <NoLinks /> : undefined}
+        />
       </Card>
       {isCreating && <CreateLinkDialog onClose={() => setCreating(false)} />}
     </>

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import {
   apiUrl,
-  Button,
+  DialogButton,
   describeZone,
   FormDialog,
   formatInteger,
@@ -66,13 +66,9 @@ function ExportDialog({ topic, query, onClose }: ExportProps & { onClose: () => 
 }
 
 export function ExportButton(props: ExportProps) {
-  const [isOpen, setOpen] = useState(false);
   return (
-    <>
-      <Button small icon="download" onClick={() => setOpen(true)}>
-        Export
-      </Button>
-      {isOpen && <ExportDialog {...props} onClose={() => setOpen(false)} />}
-    </>
+    <DialogButton small icon="download" dialog={(onClose) => <ExportDialog {...props} onClose={onClose} />}>
+      Export
+    </DialogButton>
   );
 }

@@ -4,9 +4,11 @@ import type { Produced } from "../../api/records/record-schemas.ts";
 import {
   ApiError,
   api,
+  awaitQuota,
   Button,
   Checkbox,
   Dialog,
+  DialogButton,
   ErrorNotice,
   formatCount,
   Meter,
@@ -19,7 +21,6 @@ import { type Answer, FileImport, listLines, type SendPiece } from "./file-impor
 import { WriteWarnings } from "./part-editor.tsx";
 import { recordsPath } from "./record-urls.ts";
 
-const QUOTA_PAUSE_MS = 1000;
 const HEADERS = { "content-type": "application/x-ndjson" };
 
 function toAnswer(error: ApiError, firstLine: number): Answer {
@@ -95,7 +96,7 @@ function ImportDialog({ topic, partitions, onImported, onClose }: ImportProps & 
     const attempt = (): Promise<boolean> =>
       current.run({ send, signal, onProgress }).catch(async (failure: Error) => {
         if (!(failure instanceof ApiError) || failure.status !== 429 || current.unknown.size > 0) throw failure;
-        await new Promise((resolve) => setTimeout(resolve, QUOTA_PAUSE_MS));
+        await awaitQuota();
         return attempt();
       });
     if (!(await attempt().finally(() => current.stored > 0 && onImported()))) return;
@@ -158,13 +159,9 @@ function ImportDialog({ topic, partitions, onImported, onClose }: ImportProps & 
 }
 
 export function ImportButton(props: ImportProps) {
-  const [isOpen, setOpen] = useState(false);
   return (
-    <>
-      <Button icon="upload" onClick={() => setOpen(true)}>
-        Import
-      </Button>
-      {isOpen && <ImportDialog {...props} onClose={() => setOpen(false)} />}
-    </>
+    <DialogButton icon="upload" dialog={(onClose) => <ImportDialog {...props} onClose={onClose} />}>
+      Import
+    </DialogButton>
   );
 }

@@ -1,7 +1,7 @@
 /** New records as they arrive. The broker skips what a person could not read anyway, and the list keeps only the newest. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
-import { ApiError, apiUrl, Badge, Button, Empty, ErrorNotice, fetchApi, formatCount, formatInteger, type Query } from "../kit/kit.ts";
+import { ApiError, apiUrl, Button, Empty, ErrorNotice, fetchApi, formatCount, formatInteger, type Query, StatusBadge } from "../kit/kit.ts";
 import { ExportButton } from "./export-dialog.tsx";
 import { RecordList } from "./record-list.tsx";
 import { recordsPath } from "./record-urls.ts";
@@ -79,14 +79,12 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
   }, [isOn, isHidden]);
 
   const { records, received, skipped } = seen;
-  const [tone, label] = STATES[state];
+
   return (
     <>
       <div class="toolbar messages-status">
         <span role="status">
-          <Badge tone={tone} dot>
-            {label}
-          </Badge>
+          <StatusBadge look={STATES[state]} />
         </span>
         <p class="muted grow">
           <span class="strong">{formatCount(received, "new record")}</span>

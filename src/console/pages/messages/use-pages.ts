@@ -1,7 +1,7 @@
 /** Reads stored records page by page. A search goes on until its end, until it is stopped, or until the list is full. */
 import { useEffect, useState } from "preact/hooks";
 import type { KeySearch, RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
-import { ApiError, api, type Query } from "../kit/kit.ts";
+import { ApiError, api, awaitQuota, type Query } from "../kit/kit.ts";
 import { recordsPath } from "./record-urls.ts";
 
 const PAGE_RECORDS = 50;
@@ -9,7 +9,6 @@ const PAGE_RECORDS = 50;
 export const MAX_LISTED = 500;
 /** A search shows its progress after each request. */
 const REQUEST_BUDGET = { scanMs: 500, scanBytes: 32 * 1024 * 1024 };
-const QUOTA_WAIT_MS = 1000;
 
 const NOTHING = { matches: 0, scannedRecords: 0, scannedBytes: 0, partly: 0, undecoded: 0, unreadable: 0 };
 
@@ -48,7 +47,7 @@ export function usePages(topic: string, query: Query) {
         const page = await api<RecordPage>(recordsPath(topic), { query: { ...query, ...REQUEST_BUDGET, cursor, limit }, signal }).catch(
           async (thrown: unknown) => {
             if (!isSearch || !cursor || !(thrown instanceof ApiError) || thrown.code !== "quota-exceeded") throw thrown;
-            await new Promise((resolve) => setTimeout(resolve, QUOTA_WAIT_MS));
+            await awaitQuota();
           },
         );
         if (page === undefined || signal.aborted) continue;

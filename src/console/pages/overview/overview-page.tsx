@@ -20,6 +20,7 @@ import {
   isAllowed,
   LinkButton,
   LiveBadge,
+  NameLink,
   PageHeader,
   Stat,
   Stats,
@@ -41,11 +42,7 @@ import "./overview.css";
 const TOPIC_COLUMNS: readonly Column<ClusterOverview["busiestTopics"][number]>[] = [
   {
     title: "Topic",
-    cell: ({ name }) => (
-      <a href={topicUrl(name)}>
-        <UserText text={name} truncate />
-      </a>
-    ),
+    cell: ({ name }) => <NameLink href={topicUrl(name)} text={name} truncate />,
   },
   { title: "Produced", numeric: true, cell: (topic) => formatByteRate(topic.producedBytes) },
   { title: "Consumed", numeric: true, cell: (topic) => formatByteRate(topic.fetchedBytes) },

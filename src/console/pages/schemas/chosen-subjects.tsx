@@ -2,7 +2,7 @@
 import { createContext } from "preact";
 import { useState } from "preact/hooks";
 import type { SubjectList } from "../../api/schemas/subject-schemas.ts";
-import { api, apiUrl, Button, FormDialog, TextField, topicUrl, tryStorage, UserText, useApi } from "../kit/kit.ts";
+import { api, apiUrl, Button, FormDialog, IconButton, TextField, topicUrl, tryStorage, UserText, useApi } from "../kit/kit.ts";
 
 const PARTS = ["value", "key"] as const;
 const TITLES = { key: "Key", value: "Value" } as const;
@@ -85,7 +85,7 @@ export function SubjectsBar(props: SubjectsProps) {
       </Button>
       {sentences.length > 0 && (
         <>
-          <Button kind="quiet" small icon="close" label="Stop decoding by a subject" onClick={() => onChoose({})} />
+          <IconButton icon="close" label="Stop decoding by a subject" onClick={() => onChoose({})} />
           <span class="muted small">
             <UserText text={sentences.join(" ")} multiline />
           </span>

@@ -11,6 +11,7 @@ import {
   CopyButton,
   formatCount,
   formatSchemaType,
+  IconButton,
   LinkButton,
   type Loaded,
   PageHeader,
@@ -128,9 +129,7 @@ function Subject({ detail, reload }: { detail: SubjectDetail; reload: () => void
               {shown && <span class="muted nowrap">Id {shown.id}</span>}
               {shown && <CopyButton text={shown.text} label="Copy the schema" />}
               {chosen && mayDelete && (
-                <Button
-                  kind="quiet"
-                  small
+                <IconButton
                   icon="trash"
                   label={`Delete version ${version}${chosen.isDeleted ? " permanently" : ""}`}
                   onClick={() => setDialog({ version: chosen.version, isPermanent: chosen.isDeleted })}

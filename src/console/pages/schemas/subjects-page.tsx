@@ -2,7 +2,6 @@
 import { useState } from "preact/hooks";
 import type { SubjectList, SubjectRow } from "../../api/schemas/subject-schemas.ts";
 import {
-  Await,
   Badge,
   Button,
   Card,
@@ -11,12 +10,13 @@ import {
   Empty,
   formatCount,
   formatSchemaType,
+  IconButton,
   isAllowed,
+  NameLink,
+  PagedTable,
   PageHeader,
-  Pager,
   SearchField,
   subjectUrl,
-  Table,
   toBrowserUrl,
   UNKNOWN,
   UserText,
@@ -33,11 +33,7 @@ import "./schemas.css";
 const COLUMNS: readonly Column<SubjectRow>[] = [
   {
     title: "Subject",
-    cell: ({ subject }) => (
-      <a href={subjectUrl(subject)}>
-        <UserText text={subject} truncate />
-      </a>
-    ),
+    cell: ({ subject }) => <NameLink href={subjectUrl(subject)} text={subject} truncate />,
   },
   { title: "Type", cell: ({ latest }) => (latest === null ? UNKNOWN : <Badge>{formatSchemaType(latest.type)}</Badge>) },
   { title: "Version", numeric: true, cell: ({ latest }) => latest?.version ?? UNKNOWN },
@@ -56,8 +52,8 @@ export function SubjectsPage() {
   const isWritable = data?.state === "writable";
   const close = () => setDialog(undefined);
 
-  const describeEmpty = (total: number) => {
-    if (total > 0) return <Empty icon="schemas" title="The list ends before this page" />;
+  const describeEmpty = () => {
+    if (data?.total) return <Empty icon="schemas" title="The list ends before this page" />;
     if (search !== "") {
       const clear = <Button onClick={() => list.setSearch("")}>Clear the search</Button>;
       return <Empty icon="search" title="No subject has this in its name" action={clear} />;
@@ -108,21 +104,21 @@ export function SubjectsPage() {
               <span>
                 Of the topic <UserText text={topic} mono />
               </span>
-              <Button kind="quiet" small icon="close" label="Show the subjects of all topics" onClick={() => change({ topic: "" })} />
+              <IconButton icon="close" label="Show the subjects of all topics" onClick={() => change({ topic: "" })} />
             </span>
           )}
           <span class="muted schemas-count" role="status">
             {data && formatCount(data.total, "subject")}
           </span>
         </div>
-        <Await loaded={subjects}>
-          {({ items, total }) => (
-            <>
-              <Table label="Subjects" columns={COLUMNS} rows={items} rowKey={(row) => row.subject} empty={describeEmpty(total)} />
-              <Pager paging={list} total={total} />
-            </>
-          )}
-        </Await>
+        <PagedTable
+          loaded={subjects}
+          list={list}
+          label="Subjects"
+          columns={COLUMNS}
+          rowKey={(row) => row.subject}
+          empty={describeEmpty()}
+        />
       </Card>
       {dialog === "register" && (
         <RegisterDialog

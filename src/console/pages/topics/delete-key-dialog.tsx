@@ -4,7 +4,19 @@ import { explainUncompacted, type HeldKey, KeyHolders, pickKeyHeaders } from "..
 import { decodePlain, PLAIN_DECODERS, type PlainDecoder } from "../../../client/records/plain-decoders.ts";
 import type { Bytes, RecordPage } from "../../api/records/record-schemas.ts";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
-import { ApiError, api, FormDialog, formatCount, Notice, type Query, Select, TextField, toast, toSentence } from "../kit/kit.ts";
+import {
+  ApiError,
+  api,
+  awaitQuota,
+  FormDialog,
+  formatCount,
+  Notice,
+  type Query,
+  Select,
+  TextField,
+  toast,
+  toSentence,
+} from "../kit/kit.ts";
 import { nameDecoder } from "../messages/decoder-bar.tsx";
 import { toBytes } from "../messages/record-text.ts";
 import { recordsPath } from "../messages/record-urls.ts";
@@ -13,7 +25,6 @@ type KeyDecoder = PlainDecoder | "schema";
 
 const DECODERS = [...PLAIN_DECODERS.map((name) => [name, nameDecoder(name)] as const), ["schema", "JSON, by its schema"] as const];
 const SEARCH = { filterType: "key", allPartitions: true, cut: true, limit: 500, scanMs: 500 };
-const QUOTA_WAIT_MS = 1000;
 const NAMED_PARTITIONS = 20;
 
 const toBase64 = (bytes: Bytes): string => decodePlain(toBytes(bytes), "base64").text;
@@ -27,7 +38,7 @@ async function findKey(topic: string, text: string, decoder: KeyDecoder, signal:
       const query = { ...filter, ...place, isolation: isStable ? "read_committed" : "read_uncommitted" };
       const page = await api<RecordPage>(recordsPath(topic), { query, signal }).catch(async (error: unknown) => {
         if (!(error instanceof ApiError) || error.code !== "quota-exceeded") throw error;
-        await new Promise((resolve) => setTimeout(resolve, QUOTA_WAIT_MS));
+        await awaitQuota();
       });
       if (page === undefined) continue;
       if (page.skipped.length > 0 || (hasSchema && page.scanned.undecoded))

@@ -2,7 +2,6 @@
 import { useState } from "preact/hooks";
 import type { CreatedTopic, DeletedTopicList, DeletedTopicRow, Undeletion } from "../../api/topics/topic-schemas.ts";
 import {
-  Await,
   api,
   Badge,
   Button,
@@ -18,10 +17,9 @@ import {
   formatInteger,
   formatTime,
   isAllowed,
+  PagedTable,
   PageHeader,
-  Pager,
   SearchField,
-  Table,
   TextField,
   toast,
   topicUrl,
@@ -142,24 +140,18 @@ export function DeletedTopicsPage() {
         <div class="toolbar">
           <SearchField label="Search deleted topics" value={list.search} onChange={list.setSearch} />
         </div>
-        <Await loaded={deleted}>
-          {({ items, total, undeleteMs, obstacle }) => (
-            <>
-              <Table
-                label="Deleted topics"
-                columns={makeColumns((action, row) => setDialog({ action, row }))}
-                rows={items}
-                rowKey={(row) => row.id}
-                empty={
-                  <Empty icon="trash" title="Nothing to undelete">
-                    {obstacle ?? `A deleted topic is kept for ${formatDuration(undeleteMs)}.`}
-                  </Empty>
-                }
-              />
-              <Pager paging={list} total={total} />
-            </>
-          )}
-        </Await>
+        <PagedTable
+          loaded={deleted}
+          list={list}
+          label="Deleted topics"
+          columns={makeColumns((action, row) => setDialog({ action, row }))}
+          rowKey={(row) => row.id}
+          empty={
+            <Empty icon="trash" title="Nothing to undelete">
+              {deleted.data?.obstacle ?? `A deleted topic is kept for ${formatDuration(deleted.data?.undeleteMs)}.`}
+            </Empty>
+          }
+        />
       </Card>
       {dialog?.action === "undelete" && <UndeleteDialog row={dialog.row} onClose={close} />}
       {dialog?.action === "purge" && <PurgeDialog row={dialog.row} onClose={close} onDone={deleted.reload} />}

@@ -15,10 +15,10 @@ import {
   formatDollars,
   formatDuration,
   formatInteger,
-  Pager,
+  IconButton,
+  PagedTable,
   Stat,
   Stats,
-  Table,
   TimeChart,
   topicUrl,
   useApi,
@@ -110,9 +110,7 @@ function Partitions({ topic, onChanged }: { topic: TopicDetail; onChanged: () =>
   const shared = { topic, onDone, onClose: () => setDialog(undefined) };
   const trim: Column<PartitionRow> = {
     title: "",
-    cell: (row) => (
-      <Button kind="quiet" small icon="trash" label={`Delete records of partition ${row.partition}`} onClick={() => setDialog(row)} />
-    ),
+    cell: (row) => <IconButton icon="trash" label={`Delete records of partition ${row.partition}`} onClick={() => setDialog(row)} />,
   };
   const isOrdinary = !topic.isInternal && topic.copy === null;
   const columns = topic.allowed.deleteRecords && isOrdinary && topic.cleanupPolicy !== "compact" ? [...COLUMNS, trim] : COLUMNS;
@@ -124,14 +122,7 @@ function Partitions({ topic, onChanged }: { topic: TopicDetail; onChanged: () =>
   return (
     <>
       <Card title="Partitions and offsets" actions={add} flush>
-        <Await loaded={partitions}>
-          {({ items, total }) => (
-            <>
-              <Table label="Partitions" columns={columns} rows={items} rowKey={(row) => row.partition} />
-              <Pager paging={list} total={total} />
-            </>
-          )}
-        </Await>
+        <PagedTable loaded={partitions} list={list} label="Partitions" columns={columns} rowKey={(row) => row.partition} />
       </Card>
       {dialog === "add" ? <AddPartitionsDialog {...shared} /> : dialog && <DeleteRecordsDialog {...shared} row={dialog} />}
     </>

@@ -22,6 +22,7 @@ import {
   formatCount,
   formatDuration,
   formatInteger,
+  IconButton,
   Notice,
   SearchField,
   Segmented,
@@ -261,15 +262,9 @@ function Settings({ topic }: { topic: TopicDetail }) {
     cell: (setting) => (
       <div class="row">
         {setting.source === "topic" && (
-          <Button
-            kind="quiet"
-            small
-            icon="refresh"
-            label={`Reset ${setting.name}`}
-            onClick={() => setOpen({ setting, Dialog: ResetDialog })}
-          />
+          <IconButton icon="refresh" label={`Reset ${setting.name}`} onClick={() => setOpen({ setting, Dialog: ResetDialog })} />
         )}
-        <Button kind="quiet" small icon="edit" label={`Change ${setting.name}`} onClick={() => setOpen({ setting, Dialog: EditDialog })} />
+        <IconButton icon="edit" label={`Change ${setting.name}`} onClick={() => setOpen({ setting, Dialog: EditDialog })} />
       </div>
     ),
   };

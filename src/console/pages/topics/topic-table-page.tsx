@@ -4,7 +4,6 @@ import type { TableRow, TopicTable } from "../../api/tables/table-schemas.ts";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
 import {
   Await,
-  Badge,
   Button,
   Card,
   type Column,
@@ -21,6 +20,7 @@ import {
   Segmented,
   Stat,
   Stats,
+  StatusBadge,
   Table,
   toBrowserUrl,
   topicUrl,
@@ -137,7 +137,7 @@ function Place({ label, uri }: { label: string; uri: string }) {
 
 function Summary(props: { topic: TopicDetail; table: TableRow; detail: Detail | null; open: (dialog: DialogName) => void }) {
   const { topic, table, detail, open } = props;
-  const [tone, label] = STATES[table.state];
+
   const isOff = table.state === "off";
   const actions = (
     <>
@@ -153,17 +153,13 @@ function Summary(props: { topic: TopicDetail; table: TableRow; detail: Detail | 
       )}
     </>
   );
-  const state = (
-    <Badge dot tone={tone}>
-      {label}
-    </Badge>
-  );
+
   return (
     <Card title={<UserText text={`${table.namespace}.${table.name}`} />} actions={actions}>
       <div class="stack">
         <Facts
           items={[
-            ["State", state],
+            ["State", <StatusBadge key="state" look={STATES[table.state]} />],
             ["Mode", table.mode],
             ["Last commit", formatAgo(table.committedAtMs)],
             ["Committer", table.committer === null ? UNKNOWN : `Broker ${table.committer}`],

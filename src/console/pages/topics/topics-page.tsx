@@ -1,7 +1,6 @@
 /** The page "Topics". */
 import type { TopicList, TopicRow } from "../../api/topics/topic-schemas.ts";
 import {
-  Await,
   Badge,
   Button,
   Card,
@@ -16,13 +15,12 @@ import {
   isAllowed,
   LinkButton,
   type List,
+  NameLink,
+  PagedTable,
   PageHeader,
-  Pager,
   SearchField,
-  Table,
   topicUrl,
   UNKNOWN,
-  UserText,
   useApi,
   useList,
   useQuery,
@@ -48,9 +46,7 @@ const COLUMNS: readonly Column<TopicRow>[] = [
     sort: "name",
     cell: ({ name, isInternal }) => (
       <div class="row">
-        <a href={topicUrl(name)}>
-          <UserText text={name} truncate />
-        </a>
+        <NameLink href={topicUrl(name)} text={name} truncate />
         {isInternal && <Badge>Internal</Badge>}
       </div>
     ),
@@ -115,22 +111,15 @@ export function TopicsPage() {
             {topics.data && formatCount(topics.data.total, "topic")}
           </span>
         </div>
-        <Await loaded={topics}>
-          {({ items, total, missing }) => (
-            <>
-              <MissingStats missing={missing} />
-              <Table
-                label="Topics"
-                columns={COLUMNS}
-                rows={items}
-                rowKey={(row) => row.name}
-                sorting={list}
-                empty={<NoTopics list={list} total={total} onCreate={create} />}
-              />
-              <Pager paging={list} total={total} />
-            </>
-          )}
-        </Await>
+        <MissingStats missing={topics.data?.missing ?? []} />
+        <PagedTable
+          loaded={topics}
+          list={list}
+          label="Topics"
+          columns={COLUMNS}
+          rowKey={(row) => row.name}
+          empty={<NoTopics list={list} total={topics.data?.total ?? 0} onCreate={create} />}
+        />
       </Card>
       {isCreating !== "" && isAllowed("createTopics") && <CreateTopicDialog onClose={() => change({ create: "" })} />}
     </>
