@@ -2,9 +2,10 @@
  * Whether a default fits its type, by the rules of Avro's Java library. The parser does not ask, because other registries hold schemas
  * with defaults that do not fit. Such a default counts as none wherever one is needed.
  */
+
+import type { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber } from "../exact-json.ts";
 import { MAX_DEPTH } from "../limits.ts";
-import type { Budget } from "./budget.ts";
 import type { AvroType, Field } from "./model.ts";
 import { isIntegerOf, isNonFiniteName } from "./numbers.ts";
 

@@ -1,9 +1,10 @@
 /** From JSON text to Avro's binary encoding. It takes what decode.ts writes, and Avro's own JSON encoding. */
+
+import { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber, type ExactObject, parseExactJson } from "../exact-json.ts";
 import { MAX_DECODED_BYTES, MAX_DEPTH } from "../limits.ts";
 import { SchemaError } from "../schema.ts";
 import { BadValue, BinaryWriter } from "./binary.ts";
-import { Budget } from "./budget.ts";
 import { hasValidDefault } from "./defaults.ts";
 import { tryGetBytesNotation, tryGetTimeNotation } from "./logical-types.ts";
 import { type AvroType, type Branch, type CollectionType, type Field, getBranchName, type RecordType, type UnionType } from "./model.ts";

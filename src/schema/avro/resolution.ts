@@ -4,7 +4,7 @@
  * Each pair of types is checked once. A check has problems of its own, and needs other checks. When all are known, failure spreads from
  * the problems to the checks that need them. What it does not reach is compatible, which settles cycles without recursion.
  */
-import { Budget } from "./budget.ts";
+import { Budget } from "../budget.ts";
 import { hasValidDefault } from "./defaults.ts";
 import { type AvroType, type Branch, type Field, getBranches, isNamed, type NamedType, type RecordType } from "./model.ts";
 

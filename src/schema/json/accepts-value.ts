@@ -1,6 +1,7 @@
 /** Decides without compiling anything whether a schema accepts one value. Comparisons need that for an `enum`, and ajv for what it gets wrong. */
+
+import type { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber, type ExactObject } from "../exact-json.ts";
-import type { Budget } from "./budget.ts";
 import { isInteger, isMultiple, parseDecimal } from "./decimal.ts";
 import { type Bound, isWithin, listParts, type SchemaNode } from "./schema-node.ts";
 import { clip, FRACTION, getType, INTEGER, NUMBER, show, toValueKey } from "./values.ts";

@@ -4,10 +4,10 @@
  */
 import Ajv2020, { type AnySchema, type ErrorObject, type SchemaObject, type ValidateFunction } from "ajv/dist/2020.js";
 import type { DataValidationCxt } from "ajv/dist/types/index.js";
+import { Budget } from "../budget.ts";
 import type { ExactJson } from "../exact-json.ts";
 import { SchemaError } from "../schema.ts";
 import { acceptsValue, findExactFault, judgeUnevaluated, needsExactCheck } from "./accepts-value.ts";
-import { Budget } from "./budget.ts";
 import type { SchemaGraph } from "./build-graph.ts";
 import { Pattern } from "./pattern.ts";
 import { COUNT_KEYWORDS, listParts, type SchemaNode } from "./schema-node.ts";

@@ -1,9 +1,9 @@
 /** Weir's Avro code against Apache Avro's Java library. WEIR_AVRO_SEED chooses other schemas. */
 import { expect } from "bun:test";
 import { avroFormat } from "../../../src/schema/avro/avro-format.ts";
-import { Budget } from "../../../src/schema/avro/budget.ts";
 import { hasValidDefault } from "../../../src/schema/avro/defaults.ts";
 import type { AvroSchema } from "../../../src/schema/avro/model.ts";
+import { Budget } from "../../../src/schema/budget.ts";
 import { SchemaError } from "../../../src/schema/schema.ts";
 import { damage } from "../../support/avro-peer/damage.ts";
 import { type Answer, askJava, hasJavaAvro, type Question } from "../../support/avro-peer/java-avro.ts";

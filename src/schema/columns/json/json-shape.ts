@@ -5,8 +5,8 @@
  * struct with the properties of all.
  */
 
+import { Budget } from "../../budget.ts";
 import type { ExactJson } from "../../exact-json.ts";
-import { Budget } from "../../json/budget.ts";
 import type { SchemaGraph } from "../../json/build-graph.ts";
 import { listParts, type SchemaNode } from "../../json/schema-node.ts";
 import { ALL_TYPES, ARRAY, BOOLEAN, FRACTION, getType, NULL, NUMBER, OBJECT, STRING } from "../../json/values.ts";

@@ -1,5 +1,5 @@
 /** How the rules of one kind of value compare subschemas. */
-import type { Budget } from "../budget.ts";
+import type { Budget } from "../../budget.ts";
 import type { SchemaNode } from "../schema-node.ts";
 import type { Finding } from "./finding.ts";
 import type { Writer } from "./writer.ts";

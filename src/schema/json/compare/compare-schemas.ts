@@ -2,10 +2,11 @@
  * Decides whether a reader accepts every value of a writer. What cannot be shown is refused. This file has the order of the checks,
  * the splitting of the writer's unions, and the memory that ends recursion. The files beside it have the rules.
  */
+
+import { Budget } from "../../budget.ts";
 import { MAX_INCOMPATIBILITIES } from "../../limits.ts";
 import { type Direction, type Incompatibility, type Policy, SchemaError } from "../../schema.ts";
 import { acceptsValue } from "../accepts-value.ts";
-import { Budget } from "../budget.ts";
 import { countKeywords, followReferences, isWithin, listParts, type SchemaNode } from "../schema-node.ts";
 import { ALL_TYPES, ARRAY, getType, NUMBER, OBJECT, STRING } from "../values.ts";
 import { checkArrays } from "./array-rules.ts";

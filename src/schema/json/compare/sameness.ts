@@ -1,5 +1,5 @@
 /** Recognizes a part that has not changed, apart from annotations, the order of keys and the names of definitions. */
-import type { Budget } from "../budget.ts";
+import type { Budget } from "../../budget.ts";
 import type { Decimal } from "../decimal.ts";
 import { COUNT_KEYWORDS, followReferences, type SchemaNode } from "../schema-node.ts";
 

@@ -2,7 +2,7 @@
  * Expresses `unevaluatedProperties` as `additionalProperties`, and `unevaluatedItems` as `items`. What the branches of a union evaluate
  * depends on the value. For a writer all branches count, and for a reader none does. Both err towards a refusal.
  */
-import type { Budget } from "../budget.ts";
+import type { Budget } from "../../budget.ts";
 import { ANYTHING, listBranches, listParts, type PatternProperty, type SchemaNode } from "../schema-node.ts";
 import { ALL_TYPES } from "../values.ts";
 

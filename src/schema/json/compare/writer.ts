@@ -2,9 +2,10 @@
  * The values that may have been written at one place: those that match all of several schemas. Every answer may overestimate them.
  * That can refuse a harmless change, but never accepts a harmful one.
  */
+
+import type { Budget } from "../../budget.ts";
 import type { ExactJson } from "../../exact-json.ts";
 import { acceptsValue, findPropertySchemas } from "../accepts-value.ts";
-import type { Budget } from "../budget.ts";
 import { isInteger } from "../decimal.ts";
 import { ANYTHING, type CountKeyword, countKeywords, followReferences, listParts, type SchemaNode } from "../schema-node.ts";
 import { ALL_TYPES, BOOLEAN, extendPath, FRACTION, getType, NULL } from "../values.ts";

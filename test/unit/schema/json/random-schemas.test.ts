@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
+import { Budget } from "../../../../src/schema/budget.ts";
 import { parseExactJson } from "../../../../src/schema/exact-json.ts";
 import { acceptsValue } from "../../../../src/schema/json/accepts-value.ts";
-import { Budget } from "../../../../src/schema/json/budget.ts";
 import { jsonFormat } from "../../../../src/schema/json/json-format.ts";
 import { SchemaError } from "../../../../src/schema/schema.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";

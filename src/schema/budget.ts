@@ -1,5 +1,5 @@
-/** Bounds work that a few nested unions can make exponential. Steps are counted, not time, so that every broker gives the same answer. */
-import { SchemaError } from "../schema.ts";
+/** Limits the steps of work on a schema, which nested unions can make exponential. It counts no time, so all brokers get one result. */
+import { SchemaError } from "./schema.ts";
 
 export class Budget {
   #stepsLeft: number;
