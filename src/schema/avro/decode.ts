@@ -4,10 +4,10 @@
  */
 import { isUtf8 } from "node:buffer";
 import { MAX_DECODED_BYTES } from "../limits.ts";
+import { showDouble, showFloat } from "../numbers.ts";
 import { BadValue, BinaryReader } from "./binary.ts";
 import { tryGetBytesNotation, tryGetTimeNotation } from "./logical-types.ts";
 import { type AvroType, type Branch, type CollectionType, getBranchName, type RecordType, type UnionType } from "./model.ts";
-import { showDouble, showFloat } from "./numbers.ts";
 import { getLayout, getShownKind } from "./unions.ts";
 import { checkDepth, invalidValue, type Step } from "./value-path.ts";
 

@@ -6,8 +6,8 @@
 import type { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber } from "../exact-json.ts";
 import { MAX_DEPTH } from "../limits.ts";
+import { isIntegerOf, isNonFiniteName } from "../numbers.ts";
 import type { AvroType, Field } from "./model.ts";
-import { isIntegerOf, isNonFiniteName } from "./numbers.ts";
 
 export function hasValidDefault(field: Field, budget: Budget): boolean {
   return isValid(field, { budget, open: [] }, 0);

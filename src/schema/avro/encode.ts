@@ -3,12 +3,12 @@
 import { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber, type ExactObject, parseExactJson } from "../exact-json.ts";
 import { MAX_DECODED_BYTES, MAX_DEPTH } from "../limits.ts";
+import { fitsBits, isNonFiniteName, tryScale } from "../numbers.ts";
 import { SchemaError } from "../schema.ts";
 import { BadValue, BinaryWriter } from "./binary.ts";
 import { hasValidDefault } from "./defaults.ts";
 import { tryGetBytesNotation, tryGetTimeNotation } from "./logical-types.ts";
 import { type AvroType, type Branch, type CollectionType, type Field, getBranchName, type RecordType, type UnionType } from "./model.ts";
-import { fitsBits, isNonFiniteName, tryScale } from "./numbers.ts";
 import { getJsonKind, getLayout } from "./unions.ts";
 import { checkDepth, invalidValue, type Step } from "./value-path.ts";
 import { quote, quoteAll, showValue } from "./wording.ts";

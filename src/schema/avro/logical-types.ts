@@ -3,9 +3,9 @@
  * unknown or invalid.
  */
 import { type ExactJson, ExactNumber } from "../exact-json.ts";
+import { fitsBits, isIntegerOf, tryScale, trySplitDecimal } from "../numbers.ts";
 import { BadValue, BinaryReader, BinaryWriter } from "./binary.ts";
 import type { Branch, FixedType, PrimitiveType } from "./model.ts";
-import { fitsBits, isIntegerOf, tryScale, trySplitDecimal } from "./numbers.ts";
 import { TIME_NOTATIONS, type TimeNotation } from "./times.ts";
 
 export interface BytesNotation {

@@ -5,6 +5,7 @@
  */
 import { type ExactJson, ExactNumber, type ExactObject, parseExactJson } from "../exact-json.ts";
 import { MAX_DEPTH, MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES } from "../limits.ts";
+import { isIntegerOf, isNonFiniteName, toCanonicalNumber } from "../numbers.ts";
 import { type ReferencedSchema, SchemaError } from "../schema.ts";
 import { blankComments } from "./comments.ts";
 import {
@@ -21,7 +22,6 @@ import {
   type UnionType,
 } from "./model.ts";
 import { checkName, checkNamespace, invalid, NameTable, qualify, toName } from "./names.ts";
-import { isIntegerOf, isNonFiniteName, toCanonicalNumber } from "./numbers.ts";
 import { quote, showValue } from "./wording.ts";
 
 const TYPE_KEYS = new Set(["type", "name", "namespace", "doc", "aliases", "fields", "symbols", "items", "values", "size"]);

@@ -1,9 +1,9 @@
 /** From the model to text, in the layout of Java's `Schema.toString()`. A named type is defined where it is first used. */
 import { type ExactJson, ExactNumber, type ExactObject, printExactJson, sortKeys } from "../exact-json.ts";
 import { MAX_DEPTH } from "../limits.ts";
+import { toCanonicalNumber } from "../numbers.ts";
 import { SchemaError, type SchemaForm } from "../schema.ts";
 import { type AvroSchema, type AvroType, type Field, isNamed, type Name, type NamedType, PRIMITIVE_KINDS } from "./model.ts";
-import { toCanonicalNumber } from "./numbers.ts";
 import { quote } from "./wording.ts";
 
 const KEYWORDS = new Set<string>([...PRIMITIVE_KINDS, "record", "enum", "fixed", "array", "map", "union"]);

@@ -1,6 +1,6 @@
 /** Decimals as columns hold them. One that exceeds its declared digits becomes null, and the row keeps the raw record. */
 import { MAX_DECIMAL_BYTES, MAX_DECIMAL_DIGITS, tryShowDecimal } from "../avro/logical-types.ts";
-import { tryScale } from "../avro/numbers.ts";
+import { tryScale } from "../numbers.ts";
 import type { Column } from "./buffers/column.ts";
 import type { BytesColumn, FixedColumn } from "./buffers/leaves.ts";
 import { MAX_PRECISION, toDecimalType } from "./column-types.ts";

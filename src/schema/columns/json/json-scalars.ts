@@ -1,7 +1,8 @@
 /** The shapes that read one primitive value of JSON. The cursor is at its first byte, and it is not null. */
-import { fitsBits, isNonFiniteName, tryScale } from "../../avro/numbers.ts";
+
 import type { ExactJson } from "../../exact-json.ts";
 import { compareDecimals, isInteger, parseDecimal } from "../../json/decimal.ts";
+import { fitsBits, isNonFiniteName, tryScale } from "../../numbers.ts";
 import { BadRecord } from "../buffers/column.ts";
 import { type BytesColumn, type FixedColumn, toSource } from "../buffers/leaves.ts";
 import { CONNECT_DECIMAL, tryGetConnectDecimal } from "../connect-types.ts";

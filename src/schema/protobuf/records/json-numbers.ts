@@ -2,10 +2,13 @@
 import { type DescExtension, type DescField, type DescMessage, type JsonValue, type Registry, ScalarType } from "@bufbuild/protobuf";
 import { hasCustomJsonRepresentation, isWrapperDesc } from "@bufbuild/protobuf/wkt";
 import { type ExactJson, ExactNumber } from "../../exact-json.ts";
+import { showFloat, tryScale } from "../../numbers.ts";
 import { SchemaError } from "../../schema.ts";
 import { clip, show } from "../origin.ts";
 import { getIntegerRange } from "../syntax/literals.ts";
 import { findAnyType } from "./check-wire.ts";
+
+const MAX_INTEGER_DIGITS = 20;
 
 type ConvertScalar = (type: ScalarType, json: ExactJson, path: string) => ExactJson;
 
@@ -76,36 +79,20 @@ class Walk {
 }
 
 function shortenFloat(type: ScalarType, json: ExactJson): ExactJson {
-  if (type !== ScalarType.FLOAT || !(json instanceof ExactNumber)) return json;
-  const value = Number(json.text);
-  for (let digits = 1; digits <= 9 && value !== 0; digits++) {
-    const short = Number(value.toPrecision(digits));
-    if (Math.fround(short) === value) return new ExactNumber(String(short));
-  }
-  return json;
+  const isFloat = type === ScalarType.FLOAT && json instanceof ExactNumber && Number(json.text) !== 0;
+  return isFloat ? new ExactNumber(showFloat(Number(json.text))) : json;
 }
 
 function prepareNumber(type: ScalarType, json: ExactJson, path: string): ExactJson {
   const range = getIntegerRange(type as number);
   if (range === undefined || json === null) return json;
   const text = json instanceof ExactNumber ? json.text : json;
-  const value = typeof text === "string" ? tryParseWhole(text) : undefined;
+  // Protobuf's JSON mapping allows 1e3 and 1.0 for an integer.
+  const value = typeof text === "string" ? tryScale(text, 0, MAX_INTEGER_DIGITS) : undefined;
   if (value === undefined || value < range[0] || value > range[1]) {
     throw new SchemaError(`The record needs an integer between ${range[0]} and ${range[1]} at ${clip(path)}.`);
   }
   return String(value);
-}
-
-/** Protobuf's JSON mapping allows 1e3 and 1.0 for an integer. */
-function tryParseWhole(text: string): bigint | undefined {
-  const match = /^(-?\d{1,40})(?:\.(\d{1,40}))?(?:[eE]([+-]?\d{1,2}))?$/.exec(text);
-  if (match === null) return undefined;
-  const [, whole, fraction = "", exponent = "0"] = match;
-  const digits = BigInt(whole + fraction);
-  const shift = Number(exponent) - fraction.length;
-  const scale = 10n ** BigInt(Math.abs(shift));
-  if (shift >= 0) return digits * scale;
-  return digits % scale === 0n ? digits / scale : undefined;
 }
 
 function toExact(json: JsonValue): ExactJson {

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { tryScale } from "../../../../src/schema/avro/numbers.ts";
 import { type ExactJson, ExactNumber } from "../../../../src/schema/exact-json.ts";
 import { isInteger, parseDecimal } from "../../../../src/schema/json/decimal.ts";
 import { jsonFormat } from "../../../../src/schema/json/json-format.ts";
+import { tryScale } from "../../../../src/schema/numbers.ts";
 import { RowRig } from "../../../support/lake/row-rig.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { askDecoder, damage, EFFORT, getValueType, jsonObject, SEED, toComparable } from "./support.ts";

@@ -1,5 +1,5 @@
 /** The exact value of a JSON number, and the texts of numbers. */
-import { type ExactJson, ExactNumber } from "../exact-json.ts";
+import { type ExactJson, ExactNumber } from "./exact-json.ts";
 
 /** The value is `digits` divided by 10 to the power of `scale`. */
 export interface DecimalParts {
@@ -18,7 +18,7 @@ export function trySplitDecimal(text: string): DecimalParts | undefined {
   return { sign: sign as "" | "-", digits: `${whole}${fraction}`.replace(/^0+/, ""), scale: fraction.length - Number(exponent) };
 }
 
-function trimZeros({ sign, digits, scale }: DecimalParts): DecimalParts {
+export function trimZeros({ sign, digits, scale }: DecimalParts): DecimalParts {
   let end = digits.length;
   while (digits[end - 1] === "0") end--;
   return { sign, digits: digits.slice(0, end), scale: scale - (digits.length - end) };
