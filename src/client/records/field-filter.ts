@@ -1,22 +1,21 @@
 /**
- * Finds a field of JSON that has a value. It walks the bytes and builds nothing, so no number is rounded, and it can pause anywhere.
+ * Searches a record for a JSON field with a given value. It builds no objects, so no number is rounded, and it can pause anywhere.
  * It does not validate. A path passes through arrays, unless it names an index. A name may have dots of its own, as in "service.name".
  */
 import { tryParseJson } from "../../base/text/json.ts";
+import * as json from "../../schema/columns/json/json-text.ts";
+import { trimZeros, trySplitDecimal } from "../../schema/numbers.ts";
 import { toText } from "./text-filter.ts";
 
+const { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, POINT, QUOTE, SPACE } = json;
 const PIECE_BYTES = 64 * 1024;
 /** Arrays within arrays use up no part of the path. */
 const MAX_DEPTH = 1000;
-/** Of a number, or of a name with escapes, that is still compared. */
+/** A longer number, or a longer name with escapes, is not compared. */
 const MAX_TOKEN_BYTES = 8000;
 /** A place that the path does not lead to. */
-const ASTRAY = -1;
+const OFF_PATH = -1;
 const NO_STRING = -1;
-
-const [SPACE, QUOTE, COMMA, DOT, COLON, BACKSLASH] = [0x20, 0x22, 0x2c, 0x2e, 0x3a, 0x5c];
-const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
-const NUMBER = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([-+]?\d{1,9}))?$/;
 
 /** An object or an array that the path leads into. */
 interface Level {
@@ -30,8 +29,8 @@ interface Walk {
   at: number;
   readonly levels: Level[];
   /** Objects and arrays that are open beside the path. */
-  astrayDepth: number;
-  /** Of the next value. */
+  offPathDepth: number;
+  /** The bytes of the path that lead to the next value. */
   reached: number;
   /** The next string is the name of a field. */
   isName: boolean;
@@ -47,18 +46,16 @@ function findLiteralEnd(bytes: Uint8Array, start: number): number {
 }
 
 function isPlainInteger(bytes: Uint8Array, start: number, end: number): boolean {
-  for (let at = start; at < end; at++) if (bytes[at] === DOT || bytes[at]! > 0x39) return false;
+  for (let at = start; at < end; at++) if (bytes[at] === POINT || bytes[at]! > 0x39) return false;
   return true;
 }
 
 /** The same text for 1.50, 1.5 and 15e-1. */
 function tryNormalizeNumber(text: string): string | undefined {
-  const [, sign, whole, fraction = "", exponent = "0"] = NUMBER.exec(text) ?? [];
-  if (whole === undefined) return undefined;
-  const digits = (whole + fraction).replace(/^0+/, "");
-  let end = digits.length;
-  while (digits[end - 1] === "0") end--;
-  return end === 0 ? "0" : `${sign}${digits.slice(0, end)}e${Number(exponent) - fraction.length + digits.length - end}`;
+  const parts = trySplitDecimal(text);
+  if (parts === undefined) return undefined;
+  const { sign, digits, scale } = trimZeros(parts);
+  return digits === "" ? "0" : `${sign}${digits}e${-scale}`;
 }
 
 function hasAt(whole: Uint8Array, at: number, bytes: Uint8Array, start: number, end: number): boolean {
@@ -93,7 +90,7 @@ class FieldFinder {
   }
 
   *find(bytes: Uint8Array): Generator<void, "match" | "none"> {
-    const walk: Walk = { at: 0, levels: [], astrayDepth: 0, reached: 0, isName: false, stringStart: NO_STRING, hasEscapes: false };
+    const walk: Walk = { at: 0, levels: [], offPathDepth: 0, reached: 0, isName: false, stringStart: NO_STRING, hasEscapes: false };
     while (!this.#walkPiece(bytes, walk)) {
       if (walk.at >= bytes.length) return "none";
       yield;
@@ -124,16 +121,16 @@ class FieldFinder {
       } else if (levels.length === 0) at = bytes.length;
       else if (byte === QUOTE) walk.stringStart = at;
       else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
-        if (walk.astrayDepth > 0) walk.astrayDepth--;
+        if (walk.offPathDepth > 0) walk.offPathDepth--;
         else levels.pop();
-      } else if (walk.astrayDepth > 0) continue;
+      } else if (walk.offPathDepth > 0) continue;
       else if (byte === COMMA) {
         const level = levels[levels.length - 1]!;
         walk.isName = !level.isArray;
         if (level.isArray) walk.reached = this.#followIndex(level.reached, ++level.index);
       } else if (walk.reached === goal) {
         if (this.#isLiteral(bytes, at - 1, findLiteralEnd(bytes, at))) return true;
-        walk.reached = ASTRAY;
+        walk.reached = OFF_PATH;
       }
     }
     walk.at = at;
@@ -142,8 +139,8 @@ class FieldFinder {
 
   #open(isArray: boolean, walk: Walk): boolean {
     const { levels, reached } = walk;
-    if (walk.astrayDepth > 0 || reached === ASTRAY || levels.length === MAX_DEPTH) {
-      walk.astrayDepth++;
+    if (walk.offPathDepth > 0 || reached === OFF_PATH || levels.length === MAX_DEPTH) {
+      walk.offPathDepth++;
       return false;
     }
     levels.push({ reached, isArray, index: 0 });
@@ -156,7 +153,7 @@ class FieldFinder {
     const { levels, stringStart, hasEscapes, isName } = walk;
     walk.stringStart = NO_STRING;
     walk.hasEscapes = false;
-    if (walk.astrayDepth > 0) return false;
+    if (walk.offPathDepth > 0) return false;
     if (!isName) return walk.reached === this.#path.length && this.#isString(bytes, stringStart, end, hasEscapes);
     walk.reached = this.#followName(levels[levels.length - 1]!.reached, bytes, stringStart, end, hasEscapes);
     walk.isName = false;
@@ -166,10 +163,10 @@ class FieldFinder {
   #followName(reached: number, bytes: Uint8Array, start: number, end: number, hasEscapes: boolean): number {
     if (hasEscapes) {
       const name = resolveString(bytes, start, end);
-      return name === undefined ? ASTRAY : this.#followName(reached, name, 0, name.length, false);
+      return name === undefined ? OFF_PATH : this.#followName(reached, name, 0, name.length, false);
     }
     const dotAt = reached + end - start;
-    return dotAt < this.#path.length && this.#path[dotAt] === DOT && hasAt(this.#path, reached, bytes, start, end) ? dotAt + 1 : ASTRAY;
+    return dotAt < this.#path.length && this.#path[dotAt] === POINT && hasAt(this.#path, reached, bytes, start, end) ? dotAt + 1 : OFF_PATH;
   }
 
   #followIndex(reached: number, index: number): number {
@@ -177,8 +174,8 @@ class FieldFinder {
     let wanted = 0;
     for (; at < this.#path.length && this.#path[at]! >= 0x30 && this.#path[at]! <= 0x39; at++)
       wanted = 10 * wanted + this.#path[at]! - 0x30;
-    if (at === reached || this.#path[at] !== DOT) return reached;
-    return wanted === index ? at + 1 : ASTRAY;
+    if (at === reached || this.#path[at] !== POINT) return reached;
+    return wanted === index ? at + 1 : OFF_PATH;
   }
 
   #isString(bytes: Uint8Array, start: number, end: number, hasEscapes: boolean): boolean {

@@ -1,6 +1,5 @@
 /** Cuts JSON into its members without parsing them, so that they stay as they were written. */
-
-const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,:[]{}');
+import { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from "../../schema/columns/json/json-text.ts";
 
 const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
 
@@ -13,10 +12,10 @@ export function trimJson(bytes: Buffer): Buffer {
 
 /** Undefined: it is no array. The items are not checked. */
 export function trySplitArray(json: Buffer): Iterable<Buffer> | undefined {
-  return json[0] === OPEN_LIST && json.at(-1) === CLOSE_LIST ? splitInside(json, false) : undefined;
+  return json[0] === OPEN_ARRAY && json.at(-1) === CLOSE_ARRAY ? splitInside(json, false) : undefined;
 }
 
-/** Of a valid object. As in JSON.parse, the last member of that name counts. */
+/** `json` must be a valid object. As in JSON.parse, the last member of that name counts. */
 export function findMember(json: Buffer, name: string): Buffer | undefined {
   const parts = [...splitInside(json, true)];
   return parts.findLast((_, index) => index % 2 === 1 && JSON.parse(parts[index - 1]!.toString()) === name);
@@ -47,8 +46,8 @@ export function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer>
   for (let at = 1; at < end; at++) {
     const byte = json[at];
     if (byte === QUOTE) at = findStringEnd(json, at);
-    else if (byte === OPEN_LIST || byte === OPEN_OBJECT) depth++;
-    else if (byte === CLOSE_LIST || byte === CLOSE_OBJECT) depth--;
+    else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) depth++;
+    else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth--;
     else if (depth === 0 && (byte === COMMA || (isObject && byte === COLON))) {
       yield trimJson(json.subarray(start, at));
       start = at + 1;

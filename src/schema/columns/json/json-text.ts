@@ -16,12 +16,12 @@ export const MINUS = 0x2d;
 export const ZERO = 0x30;
 /** What `peek` returns behind the last byte. */
 export const END = -1;
-const SPACE = 0x20;
+export const SPACE = 0x20;
 const PLUS = 0x2b;
-const COMMA = 0x2c;
-const POINT = 0x2e;
-const COLON = 0x3a;
-const BACKSLASH = 0x5c;
+export const COMMA = 0x2c;
+export const POINT = 0x2e;
+export const COLON = 0x3a;
+export const BACKSLASH = 0x5c;
 const LETTER_E = 0x65;
 const LETTER_U = 0x75;
 const LOWER_CASE = 0x20;
