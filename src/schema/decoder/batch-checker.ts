@@ -11,8 +11,8 @@ import type { SchemaId } from "../wire-format.ts";
 import { type DecoderParts, Dispatcher } from "./dispatcher.ts";
 import { type CheckTask, MAX_LIST_BYTES } from "./frames.ts";
 import { Job } from "./job.ts";
+import { JobQueue } from "./job-queue.ts";
 import { RecentRefusals } from "./recent-refusals.ts";
-import { TopicQueue } from "./topic-queue.ts";
 
 export type StartChecker = DecoderParts["start"];
 
@@ -36,7 +36,7 @@ export interface PendingCheck {
 }
 
 export class BatchChecker {
-  readonly #queue = new TopicQueue();
+  readonly #queue = new JobQueue();
   readonly #dispatcher: Dispatcher;
   readonly #refusals: RecentRefusals;
 

@@ -13,7 +13,7 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import { type DecoderMetrics, declareDecoderMetrics } from "./decoder-metrics.ts";
 import { type Answer, AnswerReader, type ChildLimits, MAX_MESSAGE_BYTES } from "./frames.ts";
 import type { Job } from "./job.ts";
-import { JobQueue, type WaitingJobs } from "./job-queue.ts";
+import { JobQueue } from "./job-queue.ts";
 
 export interface DecoderLimits {
   readonly timeoutMs: number;
@@ -59,7 +59,7 @@ interface Running {
 
 export class Dispatcher {
   readonly #parts: DecoderParts;
-  readonly #queue: WaitingJobs;
+  readonly #queue: JobQueue;
   readonly metrics: DecoderMetrics;
   #child: Child | undefined;
   #running: Running | undefined;
@@ -71,7 +71,7 @@ export class Dispatcher {
   #hasToldGaps = false;
 
   /** The owner of `queue` reports its size. */
-  constructor(parts: DecoderParts, queue?: WaitingJobs) {
+  constructor(parts: DecoderParts, queue?: JobQueue) {
     this.#parts = parts;
     this.#queue = queue ?? new JobQueue();
     this.metrics = declareDecoderMetrics(parts.metrics, queue === undefined ? this.#queue : undefined);

@@ -1,69 +1,72 @@
-/** The jobs that wait for the decoder. Jobs with records have their own line and their own room, so they cannot starve registrations. */
+/**
+ * The jobs that wait for the schema decoder or for the checker, in lines that take turns. Each line has its own limits. So jobs with records
+ * cannot starve registrations, and the batches of one topic cannot starve those of another.
+ */
 import { hasRecords } from "./frames.ts";
 import type { Job } from "./job.ts";
 
-/** Of each line. */
+/** The limits of each line. */
 export const MAX_WAITING_JOBS = 1_000;
 export const MAX_WAITING_BYTES = 32 * 1024 ** 2;
 
 const HANDICAP_MS_PER_BYTE = 0.01;
+const [SCHEMAS, RECORDS] = [0, 1];
 
-/** Slow schemas are mostly large. So a small one passes those that came shortly before it, by 10 s for each MB. */
-const getRank = (job: Job): number => job.sinceMs + (hasRecords(job.task) ? 0 : job.inputBytes * HANDICAP_MS_PER_BYTE);
+/** The name of a topic, or one of the decoder's two lines. */
+type LineKey = string | number;
 
 interface Line {
   jobs: Job[];
   bytes: number;
 }
 
-export type WaitingJobs = Pick<JobQueue, "length" | "bytes" | "hasRoomFor" | "add" | "tryTake"> & {
-  takeAll(isTaken: (job: Job) => boolean): Job[];
-};
+const getKey = ({ task }: Job): LineKey => (task.verb === "check" ? task.topic : hasRecords(task) ? RECORDS : SCHEMAS);
+/** Slow schemas are mostly large. So a small one passes those that came shortly before it, by 10 s for each MB. */
+const getRank = (job: Job): number => job.sinceMs + (getKey(job) === SCHEMAS ? job.inputBytes * HANDICAP_MS_PER_BYTE : 0);
 
 export class JobQueue {
-  readonly #schemas: Line = { jobs: [], bytes: 0 };
-  readonly #records: Line = { jobs: [], bytes: 0 };
-  #servedLast = this.#records;
-
-  get length(): number {
-    return this.#schemas.jobs.length + this.#records.jobs.length;
-  }
-
-  get bytes(): number {
-    return this.#schemas.bytes + this.#records.bytes;
-  }
+  length = 0;
+  bytes = 0;
+  /** The line whose turn is next comes first. The line of a topic is removed when it is empty. */
+  readonly #lines = new Map<LineKey, Line>([SCHEMAS, RECORDS].map((key) => [key, { jobs: [], bytes: 0 }]));
 
   /** An empty line takes a job of any size. */
   hasRoomFor(job: Job): boolean {
-    const { jobs, bytes } = this.#getLine(job);
-    return jobs.length === 0 || (jobs.length < MAX_WAITING_JOBS && bytes + job.inputBytes <= MAX_WAITING_BYTES);
+    const line = this.#lines.get(getKey(job));
+    return !line?.jobs.length || (line.jobs.length < MAX_WAITING_JOBS && line.bytes + job.inputBytes <= MAX_WAITING_BYTES);
   }
 
   add(job: Job): void {
-    const line = this.#getLine(job);
+    const line = this.#lines.getOrInsertComputed(getKey(job), () => ({ jobs: [], bytes: 0 }));
     line.jobs.splice(line.jobs.findLastIndex((other) => getRank(other) <= getRank(job)) + 1, 0, job);
-    line.bytes += job.inputBytes;
+    this.#count(line, job, 1);
   }
 
-  /** The lines take turns. */
   tryTake(): Job | undefined {
-    const other = this.#servedLast === this.#records ? this.#schemas : this.#records;
-    if (other.jobs.length > 0) this.#servedLast = other;
-    const job = this.#servedLast.jobs.shift();
-    this.#servedLast.bytes -= job?.inputBytes ?? 0;
-    return job;
+    for (const [key, line] of this.#lines) {
+      const job = line.jobs.shift();
+      if (job === undefined) continue;
+      this.#count(line, job, -1);
+      this.#lines.delete(key);
+      if (line.jobs.length > 0 || typeof key === "number") this.#lines.set(key, line);
+      return job;
+    }
+    return undefined;
   }
 
-  takeAll(isTaken: (job: Job) => boolean = () => true): Job[] {
-    return [this.#schemas, this.#records].flatMap((line) => {
+  takeAll(isTaken: (job: Job) => boolean): Job[] {
+    return [...this.#lines].flatMap(([key, line]) => {
       const taken = line.jobs.filter(isTaken);
       if (taken.length > 0) line.jobs = line.jobs.filter((job) => !isTaken(job));
-      for (const job of taken) line.bytes -= job.inputBytes;
+      for (const job of taken) this.#count(line, job, -1);
+      if (line.jobs.length === 0 && typeof key === "string") this.#lines.delete(key);
       return taken;
     });
   }
 
-  #getLine({ task }: Job): Line {
-    return hasRecords(task) ? this.#records : this.#schemas;
+  #count(line: Line, { inputBytes }: Job, sign: 1 | -1): void {
+    line.bytes += sign * inputBytes;
+    this.bytes += sign * inputBytes;
+    this.length += sign;
   }
 }
