@@ -10,7 +10,7 @@ import { SchemaError } from "../../schema.ts";
 import { isUtf8Between, type ValueCheck } from "../../value-check.ts";
 import type { LinkedSchema } from "../link/link.ts";
 import { show } from "../origin.ts";
-import { getSlots, type Slot, toSlot } from "./check-wire.ts";
+import { getWireFields, toWireField, type WireField } from "./check-wire.ts";
 import { readMessageIndexes } from "./message-indexes.ts";
 import { useLibrary } from "./records.ts";
 
@@ -20,7 +20,7 @@ const NONE: readonly number[] = [];
 /** The fields of a message, of a map's entry, or of an unknown group. */
 interface Fields {
   readonly name: string;
-  readonly slots: ReadonlyMap<number, Slot>;
+  readonly byNumber: ReadonlyMap<number, WireField>;
   readonly required: readonly number[];
   /** Where to look for extensions. */
   readonly message: DescMessage | undefined;
@@ -64,12 +64,12 @@ const fieldsOfMessages = new WeakMap<DescMessage, Fields>();
 
 function listFields(message: DescMessage): Fields {
   const required = message.fields.filter(({ presence }) => presence === FeatureSet_FieldPresence.LEGACY_REQUIRED);
-  return { name: message.typeName, slots: getSlots(message), required: required.map(({ number }) => number), message };
+  return { name: message.typeName, byNumber: getWireFields(message), required: required.map(({ number }) => number), message };
 }
 
 const getFields = (message: DescMessage): Fields => fieldsOfMessages.getOrInsertComputed(message, listFields);
 const invalid = (name: string, problem: string): SchemaError => new SchemaError(`At ${show(name)}: ${problem}`);
-const NO_SLOTS: ReadonlyMap<number, Slot> = new Map();
+const NO_FIELDS: ReadonlyMap<number, WireField> = new Map();
 
 class Walk {
   readonly #root: Fields;
@@ -93,7 +93,7 @@ class Walk {
   }
 
   /** `group`: the field number, if the fields end with a tag. Otherwise 0. */
-  #checkFields({ name, slots, required, message }: Fields, end: number, depth: number, group: number): void {
+  #checkFields({ name, byNumber, required, message }: Fields, end: number, depth: number, group: number): void {
     if (depth > MAX_DEPTH) throw invalid(name, `The value is nested more than ${MAX_DEPTH} levels deep.`);
     const missing = required.length === 0 ? undefined : new Set(required);
     while (group !== 0 || this.#at < end) {
@@ -105,30 +105,30 @@ class Walk {
         throw invalid(name, "A tag is damaged.");
       }
       missing?.delete(number);
-      const slot = slots.get(number) ?? this.#findExtension(message, number);
-      if (slot === undefined || wireType === slot.wireType) this.#checkValue(slot, slot?.name ?? name, wireType, number, end, depth);
-      else if (wireType === WireType.LengthDelimited && slot.isRepeated && slot.message === undefined) {
-        const packedEnd = this.#readEnd(slot.name, end);
-        while (this.#at < packedEnd) this.#checkValue(slot, slot.name, slot.wireType, number, packedEnd, depth);
-      } else throw invalid(slot.name, `The field has wire type ${wireType}, not ${slot.wireType}.`);
+      const field = byNumber.get(number) ?? this.#findExtension(message, number);
+      if (field === undefined || wireType === field.wireType) this.#checkValue(field, field?.name ?? name, wireType, number, end, depth);
+      else if (wireType === WireType.LengthDelimited && field.isRepeated && field.message === undefined) {
+        const packedEnd = this.#readEnd(field.name, end);
+        while (this.#at < packedEnd) this.#checkValue(field, field.name, field.wireType, number, packedEnd, depth);
+      } else throw invalid(field.name, `The field has wire type ${wireType}, not ${field.wireType}.`);
     }
     if (missing === undefined) return;
-    for (const number of missing) throw invalid(slots.get(number)!.name, "The required field is missing.");
+    for (const number of missing) throw invalid(byNumber.get(number)!.name, "The required field is missing.");
   }
 
-  #findExtension(message: DescMessage | undefined, number: number): Slot | undefined {
+  #findExtension(message: DescMessage | undefined, number: number): WireField | undefined {
     const extension = message && this.#registry.getExtensionFor(message, number);
-    return extension && toSlot(extension);
+    return extension && toWireField(extension);
   }
 
-  /** `slot` is undefined for an unknown field. */
-  #checkValue(slot: Slot | undefined, name: string, wireType: WireType, number: number, end: number, depth: number): void {
+  /** `field` is undefined for an unknown field. */
+  #checkValue(field: WireField | undefined, name: string, wireType: WireType, number: number, end: number, depth: number): void {
     if (wireType === WireType.Varint) this.#readVarint(name, end, 10);
-    else if (wireType === WireType.StartGroup) this.#checkFields(listInner(slot, name), end, depth + 1, number);
+    else if (wireType === WireType.StartGroup) this.#checkFields(listInner(field, name), end, depth + 1, number);
     else if (wireType === WireType.LengthDelimited) {
       const valueEnd = this.#readEnd(name, end);
-      if (slot?.message !== undefined || slot?.entry !== undefined) this.#checkFields(listInner(slot, name), valueEnd, depth + 1, 0);
-      else if (slot?.isUtf8 === true && !isUtf8Between(this.#bytes, this.#at, valueEnd))
+      if (field?.message !== undefined || field?.entry !== undefined) this.#checkFields(listInner(field, name), valueEnd, depth + 1, 0);
+      else if (field?.isUtf8 === true && !isUtf8Between(this.#bytes, this.#at, valueEnd))
         throw invalid(name, "A string is not valid UTF-8.");
       this.#at = valueEnd;
     } else {
@@ -156,6 +156,6 @@ class Walk {
   }
 }
 
-function listInner(slot: Slot | undefined, name: string): Fields {
-  return slot?.message ? getFields(slot.message) : { name, slots: slot?.entry ?? NO_SLOTS, required: NONE, message: undefined };
+function listInner(field: WireField | undefined, name: string): Fields {
+  return field?.message ? getFields(field.message) : { name, byNumber: field?.entry ?? NO_FIELDS, required: NONE, message: undefined };
 }

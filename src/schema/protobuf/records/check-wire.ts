@@ -15,7 +15,7 @@ import { getWireType } from "../wire-types.ts";
 const MAX_PROPERTIES = 16_000_000;
 
 /** What the walk needs to know of a field. */
-export interface Slot {
+export interface WireField {
   readonly name: string;
   readonly wireType: WireType;
   readonly isRepeated: boolean;
@@ -23,13 +23,13 @@ export interface Slot {
   readonly isUtf8?: boolean;
   readonly message?: DescMessage | undefined;
   /** The key and the value of a map. */
-  readonly entry?: ReadonlyMap<number, Slot>;
+  readonly entry?: ReadonlyMap<number, WireField>;
   /** The JSON text that the field adds apart from its values, at least. */
   readonly keyLength: number;
   readonly enum?: DescEnum | undefined;
 }
 
-const slotsOfMessages = new WeakMap<DescMessage, ReadonlyMap<number, Slot>>();
+const wireFieldsOfMessages = new WeakMap<DescMessage, ReadonlyMap<number, WireField>>();
 
 export function checkWire(
   message: DescMessage,
@@ -72,16 +72,16 @@ class Walk {
     this.#properties += message.members.length;
     if (this.#properties > MAX_PROPERTIES)
       throw new SchemaError(`The messages of the record have more than ${MAX_PROPERTIES} fields together.`);
-    const slots = getSlots(message);
-    const findSlot = (number: number) => {
-      const extension = slots.has(number) ? undefined : this.#registry.getExtensionFor(message, number);
-      const slot = extension === undefined ? slots.get(number) : toSlot(extension);
-      if (slot === undefined && this.undeclared === undefined && !isReserved(message, number))
+    const byNumber = getWireFields(message);
+    const findField = (number: number) => {
+      const extension = byNumber.has(number) ? undefined : this.#registry.getExtensionFor(message, number);
+      const field = extension === undefined ? byNumber.get(number) : toWireField(extension);
+      if (field === undefined && this.undeclared === undefined && !isReserved(message, number))
         this.undeclared = { owner: message.typeName, number };
-      return slot;
+      return field;
     };
     const start = reader.pos;
-    this.#checkFields(findSlot, reader, depth, group);
+    this.#checkFields(findField, reader, depth, group);
     if (message.typeName !== "google.protobuf.Any") return;
     const parts = new Map<number, Uint8Array>();
     const end = reader.pos;
@@ -94,39 +94,39 @@ class Walk {
     if (url !== "") this.checkMessage(findAnyType(url, this.#registry), new BinaryReader(parts.get(2) ?? new Uint8Array()), depth + 1);
   }
 
-  #checkFields(findSlot: (number: number) => Slot | undefined, reader: BinaryReader, depth: number, group?: number): void {
+  #checkFields(findField: (number: number) => WireField | undefined, reader: BinaryReader, depth: number, group?: number): void {
     let previous = 0;
     while (group !== undefined || reader.pos < reader.len) {
       const [number, wireType] = reader.tag();
       if (wireType === WireType.EndGroup && number === group) return;
-      const slot = findSlot(number);
-      if (slot === undefined) {
+      const field = findField(number);
+      if (field === undefined) {
         this.unknownFields++;
         reader.skip(wireType, number);
         continue;
       }
-      if (number !== previous) this.#count(slot.keyLength);
+      if (number !== previous) this.#count(field.keyLength);
       previous = number;
-      if (wireType === slot.wireType) this.#checkValue(slot, number, reader, depth);
-      else if (wireType === WireType.LengthDelimited && slot.isRepeated && slot.message === undefined) {
+      if (wireType === field.wireType) this.#checkValue(field, number, reader, depth);
+      else if (wireType === WireType.LengthDelimited && field.isRepeated && field.message === undefined) {
         const packed = new BinaryReader(reader.bytes());
-        while (packed.pos < packed.len) this.#checkValue(slot, number, packed, depth);
+        while (packed.pos < packed.len) this.#checkValue(field, number, packed, depth);
       } else {
         throw new SchemaError(
-          `The record does not fit the schema. The field ${show(slot.name)} has wire type ${wireType}, not ${slot.wireType}.`,
+          `The record does not fit the schema. The field ${show(field.name)} has wire type ${wireType}, not ${field.wireType}.`,
         );
       }
     }
   }
 
-  #checkValue(slot: Slot, number: number, reader: BinaryReader, depth: number): void {
-    const { entry, message } = slot;
+  #checkValue(field: WireField, number: number, reader: BinaryReader, depth: number): void {
+    const { entry, message } = field;
     this.#count(2);
     if (entry !== undefined) this.#checkFields((part) => entry.get(part), new BinaryReader(reader.bytes()), depth);
-    else if (slot.wireType === WireType.StartGroup) this.checkMessage(message!, reader, depth + 1, number);
+    else if (field.wireType === WireType.StartGroup) this.checkMessage(message!, reader, depth + 1, number);
     else if (message !== undefined) this.checkMessage(message, new BinaryReader(reader.bytes()), depth + 1);
-    else if (slot.enum !== undefined) this.#count(slot.enum.value[reader.int32()]?.name.length ?? 0);
-    else reader.skip(slot.wireType);
+    else if (field.enum !== undefined) this.#count(field.enum.value[reader.int32()]?.name.length ?? 0);
+    else reader.skip(field.wireType);
   }
 
   #count(length: number): void {
@@ -139,12 +139,13 @@ function isReserved({ proto }: DescMessage, number: number): boolean {
   return [...proto.reservedRange, ...proto.extensionRange].some(({ start, end }) => number >= start && number < end);
 }
 
-export function getSlots(message: DescMessage): ReadonlyMap<number, Slot> {
-  if (!slotsOfMessages.has(message)) slotsOfMessages.set(message, new Map(message.fields.map((field) => [field.number, toSlot(field)])));
-  return slotsOfMessages.get(message)!;
+export function getWireFields(message: DescMessage): ReadonlyMap<number, WireField> {
+  if (!wireFieldsOfMessages.has(message))
+    wireFieldsOfMessages.set(message, new Map(message.fields.map((field) => [field.number, toWireField(field)])));
+  return wireFieldsOfMessages.get(message)!;
 }
 
-export function toSlot(field: DescField | DescExtension): Slot {
+export function toWireField(field: DescField | DescExtension): WireField {
   const name = field.kind === "field" ? `${field.parent.typeName}.${field.name}` : field.typeName;
   // Well-known types have JSON forms without keys.
   const keyLength = name.startsWith("google.protobuf.") ? 0 : (field.kind === "field" ? field.name : name).length;
@@ -165,7 +166,7 @@ export function toSlot(field: DescField | DescExtension): Slot {
       wireType: WireType.LengthDelimited,
       isRepeated: true,
       keyLength,
-      entry: new Map([key, value].map((slot, index) => [index + 1, slot])),
+      entry: new Map([key, value].map((field, index) => [index + 1, field])),
     };
   }
   const isGroup = field.message !== undefined && "delimitedEncoding" in field && field.delimitedEncoding;
