@@ -9,7 +9,7 @@ import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
 import type { LinkAnswer, LinkDefinition, TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
-import { POLL_WAIT_MS } from "../controller/kept-link.ts";
+import { POLL_WAIT_MS } from "../controller/controlled-link.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";

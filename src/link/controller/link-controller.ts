@@ -7,12 +7,12 @@ import { listLinkedTopics, listLinks } from "../../metadata/links/link-maps.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Metrics, Series } from "../../telemetry/telemetry.ts";
+import { ControlledLink, type ControlledLinkOptions } from "./controlled-link.ts";
 import { type AskLinkController, LINK_CONTROLLER_CALL, type LinkControllerReport, type LinkControllerRequest } from "./controller-call.ts";
-import { KeptLink, type KeptLinkOptions } from "./kept-link.ts";
 import { SOURCE_IN_USE } from "./source-use.ts";
 import { StateWatch } from "./state-watch.ts";
 
-export interface LinkControllerOptions extends KeptLinkOptions {
+export interface LinkControllerOptions extends ControlledLinkOptions {
   readonly metrics: Metrics;
   readonly peers: Pick<PeerNetwork, "request" | "handle">;
 }
@@ -27,7 +27,7 @@ function findLinkController(image: ImageView): number {
 
 export class LinkController {
   readonly #options: LinkControllerOptions;
-  readonly #kept = new Map<string, KeptLink>();
+  readonly #controlled = new Map<string, ControlledLink>();
   #states: StateWatch | undefined;
   /** Those of the image that was followed last. */
   #tokens: { readonly links: object; readonly topics: object } | undefined;
@@ -81,15 +81,15 @@ export class LinkController {
 
   async #answer(question: LinkControllerRequest): Promise<LinkControllerReport> {
     this.#follow();
-    const kept = this.#kept.get(question.link);
-    if (kept === undefined) {
+    const controlled = this.#controlled.get(question.link);
+    if (controlled === undefined) {
       const message = `broker ${this.#options.config.nodeId} is not the controller at present, or does not know the link yet`;
       throw new Trouble({ code: "link-controller-silent", message, retryable: true });
     }
     if (question.op === "find")
-      return { problems: [], warnings: [], groups: [], unlinked: [], found: await kept.findAtSource(question.topics) };
-    if (question.op === "poll") await kept.pollNow(question.topics);
-    return kept.getReport();
+      return { problems: [], warnings: [], groups: [], unlinked: [], found: await controlled.findAtSource(question.topics) };
+    if (question.op === "poll") await controlled.pollNow(question.topics);
+    return controlled.getReport();
   }
 
   #follow(): void {
@@ -110,30 +110,30 @@ export class LinkController {
 
   #followLinks(): void {
     const links = new Map(listLinks(this.#options.metadata.image).map((link) => [link.name, link]));
-    for (const [name, kept] of this.#kept) {
+    for (const [name, controlled] of this.#controlled) {
       const link = links.get(name);
-      if (link !== undefined && kept.tryFollow(link)) continue;
-      kept.close();
-      this.#kept.delete(name);
+      if (link !== undefined && controlled.tryFollow(link)) continue;
+      controlled.close();
+      this.#controlled.delete(name);
     }
-    for (const [name, link] of links) if (!this.#kept.has(name)) this.#kept.set(name, new KeptLink(link, this.#options));
+    for (const [name, link] of links) if (!this.#controlled.has(name)) this.#controlled.set(name, new ControlledLink(link, this.#options));
   }
 
   #resign(): void {
-    for (const kept of this.#kept.values()) kept.close();
-    this.#kept.clear();
+    for (const controlled of this.#controlled.values()) controlled.close();
+    this.#controlled.clear();
     this.#states?.close();
     this.#states = undefined;
     this.#tokens = undefined;
   }
 
   #measure(read: (report: LinkControllerReport, link: string) => number): Series[] {
-    return [...this.#kept].map(([link, kept]) => ({ labels: { link }, value: read(kept.getReport(), link) }));
+    return [...this.#controlled].map(([link, controlled]) => ({ labels: { link }, value: read(controlled.getReport(), link) }));
   }
 
   #countTopics(): Series[] {
-    return [...this.#kept].flatMap(([link, kept]) => {
-      const topics = [...listLinkedTopics(this.#options.metadata.image, link).values(), ...kept.getReport().unlinked];
+    return [...this.#controlled].flatMap(([link, controlled]) => {
+      const topics = [...listLinkedTopics(this.#options.metadata.image, link).values(), ...controlled.getReport().unlinked];
       return STATES.map((state) => ({ labels: { link, state }, value: topics.filter((topic) => topic.state === state).length }));
     });
   }

@@ -14,7 +14,7 @@ import { SOURCE_IN_USE, SourceUseTask } from "./source-use.ts";
 import { TaskRunner } from "./task-runner.ts";
 import { TopicTask, type TopicTaskOptions } from "./topic-task.ts";
 
-export interface KeptLinkOptions extends TopicTaskOptions {
+export interface ControlledLinkOptions extends TopicTaskOptions {
   readonly ports: LinkPorts;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
@@ -27,8 +27,8 @@ export const FIND_WAIT_MS = 1_000;
 
 const STARTING: LinkProblem = { code: "link-starting", message: "the first poll of the source has not ended yet" };
 
-export class KeptLink {
-  readonly #options: KeptLinkOptions;
+export class ControlledLink {
+  readonly #options: ControlledLinkOptions;
   readonly #tasks: PeriodicTasks;
   readonly #topicTask: TopicTask;
   readonly #topics: TaskRunner;
@@ -37,7 +37,7 @@ export class KeptLink {
   /** Codes. */
   #logged: ReadonlySet<string> = new Set();
 
-  constructor(link: Link, options: KeptLinkOptions) {
+  constructor(link: Link, options: ControlledLinkOptions) {
     const { metadata, ports } = options;
     this.#options = options;
     this.#link = link;
