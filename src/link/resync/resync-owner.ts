@@ -16,7 +16,7 @@ import { peerCall } from "../../peer/peer-call.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { Sources } from "../link-ports.ts";
 import { findCommonEnd } from "./common-end.ts";
-import { findParting, type Parting, type SourceLog } from "./parting.ts";
+import { type Divergence, findDivergence, type SourceLog } from "./divergence.ts";
 
 export interface EndsRequest {
   readonly topicId: string;
@@ -33,7 +33,7 @@ export interface PartitionEnds {
   readonly endOffset: number;
   readonly commonEnd: number;
   /** Only if it was asked for, or if the topic is compacted. */
-  readonly parting?: Parting;
+  readonly parting?: Divergence;
 }
 
 /** A comparison takes three round trips or more. */
@@ -77,7 +77,7 @@ export async function findEnds(parts: OwnerParts, request: EndsRequest): Promise
       const { partition, logEndOffset: endOffset } = log;
       const leaderId = atSource?.partitions[partition]?.leaderId;
       const commonEnd = leaderId === undefined ? 0 : await findCommonEnd(log, { client, topic, partition, leaderId });
-      const parting = sourceLogs && (await findParting(log, sourceLogs[partition], commonEnd, expiredBeforeMs));
+      const parting = sourceLogs && (await findDivergence(log, sourceLogs[partition], commonEnd, expiredBeforeMs));
       assert(Math.max(commonEnd, parting?.offset ?? 0) <= endOffset, "two logs part at or below the end of this one", topic, partition);
       // A copy that kept the older records would keep the keys of those tombstones.
       ends.push({ partition, endOffset, commonEnd: parting?.mayLackTombstones ? 0 : commonEnd, ...(parting && { parting }) });

@@ -10,7 +10,7 @@
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
-import { FAILOVER_GAP, type Parting } from "./parting.ts";
+import { type Divergence, FAILOVER_GAP } from "./divergence.ts";
 
 export interface ResyncedTable {
   /** With the namespace. */
@@ -25,7 +25,7 @@ export interface ResyncedTable {
   readonly mayLackSchemas: boolean;
 }
 
-export interface PartedPartition extends Parting {
+export interface DivergedPartition extends Divergence {
   readonly partition: number;
   readonly logStartOffset: number;
   readonly endOffset: number;
@@ -35,7 +35,7 @@ export interface PartedPartition extends Parting {
 
 export interface TableCase {
   readonly table: ResyncedTable;
-  readonly partitions: readonly PartedPartition[];
+  readonly partitions: readonly DivergedPartition[];
   /** The topic is compacted, or was. */
   readonly isCompacted: boolean;
   /** A broker of an earlier release would not let the table continue. */
@@ -81,10 +81,10 @@ export function planTable(given: TableCase): TablePlan {
 
 const getOffset = ({ offsets }: ResyncedTable, partition: number): number => offsets.get(partition) ?? 0;
 
-function planContinuation({ table, partitions, isCompacted, acceptsLoss }: TableCase, cut: readonly PartedPartition[]): TablePlan {
+function planContinuation({ table, partitions, isCompacted, acceptsLoss }: TableCase, cut: readonly DivergedPartition[]): TablePlan {
   const warnings: LinkProblem[] = [];
-  const findNext = (each: PartedPartition): number => Math.max(getOffset(table, each.partition), each.logStartOffset, each.forkEnd);
-  const mayBeGone = (each: PartedPartition): boolean => each.sourceStart > findNext(each) || (isCompacted && table.mode === "append");
+  const findNext = (each: DivergedPartition): number => Math.max(getOffset(table, each.partition), each.logStartOffset, each.forkEnd);
+  const mayBeGone = (each: DivergedPartition): boolean => each.sourceStart > findNext(each) || (isCompacted && table.mode === "append");
   const behind = partitions.filter((each) => findNext(each) < each.offset && mayBeGone(each));
   if (behind.length > 0) {
     const ranges = describeRanges(behind, (each) => [findNext(each), each.offset]);
@@ -114,8 +114,9 @@ function planContinuation({ table, partitions, isCompacted, acceptsLoss }: Table
 
 /** Undefined: nothing is lost. */
 function describeRebuildLoss({ table, partitions, isCompacted }: TableCase): string | undefined {
-  const findStart = ({ logStartOffset, sourceStart, forkEnd }: PartedPartition) => Math.max(sourceStart, forkEnd > 0 ? logStartOffset : 0);
-  // The copy follows the source's log start. What this log has deleted beyond the parting is not in the fork either.
+  const findStart = ({ logStartOffset, sourceStart, forkEnd }: DivergedPartition) =>
+    Math.max(sourceStart, forkEnd > 0 ? logStartOffset : 0);
+  // The copy follows the source's log start. What this log has deleted beyond the divergence point is not in the fork either.
   const deleted = partitions.filter((each) => (findStart(each) > 0 && each.endOffset > 0) || each.logStartOffset > each.offset);
   if (deleted.length > 0) {
     const ranges = describeRanges(deleted, (each) => [0, Math.min(each.endOffset, Math.max(findStart(each), each.logStartOffset))]);
@@ -125,7 +126,10 @@ function describeRebuildLoss({ table, partitions, isCompacted }: TableCase): str
   return table.mayLackSchemas ? "a schema of their records may have been deleted permanently" : undefined;
 }
 
-function describeRanges(partitions: readonly PartedPartition[], getRange: (each: PartedPartition) => readonly [number, number]): string {
+function describeRanges(
+  partitions: readonly DivergedPartition[],
+  getRange: (each: DivergedPartition) => readonly [number, number],
+): string {
   const shown = partitions.slice(0, SHOWN_PARTITIONS).map((each) => {
     const [from, to] = getRange(each);
     return `partition ${each.partition}, offsets ${from} to ${to - 1}`;

@@ -1,9 +1,9 @@
 /** The cases that `sim/links/resync-tables.test.ts` cannot reach. */
 import { expect, test } from "bun:test";
-import { type PartedPartition, planTable, type ResyncedTable, type TableCase } from "../../../src/link/resync/table-plan.ts";
+import { type DivergedPartition, planTable, type ResyncedTable, type TableCase } from "../../../src/link/resync/table-plan.ts";
 
 /** An upsert table with all 10 offsets of a topic that has deleted 5, and that loses nothing. */
-function plan(table: Partial<ResyncedTable>, partition: Partial<PartedPartition>, more: Partial<TableCase> = {}) {
+function plan(table: Partial<ResyncedTable>, partition: Partial<DivergedPartition>, more: Partial<TableCase> = {}) {
   const ends = { partition: 0, logStartOffset: 5, sourceStart: 5, offset: 10, forkEnd: 10, endOffset: 10 };
   const flags = { isOn: true, isOutside: false, mayLackSchemas: false };
   return planTable({
@@ -39,7 +39,7 @@ test("a table that lacks records which only this cluster has must catch up, unle
   expect(() => plan(behind, { sourceStart: 8, forkEnd: 0 })).toThrow("offsets 6 to 9");
 });
 
-test("what the source has deleted beyond the parting is named, and must be accepted for an upsert table", () => {
+test("what the source has deleted beyond the divergence point is named, and must be accepted for an upsert table", () => {
   expect(plan({ mode: "append" }, { sourceStart: 20 }).warnings).toMatchObject([{ code: "link-table-gap" }]);
   expect(() => plan({}, { sourceStart: 20 })).toThrow("offsets 10 to 19");
   expect(plan({}, { sourceStart: 20 }, { acceptsLoss: true }).warnings).toMatchObject([{ code: "link-table-gap" }]);

@@ -12,7 +12,7 @@ import { BATCH_HEADER_BYTES, CONTROL_BIT, DELETE_HORIZON_BIT, TRANSACTIONAL_BIT 
 import { fetchAt, readBatchAt, readEpochEnd, type SourcePartition } from "./common-end.ts";
 
 /** It crosses between brokers as JSON. */
-export interface Parting {
+export interface Divergence {
   /** Below it, both logs have had the same records. It is at or above the common end. */
   readonly offset: number;
   /** Committed records from there on, or of a transaction that spans it, are cut off. In doubt it is true. */
@@ -37,12 +37,12 @@ const SCAN_BYTES = 4 * 1024 ** 2;
  * Without `source`, the source lacks the partition. `expiredBeforeMs`: of a compacted topic, older tombstones may be gone. Rejects with a
  * Trouble.
  */
-export async function findParting(
+export async function findDivergence(
   log: PartitionLog,
   source: SourceLog | undefined,
   commonEnd: number,
   expiredBeforeMs: number | undefined,
-): Promise<Parting> {
+): Promise<Divergence> {
   const offset = Math.max(commonEnd, (source && (await findSwitch(log, source))) ?? 0);
   const cutsRecords = await hasCommittedFrom(log, offset);
   if (source === undefined) return { offset, cutsRecords, reusesOffsets: true, sourceStart: 0, mayLackTombstones: false };
