@@ -33,7 +33,7 @@ export function createDecimalMeaning(precision: number, scale: number): DecimalM
   const safeLimit = Number(limit);
   const put = (column: FixedColumn, position: number, value: bigint | undefined): void => {
     if (value !== undefined && value < limit && value > -limit) column.addBigInt(position, value);
-    else column.state.noteUnfit();
+    else column.state.countNulled();
   };
   return {
     type: toDecimalType({ precision, scale }),
@@ -55,7 +55,7 @@ export function tryPrintDecimal(unscaled: Uint8Array, scale: number): string | u
 
 export function putDecimalText(column: BytesColumn, position: number, unscaled: Uint8Array, scale: number): void {
   const text = tryPrintDecimal(unscaled, scale);
-  if (text === undefined) column.state.noteUnfit();
+  if (text === undefined) column.state.countNulled();
   else column.addText(position, text);
 }
 

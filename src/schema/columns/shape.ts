@@ -112,7 +112,7 @@ export class ShapeScope {
 }
 
 /** The last place where a column could not hold its value. In Protobuf, neither a default nor a later part of the value may fill that null. */
-export class UnfitMark {
+export class NulledMark {
   #serial = -1;
   #position = -1;
 
@@ -135,7 +135,7 @@ export function deriveShape<Target extends Column>(
   struct: Shape,
   put: (column: Target, position: number, fields: readonly Column[]) => void,
 ): Shape {
-  const unfit = new UnfitMark();
+  const nulled = new NulledMark();
   return createShape(type, (cursor, column: Target, position) => {
     const { state } = column;
     struct.column ??= bindScratch(state, struct);
@@ -144,9 +144,9 @@ export function deriveShape<Target extends Column>(
     const { sizeBytes } = state;
     struct.read(cursor, struct.column, 0);
     state.sizeBytes = sizeBytes;
-    if (unfit.isSet(column, position)) return;
+    if (nulled.isSet(column, position)) return;
     put(column, position, (struct.column as StructColumn).children);
-    if (!column.has(position)) unfit.set(column, position);
+    if (!column.has(position)) nulled.set(column, position);
   });
 }
 

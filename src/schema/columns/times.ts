@@ -31,7 +31,7 @@ export const TIME_MILLIS: IntegerMeaning = {
   put(column, position, low, high) {
     const millis = toNumber(low, high);
     if (Number.isSafeInteger(millis)) column.addProduct(position, millis, 1000, 0);
-    else column.state.noteUnfit();
+    else column.state.countNulled();
   },
 };
 export const TIME_NANOS: IntegerMeaning = { type: "long", put: putNanos };
@@ -41,7 +41,7 @@ export const TIMESTAMP_MILLIS: IntegerMeaning = {
   put(column, position, low, high) {
     const millis = toNumber(low, high);
     if (millis >= FIRST_SECOND * 1000 && millis < END_SECOND * 1000) column.addProduct(position, millis, 1000, 0);
-    else column.state.noteUnfit();
+    else column.state.countNulled();
   },
 };
 
@@ -51,7 +51,7 @@ export const TIMESTAMP_MICROS: IntegerMeaning = {
     // The upper half and both bounds are exact doubles, and near a bound so is their difference.
     const upper = high * TWO_TO_32;
     if (upper - FIRST_SECOND * 1e6 + (low >>> 0) >= 0 && upper - END_SECOND * 1e6 + (low >>> 0) < 0) column.addLong(position, low, high);
-    else column.state.noteUnfit();
+    else column.state.countNulled();
   },
 };
 
@@ -69,13 +69,13 @@ export function toDays(year: number, month: number, day: number): number {
 
 export function putDays(column: FixedColumn, position: number, days: number): void {
   if (days >= FIRST_DAY && days < END_DAY) column.addInt(position, days | 0);
-  else column.state.noteUnfit();
+  else column.state.countNulled();
 }
 
 export function putSeconds(column: FixedColumn, position: number, seconds: number, nanos: number): void {
   const fits = seconds >= FIRST_SECOND && seconds < END_SECOND && nanos >= 0 && nanos < 1e9;
   if (fits) column.addProduct(position, seconds, 1e6, Math.floor(nanos / 1000));
-  else column.state.noteUnfit();
+  else column.state.countNulled();
   if (nanos % 1000 !== 0) column.state.isPartial = true;
 }
 
@@ -88,7 +88,7 @@ export function putDateText(column: FixedColumn, position: number, text: string)
 export function putTimestampText(column: FixedColumn, position: number, text: string): void {
   const match = TIMESTAMP_TEXT.exec(text);
   if (match === null) {
-    column.state.noteUnfit();
+    column.state.countNulled();
     return;
   }
   const [, year, month, day, hour, minute, second = "0", fraction = "", sign, offsetHours, offsetMinutes = "0"] = match;

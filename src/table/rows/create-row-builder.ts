@@ -128,8 +128,8 @@ class Builder implements RowBuilder {
   }
 
   #endDecoded(record: RecordView, key: Reading | undefined, value: Reading): RowOutcome {
-    const { isPartial, unfitCount } = this.#rows.state;
-    this.unfitValues += unfitCount;
+    const { isPartial, nulledCount } = this.#rows.state;
+    this.unfitValues += nulledCount;
     value.addNotes();
     if (this.#isKeyed && this.#lacksValue(record, value)) return this.#endRow(record, key, true, UNAVAILABLE_PROBLEM);
     // Without the raw value, a null would look like a tombstone.

@@ -121,7 +121,7 @@ function shapeBytes(type: Branch, pass: (cursor: Cursor) => number): Shape {
   // A UUID, or a decimal with its own scale.
   return createShape("string", (cursor, column: BytesColumn, position) => {
     const json = notation.tryShow(cursor.getView(pass(cursor)));
-    if (json === undefined) column.state.noteUnfit();
+    if (json === undefined) column.state.countNulled();
     else column.addText(position, notation.shownAs === "string" ? json.slice(1, -1) : json);
   });
 }

@@ -29,7 +29,7 @@ export class RowState {
   /** The columns lack some of the key or the value that is being read. */
   isPartial = false;
   /** How many parts of it are null, because their columns cannot hold them. */
-  unfitCount = 0;
+  nulledCount = 0;
   /** Counts the keys and values that were read. */
   serial = 0;
   #startBytes = 0;
@@ -40,7 +40,7 @@ export class RowState {
   /** Before a key or a value is read. */
   begin(inputBytes: number): void {
     this.isPartial = false;
-    this.unfitCount = 0;
+    this.nulledCount = 0;
     this.serial++;
     this.#startBytes = this.sizeBytes;
     this.#growthBytes = Math.min(FREE_GROWTH_BYTES + GROWTH_PER_INPUT_BYTE * inputBytes, MAX_GROWTH_BYTES + inputBytes);
@@ -49,9 +49,9 @@ export class RowState {
   }
 
   /** A column cannot hold a value, and has a null in its place. */
-  noteUnfit(): void {
+  countNulled(): void {
     this.isPartial = true;
-    this.unfitCount++;
+    this.nulledCount++;
   }
 
   /** After the columns have dropped what was added since `begin`. */

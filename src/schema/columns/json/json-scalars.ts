@@ -47,7 +47,7 @@ export function shapeJson(): Shape {
 export function shapeString(): Shape {
   return createShape("string", (cursor, column: BytesColumn, position) => {
     expectString(cursor);
-    if (!tryAddString(cursor, column, position)) column.state.noteUnfit();
+    if (!tryAddString(cursor, column, position)) column.state.countNulled();
   });
 }
 
@@ -75,7 +75,7 @@ export function shapeInteger({ type, put }: IntegerMeaning = LONG): Shape {
   return createShape(type, (cursor, column: FixedColumn, position) => {
     const start = passExpectedNumber(cursor, "an integer");
     const low = tryGetLong(cursor, start);
-    if (low === undefined) column.state.noteUnfit();
+    if (low === undefined) column.state.countNulled();
     else put(column, position, low, cursor.high);
   });
 }
@@ -116,7 +116,7 @@ export function shapeDouble(): Shape {
     }
     const text = cursor.getText(start);
     const value = Number(text);
-    if (!Number.isFinite(value)) return column.state.noteUnfit();
+    if (!Number.isFinite(value)) return column.state.countNulled();
     column.addFloat(position, value);
     const shown = String(value);
     if (shown === text) return;

@@ -8,7 +8,7 @@ import { getWireType } from "../../protobuf/wire-types.ts";
 import { BadRecord, type RowState } from "../buffers/column.ts";
 import type { ListColumn } from "../buffers/nested.ts";
 import { Cursor } from "../cursor.ts";
-import { addToPath, type Shape, UnfitMark } from "../shape.ts";
+import { addToPath, NulledMark, type Shape } from "../shape.ts";
 import { enterBytes, readTag, skipField, toTag } from "./protobuf-wire.ts";
 
 /** How a message ends: with the record, after its length, or at this tag. */
@@ -22,7 +22,7 @@ interface Handler {
   readonly merges: boolean;
   /** The members of its oneof, with itself. */
   readonly rivals: readonly Shape[] | undefined;
-  readonly unfit: UnfitMark;
+  readonly nulled: NulledMark;
 }
 
 /** Lower tags are looked up in an array. */
@@ -52,7 +52,7 @@ export class FieldReader {
     const { number, type } = field.proto;
     const rivals = field.oneof && this.#oneofs.getOrInsert(field.oneof, []);
     rivals?.push(shape);
-    const handler = { shape, element, isPacked: false, merges: field.message !== undefined, rivals, unfit: new UnfitMark() };
+    const handler = { shape, element, isPacked: false, merges: field.message !== undefined, rivals, nulled: new NulledMark() };
     this.#register(toTag(number, isDelimited(field) ? WireType.StartGroup : getWireType(type)), handler);
     if (isRepeated(field) && isNumeric(field)) this.#register(toTag(number, WireType.LengthDelimited), { ...handler, isPacked: true });
     this.#names.set(number, shape);
@@ -100,9 +100,9 @@ export class FieldReader {
   }
 
   #addDefaults(position: number): void {
-    for (const { shape, unfit } of this.#defaulted) {
+    for (const { shape, nulled } of this.#defaulted) {
       const { column } = shape;
-      if (column.has(position) || unfit.isSet(column, position)) continue;
+      if (column.has(position) || nulled.isSet(column, position)) continue;
       zeros.reset(ZEROS, 0, ZEROS.length);
       shape.read(zeros, column, position);
     }
@@ -110,13 +110,13 @@ export class FieldReader {
   }
 }
 
-function readSingle(cursor: Cursor, { shape, merges, rivals, unfit }: Handler, position: number): void {
+function readSingle(cursor: Cursor, { shape, merges, rivals, nulled }: Handler, position: number): void {
   const { column } = shape;
   if (column.has(position)) {
     if (!merges) column.truncate(position);
   } else if (rivals !== undefined) for (const rival of rivals) rival.column.truncate(position);
   shape.read(cursor, column, position);
-  if (!column.has(position)) unfit.set(column, position);
+  if (!column.has(position)) nulled.set(column, position);
 }
 
 function readElements(cursor: Cursor, handler: Handler, position: number): void {

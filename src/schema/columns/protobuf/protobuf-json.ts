@@ -5,7 +5,7 @@ import { countUnknownFields, decodeMessage } from "../../protobuf/records/record
 import { SchemaError } from "../../schema.ts";
 import type { BytesColumn } from "../buffers/leaves.ts";
 import type { Cursor } from "../cursor.ts";
-import { createShape, type Shape, UnfitMark } from "../shape.ts";
+import { createShape, NulledMark, type Shape } from "../shape.ts";
 import type { Framing } from "./protobuf-fields.ts";
 import { passBytes, passGroup } from "./protobuf-wire.ts";
 
@@ -13,7 +13,7 @@ import { passBytes, passGroup } from "./protobuf-wire.ts";
 const MERGE_COST = 16;
 
 export function shapeJson(schema: LinkedSchema, message: MessageType, framing: Framing): Shape {
-  const unfit = new UnfitMark();
+  const nulled = new NulledMark();
   let bytes: Uint8Array = new Uint8Array(0);
   return createShape("string", (cursor, column: BytesColumn, position) => {
     const { state } = column;
@@ -23,8 +23,8 @@ export function shapeJson(schema: LinkedSchema, message: MessageType, framing: F
     if (column.has(position)) state.spend(MERGE_COST * bytes.length);
     column.truncate(position);
     const decoded = tryDecode(schema, message, bytes);
-    if (decoded === undefined) unfit.set(column, position);
-    else if (!unfit.isSet(column, position)) column.addText(position, decoded.text);
+    if (decoded === undefined) nulled.set(column, position);
+    else if (!nulled.isSet(column, position)) column.addText(position, decoded.text);
     if (decoded?.unknownFields !== 0) state.isPartial = true;
     state.checkGrowth();
   });
