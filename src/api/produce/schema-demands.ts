@@ -10,7 +10,7 @@ import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { SchemaDemand, ValueDemand } from "../../partition/topic-rules.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionProduceResponse, ProduceResponse } from "../../protocol/messages/produce.ts";
-import type { BatchCheck, DoubtedId, TryAgain } from "../../registry/validation/batch-check.ts";
+import type { BatchCheck, TryAgain, UnverifiedId } from "../../registry/validation/batch-check.ts";
 import type { ValueChecks } from "../../registry/validation/value-checks.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RequestContext } from "../handler.ts";
@@ -21,7 +21,7 @@ import type { ApiServices } from "../services.ts";
  * `linked`: see `linked-produce.ts`.
  */
 export type ProducedBatch = CheckedBatch & {
-  readonly unverified?: readonly DoubtedId[];
+  readonly unverified?: readonly UnverifiedId[];
   readonly valueCheck?: ValueDemand;
   readonly linked?: "append" | "forward";
 };

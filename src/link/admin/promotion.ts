@@ -20,7 +20,7 @@ import type { TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { matchesAny } from "../../protocol/links/topic-patterns.ts";
 import { listSourceTopics } from "../controller/source-topics.ts";
-import { DOUBT_MS } from "../forward/doubts.ts";
+import { UNKNOWN_OUTCOME_MS } from "../forward/unknown-outcomes.ts";
 import type { PartitionCopy } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import {
@@ -136,18 +136,18 @@ export class Promotion {
       return cause ?? this.#findObstacle(topic, copies);
     });
     if (!this.#isTooEarly(ready, copies)) return ready;
-    const endMs = clock.monotonicMs() + DOUBT_MS;
+    const endMs = clock.monotonicMs() + UNKNOWN_OUTCOME_MS;
     do {
       await clock.sleep(RECHECK_MS);
       copies = await this.#catchUp(ready, PREPARE_MS);
     } while (this.#isTooEarly(ready, copies) && clock.monotonicMs() < endMs);
-    return this.#sift(ready, (topic) => this.#findObstacle(topic, copies) ?? findDoubt(copies.get(topic.topicId) ?? []));
+    return this.#sift(ready, (topic) => this.#findObstacle(topic, copies) ?? findUnknownOutcome(copies.get(topic.topicId) ?? []));
   }
 
   /** An owner that has just begun to follow cannot tell yet that the source is quiet. */
   #isTooEarly(topics: readonly NamedTopic[], all: ReadonlyMap<string, readonly PartitionCopy[]>): boolean {
     const copies = topics.flatMap(({ topicId }) => all.get(topicId) ?? []);
-    return findDoubt(copies) !== undefined || (!this.#request.isForced && copies.some(({ watchedMs }) => watchedMs < QUIET_MS));
+    return findUnknownOutcome(copies) !== undefined || (!this.#request.isForced && copies.some(({ watchedMs }) => watchedMs < QUIET_MS));
   }
 
   async #askSource(source: KafkaClient, topics: readonly NamedTopic[]): Promise<NamedTopic[]> {
@@ -240,7 +240,7 @@ export class Promotion {
   }
 }
 
-function findDoubt(copies: readonly PartitionCopy[]): LinkProblem | undefined {
+function findUnknownOutcome(copies: readonly PartitionCopy[]): LinkProblem | undefined {
   const doubtMs = copies.reduce((longest, copy) => Math.max(longest, copy.doubtMs ?? 0), 0);
   if (doubtMs === 0) return undefined;
   const message = "a forwarded batch may still arrive at the source, because it was not answered or a broker has ended";

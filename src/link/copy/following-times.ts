@@ -14,7 +14,7 @@ export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "t
 /** A renewal costs a slot of the metadata log. */
 const RENEWAL_MS = 10 * 60_000;
 const DEADLINE_MS = 4_000;
-const DOUBTED_MS = 10 * 60_000;
+const MAX_CLOCK_ERROR_MS = 10 * 60_000;
 const TOPICS_AT_ONCE = 500;
 
 export class FollowingTimes implements LinkTask {
@@ -41,9 +41,9 @@ export class FollowingTimes implements LinkTask {
     const following = new Set(
       topics.filter(({ topicId, partitionCount }) => reported.get(topicId)?.filter(isFollowing).length === partitionCount),
     );
-    // With a doubted clock, the time would either understate the lag or stop a compacted topic.
-    const isDoubted = clock.latestWallMs() - clock.earliestWallMs() > DOUBTED_MS;
-    if (isDoubted || !following.values().some(({ isDue }) => isDue)) following.clear();
+    // With an unreliable clock, the time would either understate the lag or stop a compacted topic.
+    const isClockSuspect = clock.latestWallMs() - clock.earliestWallMs() > MAX_CLOCK_ERROR_MS;
+    if (isClockSuspect || !following.values().some(({ isDue }) => isDue)) following.clear();
     const edits = topics.flatMap((topic): LinkedTopicEdit[] => {
       const { topicId, revision } = topic;
       const sourceEnds = raiseSourceEnds(topic.sourceEnds ?? [], topic.partitionCount, reported.get(topicId) ?? []);

@@ -12,27 +12,27 @@ import type { Ownership } from "../../partition/ownership.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { StreamId } from "../../storage/types.ts";
-import { DOUBT_MS } from "./doubts.ts";
 import type { Forwarder } from "./forwarder.ts";
+import { UNKNOWN_OUTCOME_MS } from "./unknown-outcomes.ts";
 
 export interface FormerOwnersOptions {
   readonly nodeId: number;
   readonly metadata: Pick<BrokerMetadata, "image" | "onChange" | "reach">;
   readonly ownership: Pick<Ownership, "onChange">;
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
-  readonly forwarder: Pick<Forwarder, "inheritDoubt" | "getHandedDoubtMs">;
+  readonly forwarder: Pick<Forwarder, "inheritUnknownOutcome" | "getHandedDoubtMs">;
   readonly clock: Clock;
   readonly onBug: (error: unknown) => void;
 }
 
-interface DoubtsQuestion {
+interface OutcomesRequest {
   readonly partitions: readonly StreamId[];
   /** They have another owner in this slot. */
   readonly slot: number;
 }
 
 /** The answer says for each partition how many milliseconds a batch may still take to the source. */
-export const LINK_DOUBTS = peerCall<DoubtsQuestion, readonly number[]>("link-doubts");
+export const LINK_DOUBTS = peerCall<OutcomesRequest, readonly number[]>("link-doubts");
 
 const ANSWER_WITHIN_MS = 2_000;
 
@@ -45,7 +45,7 @@ export class FormerOwners {
     const { metadata, ownership, peers, forwarder } = options;
     this.#options = options;
     this.#before = metadata.image;
-    for (const topicId of LINKED_TOPICS.resources(metadata.image)) forwarder.inheritDoubt(topicId);
+    for (const topicId of LINKED_TOPICS.resources(metadata.image)) forwarder.inheritUnknownOutcome(topicId);
     ownership.onChange(({ gained, newLeaderEpoch }) => this.#inherit([...gained, ...newLeaderEpoch]));
     metadata.onChange(() => {
       this.#before = metadata.image;
@@ -64,7 +64,7 @@ export class FormerOwners {
       // A leader epoch that this broker has not seen had an unknown owner.
       const former = before?.leaderEpoch === leaderEpoch - 1 ? before.ownerNodeId : -1;
       if (leaderEpoch === entry.firstTerm || former === nodeId) return [];
-      return [{ id: { topicId, partition }, former, correct: forwarder.inheritDoubt(topicId) }];
+      return [{ id: { topicId, partition }, former, correct: forwarder.inheritUnknownOutcome(topicId) }];
     });
     for (const [former, asked] of Map.groupBy(inherited, (each) => each.former)) {
       if (former < 0) continue;
@@ -72,16 +72,16 @@ export class FormerOwners {
       peers
         .request(former, LINK_DOUBTS, question, ANSWER_WITHIN_MS)
         .then((doubtsMs) => {
-          for (const [index, { correct }] of asked.entries()) correct(doubtsMs[index] ?? DOUBT_MS);
+          for (const [index, { correct }] of asked.entries()) correct(doubtsMs[index] ?? UNKNOWN_OUTCOME_MS);
         }, ignoreTrouble)
         .catch(onBug);
     }
   }
 
   /** Until this broker has read the slot, it could forward further batches. */
-  async #answer({ partitions, slot }: DoubtsQuestion): Promise<number[]> {
+  async #answer({ partitions, slot }: OutcomesRequest): Promise<number[]> {
     const { metadata, forwarder, clock } = this.#options;
     if (metadata.image.slot < slot) await withDeadline(clock, ANSWER_WITHIN_MS, metadata.reach(slot));
-    return partitions.map((id) => Math.max(metadata.image.slot < slot ? DOUBT_MS : 0, forwarder.getHandedDoubtMs(id)));
+    return partitions.map((id) => Math.max(metadata.image.slot < slot ? UNKNOWN_OUTCOME_MS : 0, forwarder.getHandedDoubtMs(id)));
   }
 }

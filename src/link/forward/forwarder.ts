@@ -14,11 +14,11 @@ import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { LocalCopies } from "../link-ports.ts";
 import { SOURCE_ANSWER_MS } from "../source/link-files.ts";
-import { DOUBT_MS, Doubts } from "./doubts.ts";
 import { ForwardMetrics } from "./forward-metrics.ts";
 import { type ForwardFailure, type ForwardOutcome, isFailure, notWritten, unknown } from "./source-answers.ts";
 import type { ChannelBatch } from "./source-channel.ts";
 import { SourceRoutes, type SourceRoutesOptions } from "./source-routes.ts";
+import { UNKNOWN_OUTCOME_MS, UnknownOutcomes } from "./unknown-outcomes.ts";
 
 export interface ForwarderOptions extends SourceRoutesOptions {
   readonly metadata: Pick<ClusterMetadata, "image" | "onChange">;
@@ -55,7 +55,7 @@ export class Forwarder {
   readonly #options: ForwarderOptions;
   readonly #routes: SourceRoutes;
   readonly #metrics: ForwardMetrics;
-  readonly #doubts = new Doubts();
+  readonly #unknown = new UnknownOutcomes();
   /** By topic id: what the source has not answered, or the producer has not been told. */
   readonly #unfinished = new Map<string, Map<Promise<unknown>, number>>();
   readonly #moving = new Set<StreamKey>();
@@ -129,16 +129,16 @@ export class Forwarder {
   }
 
   /** Another process may have forwarded batches of the topic. The result replaces the time for which they may still arrive. */
-  inheritDoubt(topicId: string): (doubtMs: number) => void {
+  inheritUnknownOutcome(topicId: string): (doubtMs: number) => void {
     const key = Symbol();
-    const set = (doubtMs: number): void => this.#doubts.set(topicId, key, doubtMs, this.#options.clock.monotonicMs());
-    set(DOUBT_MS);
+    const set = (doubtMs: number): void => this.#unknown.set(topicId, key, doubtMs, this.#options.clock.monotonicMs());
+    set(UNKNOWN_OUTCOME_MS);
     return set;
   }
 
   /** For the partition's next owner. An unanswered batch stays on its connection until that times out, and is in doubt from then. */
   getHandedDoubtMs(id: StreamId): number {
-    return this.#listUnfinished(id).length > 0 ? SOURCE_ANSWER_MS + DOUBT_MS : this.#getDoubtMs(id.topicId);
+    return this.#listUnfinished(id).length > 0 ? SOURCE_ANSWER_MS + UNKNOWN_OUTCOME_MS : this.#getDoubtMs(id.topicId);
   }
 
   close(): void {
@@ -146,7 +146,7 @@ export class Forwarder {
   }
 
   #getDoubtMs(topicId: string): number {
-    return this.#doubts.getLeftMs(topicId, this.#options.clock.monotonicMs());
+    return this.#unknown.getLeftMs(topicId, this.#options.clock.monotonicMs());
   }
 
   #listUnfinished({ topicId, partition }: StreamId): Promise<unknown>[] {
@@ -174,9 +174,9 @@ export class Forwarder {
     copies.noteForwarding(log);
     let [isSent, isOver] = [false, false];
     const settle = (said: ForwardOutcome, isInTransit = false): void => {
-      if (said.kind === "unknown") this.#doubts.note(log, batch, isInTransit, clock.monotonicMs());
+      if (said.kind === "unknown") this.#unknown.note(log, batch, isInTransit, clock.monotonicMs());
       if (said.kind === "written") {
-        this.#doubts.noteWritten(log, batch, begunMs, said.baseOffset >= endBefore);
+        this.#unknown.noteWritten(log, batch, begunMs, said.baseOffset >= endBefore);
         copies.noteForwarded(log, said.baseOffset, said.baseOffset + batch.recordCount);
       }
       if (isFailure(said) && !isOver) forward.onFailure();

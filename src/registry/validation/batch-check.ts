@@ -27,7 +27,7 @@ export interface BatchCheckOptions {
 }
 
 /** An id about which the registry must be asked before the append. */
-export interface DoubtedId {
+export interface UnverifiedId {
   readonly demand: SchemaDemand;
   readonly id: SchemaId;
 }
@@ -43,7 +43,7 @@ export const REFRESH_MS = 30_000;
 const TRUSTED_MS = 60_000;
 export const RECONFIRM_WITHIN_MS = 500;
 /** Of one batch. Its retry finds these accepted, and goes on with the next ones. */
-const MAX_DOUBTED = 1_000;
+const MAX_UNVERIFIED = 1_000;
 const MAX_RECORD_ERRORS = 1_000;
 const NO_BODY = new Uint8Array();
 const ACCEPTED: Verdict = { kind: "accepted" };
@@ -66,12 +66,12 @@ export class BatchCheck {
   }
 
   /** Undefined: all ids are known to be registered. `batch` has passed `validateFramedBatch`. */
-  check(batch: Uint8Array, demands: readonly SchemaDemand[]): BatchRefusal | readonly DoubtedId[] | undefined {
+  check(batch: Uint8Array, demands: readonly SchemaDemand[]): BatchRefusal | readonly UnverifiedId[] | undefined {
     const records = openRecords(batch, this.#options.decompress);
     const accepted = this.#getAccepted();
     const nowMs = this.#options.clock.monotonicMs();
-    const doubted: DoubtedId[] = [];
-    const aging: DoubtedId[] = [];
+    const unverified: UnverifiedId[] = [];
+    const aging: UnverifiedId[] = [];
     for (const demand of demands) {
       let last: SchemaId | undefined;
       let listed: Set<SchemaId> | undefined;
@@ -81,23 +81,23 @@ export class BatchCheck {
         if (id === undefined || id === last) return;
         last = id;
         const ageMs = nowMs - (accepted.getConfirmedMs(demand, id) ?? Number.NEGATIVE_INFINITY);
-        if (ageMs < REFRESH_MS || listed?.has(id) === true || doubted.length > MAX_DOUBTED) return;
+        if (ageMs < REFRESH_MS || listed?.has(id) === true || unverified.length > MAX_UNVERIFIED) return;
         listed ??= new Set();
         listed.add(id);
-        (ageMs < TRUSTED_MS ? aging : doubted).push({ demand, id });
+        (ageMs < TRUSTED_MS ? aging : unverified).push({ demand, id });
       });
       if (lacksId) return refuseRecords(records, demand, undefined, (isInHeader) => describeMissing(demand, isInHeader));
     }
     for (const { demand, id } of aging) void this.#lookUps.enqueue(demand, id);
-    return doubted.length === 0 ? undefined : doubted;
+    return unverified.length === 0 ? undefined : unverified;
   }
 
   /** Undefined: all are registered. It stops at the first id that is not, so a bad batch costs one look-up. Never rejects. */
-  async confirm(batch: Uint8Array, doubted: readonly DoubtedId[], timeoutMs: number): Promise<BatchRefusal | TryAgain | undefined> {
+  async confirm(batch: Uint8Array, unverified: readonly UnverifiedId[], timeoutMs: number): Promise<BatchRefusal | TryAgain | undefined> {
     const { clock, decompress } = this.#options;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, PATIENCE_MS);
     const reconfirmByMs = Math.min(deadlineMs, clock.monotonicMs() + RECONFIRM_WITHIN_MS);
-    for (const { demand, id } of doubted) {
+    for (const { demand, id } of unverified) {
       const wasAccepted = (): boolean => this.#getAccepted().getConfirmedMs(demand, id) !== undefined;
       const verdict = await this.#lookUps.lookUp(demand, id, (wasAccepted() ? reconfirmByMs : deadlineMs) - clock.monotonicMs());
       if (verdict.kind === "accepted") continue;
@@ -106,8 +106,8 @@ export class BatchCheck {
       // Later batches do not wait, and the question is repeated in the background.
       this.#accepted.set(demand, id, clock.monotonicMs() - REFRESH_MS);
     }
-    if (doubted.length <= MAX_DOUBTED) return undefined;
-    return { kind: "unavailable", message: `The batch has more than ${MAX_DOUBTED} schema ids that were not checked before.` };
+    if (unverified.length <= MAX_UNVERIFIED) return undefined;
+    return { kind: "unavailable", message: `The batch has more than ${MAX_UNVERIFIED} schema ids that were not checked before.` };
   }
 
   #getAccepted(): AcceptedIds {

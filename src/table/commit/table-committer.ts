@@ -313,10 +313,10 @@ export class TableCommitter {
       this.noteTopicChange();
       this.#wakeAfter(0);
     };
-    const onDoubt = (): void => this.#advance({ type: "found-stale" });
+    const onStale = (): void => this.#advance({ type: "found-stale" });
     this.#scanAtMs = 0;
     const shared = { ports: this.#ports, permits: this.#permits, journal: this.#journal };
-    return new TableRun({ ...shared, getSettings: () => this.#settings, onJobEnd, onDoubt }, table);
+    return new TableRun({ ...shared, getSettings: () => this.#settings, onJobEnd, onStale }, table);
   }
 
   async #commit(run: TableRun, kind: TableJob["kind"]): Promise<"done" | "conflict"> {

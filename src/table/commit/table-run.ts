@@ -33,7 +33,7 @@ export interface RunOwner {
   getSettings(): TopicTable;
   onJobEnd(): void;
   /** Another program may have changed the table. */
-  onDoubt(): void;
+  onStale(): void;
 }
 
 export class TableRun {
@@ -57,13 +57,13 @@ export class TableRun {
     this.jobs = new RunningJobs(ports, permits, () => owner.onJobEnd());
     this.conversions = new Conversions(ports, table.jobTable.topicId, this.jobs, {
       onResult: (ended) => this.#takeConversion(ended),
-      onFailure: (trouble) => this.#doubtAfter(trouble),
+      onFailure: (trouble) => this.#reloadAfter(trouble),
     });
     this.#merges = new Merges(ports, this.jobs, {
       onResult: (ended) => this.#accept(ended),
       onFailure: (trouble) => {
         if (!isPeerTrouble(trouble)) journal.noteUpkeepFailure("a merge", trouble);
-        this.#doubtAfter(trouble);
+        this.#reloadAfter(trouble);
       },
     });
     this.#merges.review(table);
@@ -175,8 +175,8 @@ export class TableRun {
     if (result.partitions.some(({ partition, to }) => to > (draft.getOffset(partition) ?? 0))) this.timer.repeatRound();
   }
 
-  #doubtAfter({ retryable, code, message }: Trouble): void {
+  #reloadAfter({ retryable, code, message }: Trouble): void {
     if (code === "table-ahead-of-log") this.aheadOfLog ??= message;
-    if (!retryable || code === "table-file-missing") this.#owner.onDoubt();
+    if (!retryable || code === "table-file-missing") this.#owner.onStale();
   }
 }

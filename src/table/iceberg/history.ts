@@ -23,7 +23,7 @@ const MAX_MAINTAINED_EXPIRIES = 100;
 export const MIN_KEPT_MS = 5 * 60_000;
 /** One snapshot is kept for each such part of the history. */
 const KEPT_PARTS = 8;
-/** In a summary: the latest possible time of the commit, where a doubted clock has made the snapshot's timestamp another one. */
+/** In a summary: the latest possible time of the commit, where a suspect clock has made the snapshot's timestamp another one. */
 export const LATEST_MS_KEY = "weir.latest-ms";
 
 export interface History extends TableFolderId {

@@ -49,7 +49,7 @@ export class Sweep {
   /** The `removed` manifests of the expired snapshots above the floor. */
   readonly #removals: string[] = [];
   /** The files of this round, by base name. */
-  readonly #doubted = new Map<string, OwnFile>();
+  readonly #candidates = new Map<string, OwnFile>();
   #deletedFiles = 0;
 
   constructor(work: TableWork) {
@@ -62,7 +62,7 @@ export class Sweep {
     await this.#readLists();
     await this.#findRemovals();
     const isSmall = (findStat(this.#work.state.head, "total-data-files") ?? Infinity) < ROUND_FILES;
-    const next = await (isSmall ? this.#doubtListed(0, this.#floor, Infinity) : this.#doubtChanges(cursor));
+    const next = await (isSmall ? this.#collectListed(0, this.#floor, Infinity) : this.#collectChanges(cursor));
     await this.#endRound();
     await this.#deleteMetadata();
     return { deletedFiles: this.#deletedFiles, cursor: next };
@@ -104,35 +104,35 @@ export class Sweep {
   }
 
   /** The result is the next cursor. */
-  async #doubtChanges(cursor: number | undefined): Promise<number> {
+  async #collectChanges(cursor: number | undefined): Promise<number> {
     const { state, random } = this.#work;
     let from = this.#floor;
     for await (const page of this.#list("metadata", 0, this.#floor)) {
       for (const { path, sequenceNumber } of page) {
         if (isOwnList(state, path) && !this.#used.has(getBaseName(path))) from = Math.min(from, sequenceNumber);
         const label = findLabel(state, path);
-        if (label?.kind === "removed" && label.first < from) await this.#doubtRemoved(path);
+        if (label?.kind === "removed" && label.first < from) await this.#collectRemoved(path);
       }
     }
-    await this.#doubtListed(from, this.#floor, Infinity);
-    return this.#doubtListed(cursor ?? Math.floor(random.nextFloat() * from), from, ROUND_FILES);
+    await this.#collectListed(from, this.#floor, Infinity);
+    return this.#collectListed(cursor ?? Math.floor(random.nextFloat() * from), from, ROUND_FILES);
   }
 
   /** It ends after about `limit` files. The result is where to go on, and 0 if it has reached `to`. */
-  async #doubtListed(from: number, to: number, limit: number): Promise<number> {
+  async #collectListed(from: number, to: number, limit: number): Promise<number> {
     let [count, last] = [0, from];
     for await (const page of this.#list("data", from, to)) {
       for (const file of page) {
         if (count++ >= limit && file.sequenceNumber > last) return file.sequenceNumber;
         last = file.sequenceNumber;
-        this.#doubted.set(getBaseName(file.path), file);
+        this.#candidates.set(getBaseName(file.path), file);
       }
-      if (this.#doubted.size >= ROUND_FILES) await this.#endRound();
+      if (this.#candidates.size >= ROUND_FILES) await this.#endRound();
     }
     return 0;
   }
 
-  async #doubtRemoved(manifestPath: string): Promise<void> {
+  async #collectRemoved(manifestPath: string): Promise<void> {
     const { state, reader } = this.#work;
     const paths: string[] = [];
     try {
@@ -143,30 +143,30 @@ export class Sweep {
       throw error;
     }
     for (const file of paths.filter((path) => path.startsWith(getNamePrefix(state.location, "data"))).flatMap(this.#toOwnFile)) {
-      if (file.sequenceNumber < this.#floor) this.#doubted.set(getBaseName(file.path), file);
+      if (file.sequenceNumber < this.#floor) this.#candidates.set(getBaseName(file.path), file);
     }
-    if (this.#doubted.size >= ROUND_FILES) await this.#endRound();
+    if (this.#candidates.size >= ROUND_FILES) await this.#endRound();
   }
 
   async #endRound(): Promise<void> {
     const { state, reader } = this.#work;
-    if (this.#doubted.size === 0) return;
-    const numbers = Float64Array.from(this.#doubted.values(), (file) => file.sequenceNumber).sort();
+    if (this.#candidates.size === 0) return;
+    const numbers = Float64Array.from(this.#candidates.values(), (file) => file.sequenceNumber).sort();
     const mayNameOne = (path: string): boolean => {
       const label = findLabel(state, path);
       if (label === undefined) return true;
       return (numbers[findFirstIndex(0, numbers.length, (index) => numbers[index]! >= label.first)] ?? Infinity) <= label.last;
     };
-    const spare = (entry: ManifestEntry) => this.#doubted.delete(getBaseName(entry.data_file.file_path));
+    const spare = (entry: ManifestEntry) => this.#candidates.delete(getBaseName(entry.data_file.file_path));
     const manifests = [...this.#manifests.values()].filter((manifest) => mayNameOne(manifest.manifest_path));
     await forEachAtOnce(manifests, READS_AT_ONCE, async (manifest) => {
-      if (this.#doubted.size > 0) await reader.readLiveEntries(manifest, spare);
+      if (this.#candidates.size > 0) await reader.readLiveEntries(manifest, spare);
     });
     await forEachAtOnce(this.#removals.filter(mayNameOne), READS_AT_ONCE, async (path) => {
-      if (this.#doubted.size > 0) await reader.readEntries(path, spare);
+      if (this.#candidates.size > 0) await reader.readEntries(path, spare);
     });
-    await this.#delete([...this.#doubted.values()]);
-    this.#doubted.clear();
+    await this.#delete([...this.#candidates.values()]);
+    this.#candidates.clear();
   }
 
   async #deleteMetadata(): Promise<void> {

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { askLinks } from "../../../src/client/links/ask-links.ts";
-import { DOUBT_MS } from "../../../src/link/forward/doubts.ts";
+import { UNKNOWN_OUTCOME_MS } from "../../../src/link/forward/unknown-outcomes.ts";
 import { LINKED_TOPICS } from "../../../src/metadata/links/link-maps.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
@@ -140,7 +140,7 @@ test("way 14: a move repeats no batch of a producer without idempotence, and del
   }
   const askedMs = west.scheduler.nowMs;
   expect(promote(west, true)).toBe("done");
-  expect(west.scheduler.nowMs - askedMs).toBeLessThan(DOUBT_MS / 2);
+  expect(west.scheduler.nowMs - askedMs).toBeLessThan(UNKNOWN_OUTCOME_MS / 2);
   isRunning = false;
   west.runUntil("the producer has ended", () => producing.length > 0);
   expect([producing[0]!.status, codes.has(ErrorCodes.REQUEST_TIMED_OUT)]).toEqual(["fulfilled", false]);
@@ -159,7 +159,7 @@ test.each(["moved", "was lost", "restarted"])("way 14: a promotion waits for a b
   // After a move the connection is still open, so the doubt lasts longer than a promotion waits.
   if (event === "moved") expect([promote(west, true), getState(west)]).toEqual(["link-forward-in-doubt", "copying"]);
   expect(promote(west, true)).toBe("done");
-  west.run(DOUBT_MS);
+  west.run(UNKNOWN_OUTCOME_MS);
   expect([east.fetch("t")[0], west.fetch("t")[0]]).toEqual(Array(2).fill(["first", "second", "late"]));
 });
 

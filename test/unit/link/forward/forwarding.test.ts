@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
-import { DOUBT_MS } from "../../../../src/link/forward/doubts.ts";
 import { MOVE_WAIT_MS } from "../../../../src/link/forward/forwarder.ts";
 import { IDLE_MS } from "../../../../src/link/forward/source-routes.ts";
+import { UNKNOWN_OUTCOME_MS } from "../../../../src/link/forward/unknown-outcomes.ts";
 import { findCopyRefusal } from "../../../../src/metadata/links/copy-refusals.ts";
 import { readBatchProducer } from "../../../../src/partition/batch/batch-validation.ts";
 import { MAX_EMPTY_OFFSETS, makeEmptyBatch } from "../../../../src/partition/batch/empty-batch.ts";
@@ -259,7 +259,7 @@ describe("a switch", () => {
     await broker.produce({ t: plain() });
     await broker.requests[0]!.drop();
     expect(await broker.settle(broker.topicId)).toBe(false);
-    await broker.advance(DOUBT_MS);
+    await broker.advance(UNKNOWN_OUTCOME_MS);
     expect(await broker.settle(broker.topicId)).toBe(true);
   });
 

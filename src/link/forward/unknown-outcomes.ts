@@ -6,48 +6,48 @@ import type { BatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { StreamId } from "../../storage/types.ts";
 
 /** By then the source has handled or dropped what a closed connection has left there. */
-export const DOUBT_MS = 15_000;
+export const UNKNOWN_OUTCOME_MS = 15_000;
 
 const ANSWERED = "answered";
 const WITHOUT_ID = "plain";
 
-export class Doubts {
-  /** By topic id, and then by partition and by what ends the doubt early. The values are the monotonic times at which they end. */
+export class UnknownOutcomes {
+  /** By topic id, and then by partition and by what ends the wait early. The values are the monotonic times at which they end. */
   readonly #topics = new Map<string, Map<string | symbol, number>>();
   #sweepAtMs = 0;
 
   /** `isInTransit`: the source has not answered. Otherwise it has the batch in its log or never will. */
   note({ topicId, partition }: StreamId, batch: BatchProducer, isInTransit: boolean, nowMs: number): void {
-    this.set(topicId, `${partition} ${isInTransit ? nameOf(batch) : ANSWERED}`, DOUBT_MS, nowMs);
+    this.set(topicId, `${partition} ${isInTransit ? nameOf(batch) : ANSWERED}`, UNKNOWN_OUTCOME_MS, nowMs);
   }
 
-  /** Replaces the doubt with that key. */
+  /** Replaces the entry with that key. */
   set(topicId: string, key: string | symbol, forMs: number, nowMs: number): void {
     if (nowMs >= this.#sweepAtMs) {
       for (const other of this.#topics.keys()) this.getLeftMs(other, nowMs);
-      this.#sweepAtMs = nowMs + DOUBT_MS;
+      this.#sweepAtMs = nowMs + UNKNOWN_OUTCOME_MS;
     }
     this.#topics.getOrInsertComputed(topicId, () => new Map()).set(key, nowMs + forMs);
   }
 
   /**
-   * The source has committed this batch. If it has appended it after a doubted one, that is committed too. If this is the retry of an
+   * The source has committed this batch. If it has appended it after one of unknown outcome, that is committed too. If this is the retry of an
    * idempotent batch, the source would drop the original.
    */
   noteWritten({ topicId, partition }: StreamId, batch: BatchProducer, sentMs: number, isNew: boolean): void {
-    const doubts = this.#topics.get(topicId);
-    if (doubts === undefined) return;
+    const entries = this.#topics.get(topicId);
+    if (entries === undefined) return;
     const answered = `${partition} ${ANSWERED}`;
-    if (isNew && sentMs >= (doubts.get(answered) ?? 0) - DOUBT_MS) doubts.delete(answered);
-    if (batch.producerId >= 0) doubts.delete(`${partition} ${nameOf(batch)}`);
+    if (isNew && sentMs >= (entries.get(answered) ?? 0) - UNKNOWN_OUTCOME_MS) entries.delete(answered);
+    if (batch.producerId >= 0) entries.delete(`${partition} ${nameOf(batch)}`);
   }
 
   /** 0: the topic has none. */
   getLeftMs(topicId: string, nowMs: number): number {
-    const doubts = this.#topics.get(topicId);
+    const entries = this.#topics.get(topicId);
     let leftMs = 0;
-    for (const [key, untilMs] of doubts ?? []) {
-      if (untilMs <= nowMs) doubts?.delete(key);
+    for (const [key, untilMs] of entries ?? []) {
+      if (untilMs <= nowMs) entries?.delete(key);
       leftMs = Math.max(leftMs, Math.ceil(untilMs - nowMs));
     }
     if (leftMs === 0) this.#topics.delete(topicId);
