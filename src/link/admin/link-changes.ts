@@ -56,10 +56,10 @@ function linkExists(name: string) {
   return refusal("link-exists", `the link ${name} exists already, with other options`, `\`weir link update ${name}\` changes it`);
 }
 
-export async function createLink(parts: AdminParts, name: string, wish: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
+export async function createLink(parts: AdminParts, name: string, definition: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { metadata, clock, random, logger } = parts;
   if (!allows(metadata.image, "links")) throw refusal("cluster-format-old", describeFormatNeed("links", "A link"));
-  const wanted = { ...DEFAULTS, ...toSettings(wish), name };
+  const wanted = { ...DEFAULTS, ...toSettings(definition), name };
   const existing = LINKS.get(metadata.image, name);
   if (existing !== undefined && !isSame(existing, wanted)) throw linkExists(name);
   const plan = await parts.ports.plan(existing ?? wanted, isDryRun);
@@ -82,11 +82,11 @@ export async function createLink(parts: AdminParts, name: string, wish: LinkDefi
   return { kind: "plan", plan, isApplied: true };
 }
 
-export async function updateLink(parts: AdminParts, link: Link, wish: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
+export async function updateLink(parts: AdminParts, link: Link, definition: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { name } = link;
-  const wanted = { ...link, ...toSettings(wish) };
+  const wanted = { ...link, ...toSettings(definition) };
   // An address without a cluster id is refused if the link has a file.
-  if (wish.from) parts.ports.sources.open({ name, from: wish.from }).close();
+  if (definition.from) parts.ports.sources.open({ name, from: definition.from }).close();
   const planned = await parts.ports.plan(wanted, isDryRun);
   const topics = listTopics(parts.metadata.image, link);
   const kept = topics
@@ -100,15 +100,15 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkDefini
         topic,
       };
     });
-  const isRenewed = wish.acls === "follow" && topics.every(({ entry }) => isCopy(entry));
-  const ended = wish.acls === "follow" && !isRenewed ? [FOLLOWING_ENDED] : [];
+  const isRenewed = definition.acls === "follow" && topics.every(({ entry }) => isCopy(entry));
+  const ended = definition.acls === "follow" && !isRenewed ? [FOLLOWING_ENDED] : [];
   const plan = { ...planned, warnings: [...planned.warnings, ...kept, ...ended] };
   if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
   // Another mode has permissions to copy that the former one may have left out.
   const again = wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
   const renewed = isRenewed ? { hasSwitched: false } : {};
-  await edit(parts, { op: "update", name, set: { ...toSettings(wish), ...again, ...renewed }, copiedAgain: wish.topics ?? [] });
-  parts.logger.info("link.updated", "a link was changed", { link: name, keys: Object.keys(wish).join(",") });
+  await edit(parts, { op: "update", name, set: { ...toSettings(definition), ...again, ...renewed }, copiedAgain: definition.topics ?? [] });
+  parts.logger.info("link.updated", "a link was changed", { link: name, keys: Object.keys(definition).join(",") });
   await pollNow(parts, name);
   return { kind: "plan", plan, isApplied: true };
 }

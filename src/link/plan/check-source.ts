@@ -69,7 +69,7 @@ export async function checkAccess(
   }
   if (dropped.length > 0) warnings.push({ code: "settings-dropped", message: `these settings are not copied: ${listSome(dropped)}` });
   if (lowered.length > 0) warnings.push({ code: "settings-lowered", message: `these settings are lower here: ${listSome(lowered)}` });
-  const obstacles = [...lacking].flatMap(([operation, names]) => (names.length === 0 ? [] : [lacksRight(operation, "topics", names)]));
+  const obstacles = [...lacking].flatMap(([operation, names]) => (names.length === 0 ? [] : [lacksPermission(operation, "topics", names)]));
   return { warnings, obstacles };
 }
 
@@ -84,13 +84,13 @@ export async function checkGroupAccess(
     const { groups } = await (await source.broker(nodeId)).request(describeGroupsApi, request);
     for (const { errorCode, groupId } of groups) if (errorCode === ErrorCodes.GROUP_AUTHORIZATION_FAILED) hidden.push(groupId);
   }
-  return { warnings: hidden.length === 0 ? [] : [lacksRight(Operation.DESCRIBE, "groups", hidden)] };
+  return { warnings: hidden.length === 0 ? [] : [lacksPermission(Operation.DESCRIBE, "groups", hidden)] };
 }
 
-function lacksRight(operation: number, kind: string, names: readonly string[]): LinkProblem {
-  const right = nameOf(Operation, operation);
-  const message = `the link lacks ${right} on these ${kind} of the source: ${listSome(names)}`;
-  return { code: "source-right-missing", message, remedy: `allow the link's principal ${right} on them` };
+function lacksPermission(operation: number, kind: string, names: readonly string[]): LinkProblem {
+  const permission = nameOf(Operation, operation);
+  const message = `the link lacks ${permission} on these ${kind} of the source: ${listSome(names)}`;
+  return { code: "source-right-missing", message, remedy: `allow the link's principal ${permission} on them` };
 }
 
 export async function checkTransactions(source: KafkaClient): Promise<Findings> {

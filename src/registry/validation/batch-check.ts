@@ -15,7 +15,7 @@ import { SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RegistryPort } from "../registry.ts";
 import { AcceptedIds } from "./accepted-ids.ts";
-import { IdLookUps, PATIENCE_MS, type Verdict } from "./id-look-ups.ts";
+import { IdLookUps, LOOK_UP_TIMEOUT_MS, type Verdict } from "./id-look-ups.ts";
 import { openRecords, type Records, visitIds } from "./record-ids.ts";
 
 export interface BatchCheckOptions {
@@ -95,7 +95,7 @@ export class BatchCheck {
   /** Undefined: all are registered. It stops at the first id that is not, so a bad batch costs one look-up. Never rejects. */
   async confirm(batch: Uint8Array, unverified: readonly UnverifiedId[], timeoutMs: number): Promise<BatchRefusal | TryAgain | undefined> {
     const { clock, decompress } = this.#options;
-    const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, PATIENCE_MS);
+    const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, LOOK_UP_TIMEOUT_MS);
     const reconfirmByMs = Math.min(deadlineMs, clock.monotonicMs() + RECONFIRM_WITHIN_MS);
     for (const { demand, id } of unverified) {
       const wasAccepted = (): boolean => this.#getAccepted().getConfirmedMs(demand, id) !== undefined;

@@ -18,7 +18,7 @@ export type Verdict =
 const TURN_MS = 5;
 const MAX_WAITING_IDS = 256;
 /** While a question is older, the topic's batches do not wait. Each wait holds up all requests of its connection. */
-export const PATIENCE_MS = 3_000;
+export const LOOK_UP_TIMEOUT_MS = 3_000;
 
 const SILENT: Verdict = { kind: "unavailable", message: "The schema registry has not answered in time." };
 const CROWDED: Verdict = { kind: "unavailable", message: `${MAX_WAITING_IDS} other ids of this topic wait for the schema registry.` };
@@ -52,7 +52,7 @@ export class IdLookUps {
   async lookUp(demand: SchemaDemand, id: SchemaId, withinMs: number): Promise<Verdict> {
     const verdict = this.enqueue(demand, id);
     const nowMs = this.#clock.monotonicMs();
-    const leftMs = Math.min(withinMs, (this.#queues.get(demand.topicName)?.sentMs ?? nowMs) + PATIENCE_MS - nowMs);
+    const leftMs = Math.min(withinMs, (this.#queues.get(demand.topicName)?.sentMs ?? nowMs) + LOOK_UP_TIMEOUT_MS - nowMs);
     return leftMs <= 0 ? SILENT : withDeadline(this.#clock, leftMs, verdict, () => SILENT);
   }
 

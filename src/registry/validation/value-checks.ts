@@ -18,7 +18,7 @@ import { BatchChecker, type BatchResult, LATEST } from "../../schema/decoder/bat
 import type { DecoderParts } from "../../schema/decoder/dispatcher.ts";
 import type { SchemaId } from "../../schema/wire-format.ts";
 import { type BatchCheckOptions, RECONFIRM_WITHIN_MS, REFRESH_MS, refuseBatch, type TryAgain } from "./batch-check.ts";
-import { IdLookUps, PATIENCE_MS, type Verdict } from "./id-look-ups.ts";
+import { IdLookUps, LOOK_UP_TIMEOUT_MS, type Verdict } from "./id-look-ups.ts";
 
 export type ValueChecksOptions = Omit<BatchCheckOptions, "decompress"> & DecoderParts;
 
@@ -129,7 +129,11 @@ export class ValueChecks {
       const nowMs = clock.monotonicMs();
       let schema = cached?.schema;
       if (cached === undefined || nowMs - cached.readMs >= REFRESH_MS) {
-        const verdict = await this.#lookUps.lookUp(demand, id, Math.min(deadlineMs - nowMs, cached ? RECONFIRM_WITHIN_MS : PATIENCE_MS));
+        const verdict = await this.#lookUps.lookUp(
+          demand,
+          id,
+          Math.min(deadlineMs - nowMs, cached ? RECONFIRM_WITHIN_MS : LOOK_UP_TIMEOUT_MS),
+        );
         if (verdict.kind === "refused") return refuseRecord(index, verdict.message);
         if (verdict.kind === "accepted") schema = verdict.schema;
         else if (cached === undefined) return tryAgain(verdict.message);

@@ -34,9 +34,9 @@ export interface DecoderParts {
 const CHECK_EVERY_MS = 50;
 export const IDLE_MS = 60_000;
 export const RESTART_PAUSE_MS = 1_000;
-/** How long a start, a wait or a step may take on the clock: this many time limits, and at least MIN_PATIENCE_MS. */
-const PATIENCE_LIMITS = 30;
-const MIN_PATIENCE_MS = 60_000;
+/** How long a start, a wait or a step may take on the clock: this many time limits, and at least MIN_DEADLINE_MS. */
+const DEADLINE_LIMITS = 30;
+const MIN_DEADLINE_MS = 60_000;
 /** The records of one job may use this many time limits together, and this many of them may be too costly. */
 const BATCH_LIMITS = 3;
 const MAX_BATCH_OUTPUT_BYTES = 64 * 1024 ** 2;
@@ -147,7 +147,7 @@ export class Dispatcher {
       this.#child = child;
       this.metrics.starts.add(1);
       const { memoryBytes, timeoutMs } = this.#parts.limits;
-      process.write(frame([Buffer.from(JSON.stringify({ memoryBytes, requestMs: PATIENCE_LIMITS * timeoutMs } satisfies ChildLimits))]));
+      process.write(frame([Buffer.from(JSON.stringify({ memoryBytes, requestMs: DEADLINE_LIMITS * timeoutMs } satisfies ChildLimits))]));
     } catch (error) {
       this.#lose(`cannot be started (${messageOf(error)})`);
     }
@@ -293,13 +293,13 @@ export class Dispatcher {
   }
 
   #checkWork(): void {
-    const patienceMs = Math.max(PATIENCE_LIMITS * this.#parts.limits.timeoutMs, MIN_PATIENCE_MS);
-    const overdueMs = this.#nowMs() - patienceMs;
+    const deadlineMs = Math.max(DEADLINE_LIMITS * this.#parts.limits.timeoutMs, MIN_DEADLINE_MS);
+    const overdueMs = this.#nowMs() - deadlineMs;
     for (const job of this.#queue.takeAll(({ sinceMs }) => sinceMs < overdueMs)) {
-      this.#turnAway(job, `The schema decoder has had no time for this job within ${patienceMs} ms.`);
+      this.#turnAway(job, `The schema decoder has had no time for this job within ${deadlineMs} ms.`);
     }
     if (this.#running !== undefined) this.#checkRunning(this.#running, overdueMs);
-    else if (this.#child !== undefined && this.#child.startedMs < overdueMs) this.#lose(`has not started within ${patienceMs} ms`);
+    else if (this.#child !== undefined && this.#child.startedMs < overdueMs) this.#lose(`has not started within ${deadlineMs} ms`);
     this.#advance();
   }
 

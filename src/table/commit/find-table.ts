@@ -19,7 +19,7 @@ export type WantedTable = Pick<TopicTable, "name" | "mode">;
 export type FoundTable =
   | { readonly version: TableVersion; readonly binding: TableBinding }
   /** `version`: the topic's own table, if it has one. */
-  | { readonly version: TableVersion | undefined; readonly obstacle: Trouble };
+  | { readonly version: TableVersion | undefined; readonly blocker: Trouble };
 
 /** Rejects with a Trouble. After `signal` has aborted it changes nothing, because the settings may be different by then. */
 export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: WantedTable, signal: AbortSignal): Promise<FoundTable> {
@@ -27,14 +27,14 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
   const { topicId } = topic;
   const stops = new Stops(ports, topic, wanted);
   const bound = TABLE_BINDINGS.get(metadata.image, topicId);
-  if (bound !== undefined && bound.catalog !== tables.identity) return { version: undefined, obstacle: stops.changedCatalog(bound) };
+  if (bound !== undefined && bound.catalog !== tables.identity) return { version: undefined, blocker: stops.changedCatalog(bound) };
   if (bound !== undefined && bound.name !== wanted.name) {
     const former = await tables.load(bound.name);
-    if (isTableOf(ports, topicId, former) && former?.origin?.home === home) return { version: former, obstacle: stops.changedName(bound) };
+    if (isTableOf(ports, topicId, former) && former?.origin?.home === home) return { version: former, blocker: stops.changedName(bound) };
   }
   // The tenant may be newer than the setting.
   const foreign = bound?.name === wanted.name ? undefined : findForeignTableName(metadata.image, topic.name, wanted.name);
-  if (foreign !== undefined) return { version: undefined, obstacle: stop("table-name-taken", foreign.cause, foreign.remedy) };
+  if (foreign !== undefined) return { version: undefined, blocker: stop("table-name-taken", foreign.cause, foreign.remedy) };
 
   const binder = new Binder(ports, topicId, bound, signal);
   let version = await tables.load(wanted.name);
@@ -49,13 +49,13 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
   }
   if (!isTableOf(ports, topicId, version)) {
     await binder.unbind();
-    return { version: undefined, obstacle: stops.takenName(version) };
+    return { version: undefined, blocker: stops.takenName(version) };
   }
-  if (version.origin?.home !== home) return { version: undefined, obstacle: stops.otherHome(version) };
+  if (version.origin?.home !== home) return { version: undefined, blocker: stops.otherHome(version) };
   version = await adoptIfInherited(ports, topicId, version, signal);
   const { mode } = version.origin!;
   const binding = await binder.bind({ name: wanted.name, mode }, false);
-  return mode === wanted.mode ? { version, binding } : { version, obstacle: stops.changedMode(mode) };
+  return mode === wanted.mode ? { version, binding } : { version, blocker: stops.changedMode(mode) };
 }
 
 /** For any broker, also while the table is off. The result names the topic. Undefined: it has no table. Rejects with a Trouble. */

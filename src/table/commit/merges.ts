@@ -24,7 +24,7 @@ const MAX_FAILURES = 3;
 /** A broker that could not be reached gets no merge for this time. */
 const ABSENCE_MS = 30_000;
 /** Conversions that follow each other without a break make room for a merge after so many intervals. */
-const PATIENCE_INTERVALS = 10;
+const MAX_WAIT_INTERVALS = 10;
 
 export interface MergeEvents {
   /** False: the result was dropped. */
@@ -97,7 +97,7 @@ export class Merges {
       const nodeId = this.#chooseBroker(table, partition, free);
       if (nodeId === undefined || (partition !== undefined && this.#isMerging(table, partition))) continue;
       const isBusy = partition !== undefined && (isConverting(partition) || table.drafts.convert.hasChanged(partition));
-      if (isBusy && nowMs - sinceMs < PATIENCE_INTERVALS * settings.intervalMs) continue;
+      if (isBusy && nowMs - sinceMs < MAX_WAIT_INTERVALS * settings.intervalMs) continue;
       const merged = this.#plan(table, partition, settings);
       if (merged !== undefined && isBusy) {
         this.#reserved.add(partition);

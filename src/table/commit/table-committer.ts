@@ -281,7 +281,7 @@ export class TableCommitter {
     }
     this.#version = found.version;
     this.#scanAtMs = 0;
-    if ("obstacle" in found) throw found.obstacle;
+    if ("blocker" in found) throw found.blocker;
     await this.#open(found.version, found.binding);
     this.#settle(found.version);
   }

@@ -105,8 +105,8 @@ export function checkSnapshots(history: History, mode: TableMode): void {
   const isNamed = Object.values(metadata.refs).some((ref) => ref["snapshot-id"] === last.id);
   const parentId = oldest?.["parent-snapshot-id"];
   const followsEarlier = parentId !== undefined && parentId < last.id && findIdTimeMs(parentId) !== undefined;
-  const beginsAnew = exists && (!isNamed || parentId === undefined);
-  if (oldest === undefined || oldest["sequence-number"] < last.sequenceNumber || followsEarlier || beginsAnew) {
+  const startsOver = exists && (!isNamed || parentId === undefined);
+  if (oldest === undefined || oldest["sequence-number"] < last.sequenceNumber || followsEarlier || startsOver) {
     const undo = exists ? `make the snapshot ${last.id} the current one again` : undefined;
     throw changedOutside("another engine has rolled the table back or replaced it, so rows are missing", undo);
   }

@@ -72,10 +72,11 @@ export function planExpiry(history: History, historyMs: number, earliestMs: numb
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
   const onMain = new Set(ancestors);
   // These were tagged when their neighbours expired, or another engine has expired a later one. Its own snapshots are left to it.
-  const isStray = (each: Snapshot) => !onMain.has(each) && !named.has(each["snapshot-id"]) && isOwnList(history, each["manifest-list"]);
-  const areStraysOld = ancestors[0] !== undefined && earliestMs - getCommitMs(ancestors[0]) >= historyMs;
-  const strays = areStraysOld || metadata.snapshots.length >= MAX_SNAPSHOTS ? metadata.snapshots.filter(isStray) : [];
-  const expired = strays.map((snapshot) => snapshot["snapshot-id"]);
+  const isUnreferenced = (each: Snapshot) =>
+    !onMain.has(each) && !named.has(each["snapshot-id"]) && isOwnList(history, each["manifest-list"]);
+  const areUnreferencedOld = ancestors[0] !== undefined && earliestMs - getCommitMs(ancestors[0]) >= historyMs;
+  const unreferenced = areUnreferencedOld || metadata.snapshots.length >= MAX_SNAPSHOTS ? metadata.snapshots.filter(isUnreferenced) : [];
+  const expired = unreferenced.map((snapshot) => snapshot["snapshot-id"]);
 
   const keptMs = Math.max(historyMs, minKeptMs);
   const partMs = Math.ceil(keptMs / KEPT_PARTS);
@@ -104,5 +105,5 @@ export function planExpiry(history: History, historyMs: number, earliestMs: numb
   const isPassed = (sequenceNumber: number) => sequenceNumber > progress.floor && sequenceNumber <= floor;
   const hasLapsed = progress.kept.length > 0 && floor > progress.floor;
   const hasPassedRemoval = ancestors.some((each) => isPassed(each["sequence-number"]) && removesFiles(each));
-  return { expired, floor, kept, freesFiles: hasPassedRemoval || hasLapsed || strays.length > 0 };
+  return { expired, floor, kept, freesFiles: hasPassedRemoval || hasLapsed || unreferenced.length > 0 };
 }

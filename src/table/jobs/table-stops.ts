@@ -33,8 +33,8 @@ export function lostChanges(topic: TopicView, what: string): Trouble {
 
 /** The topic's records would give a new table the same rows. */
 function staleRows(topic: TopicView, code: ResumableCode, message: string): Trouble {
-  const anew = `delete the topic's records, run ${drop(topic)} ${OUTSIDE}, and send all rows again, as a snapshot of Debezium does`;
-  return new TableStop(code, message, `${resume(topic)}. For exact rows, ${anew}`);
+  const reload = `delete the topic's records, run ${drop(topic)} ${OUTSIDE}, and send all rows again, as a snapshot of Debezium does`;
+  return new TableStop(code, message, `${resume(topic)}. For exact rows, ${reload}`);
 }
 
 /** Returns what an upsert table knows of its keys after the job, if that is new. Throws a TableStop. */

@@ -50,7 +50,7 @@ const CHECK_EVERY_MS = 100;
 /** Processor time for a row group, for the scan of one file, or for a merge. */
 const FILES_LIMIT_MS = 120_000;
 /** For so long a worker that owes an answer may get no processor time. */
-const PATIENCE_MS = 60_000;
+const STALL_TIMEOUT_MS = 60_000;
 /** A worker on idle cores is starved if it gets less than this share of a core, while it owes answers for this time. */
 const STARVED = { share: 0.05, ms: 5_000 };
 /** About what the pipe holds. */
@@ -244,7 +244,7 @@ export class WorkerProcess {
     this.#timer = this.#replies && clock.schedule(CHECK_EVERY_MS, () => this.#check());
     if (this.#replies === undefined || this.#aliveMs === undefined) return;
     const nowMs = clock.monotonicMs();
-    // Where the system does not tell the processor time, only the patience applies.
+    // Where the system does not tell the processor time, only the stall timeout applies.
     const processorMs = this.#process.readProcessorMs() ?? this.#processorMs;
     if (processorMs > this.#processorMs) this.#aliveMs = nowMs;
     this.#processorMs = processorMs;
@@ -252,7 +252,7 @@ export class WorkerProcess {
     if (processorMs - this.#stepStartMs > this.#stepLimitMs) {
       this.end(new WorkerExhausted(`needs more than ${this.#stepLimitMs} ms of processor time`, true));
     } else if (this.#process.readMemoryBytes() > limits.memoryBytes) this.end(this.#exceedMemory());
-    else if (nowMs - this.#aliveMs > PATIENCE_MS) this.end(workerFailed("is stopped, or gets no processor time"));
+    else if (nowMs - this.#aliveMs > STALL_TIMEOUT_MS) this.end(workerFailed("is stopped, or gets no processor time"));
     else this.#checkShare();
   }
 

@@ -131,9 +131,9 @@ export class OutsideCatalog implements Catalog {
     return this.#options.config.auth === "sigv4" ? (toLowerCase(schema) as Type) : schema;
   }
 
-  #readTable(name: string, answer: RestAnswer, right: string): Pick<LoadedTable, "name" | "metadata" | "metadataLocation"> {
+  #readTable(name: string, answer: RestAnswer, permission: string): Pick<LoadedTable, "name" | "metadata" | "metadataLocation"> {
     const { status, body } = answer;
-    if (status >= 300 || !isObject(body?.metadata)) throw this.#client.toTrouble(answer, right);
+    if (status >= 300 || !isObject(body?.metadata)) throw this.#client.toTrouble(answer, permission);
     const metadata = checkMetadata(body.metadata);
     const location = metadata.location.replace(/\/+$/, "");
     if (this.#options.isBuiltIn(normalizeUri(location))) {
@@ -172,7 +172,7 @@ function chooseCredentials(entries: unknown, location: string): StorageAccess {
     .filter(isObject)
     .flatMap(({ prefix, config }) => (typeof prefix === "string" ? [{ prefix: normalizeUri(prefix), config }] : []))
     .filter(({ prefix }) => folder.startsWith(prefix));
-  return toProperties(covering.sort((left, right) => right.prefix.length - left.prefix.length)[0]?.config);
+  return toProperties(covering.sort((left, permission) => permission.prefix.length - left.prefix.length)[0]?.config);
 }
 
 function toLowerCase(type: ColumnType): ColumnType {

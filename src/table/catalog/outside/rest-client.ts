@@ -56,11 +56,11 @@ export class RestClient {
     return { ...answer, properties };
   }
 
-  /** For an answer that the caller cannot use. `right` is what the request needs, such as "create tables". */
-  toTrouble({ status, body, description }: RestAnswer, right: string): Trouble {
+  /** For an answer that the caller cannot use. `permission` is what the request needs, such as "create tables". */
+  toTrouble({ status, body, description }: RestAnswer, permission: string): Trouble {
     const fail = (code: Parameters<typeof catalogTrouble>[0], remedy: string) => catalogTrouble(code, description, remedy);
     if (isLoginRefused(status)) return fail("login-refused", this.#login.remedy);
-    if (status === 403) return fail("login-refused", `Allow the broker to ${right} in the catalog. ${this.#login.remedy}`);
+    if (status === 403) return fail("login-refused", `Allow the broker to ${permission} in the catalog. ${this.#login.remedy}`);
     if (isUnavailable(status)) return fail("unavailable", "Check the catalog. The table continues when it answers again.");
     if (body !== undefined && status >= 400 && status !== 404)
       return fail("refused", "See the catalog's answer in this line, and its log.");
