@@ -2,6 +2,7 @@
  * Prints the table of docs/cost.md: what a month costs with each kind of WAL, and with Kafka. The arithmetic is in `lib/monthly-cost.ts`.
  *
  *   bun scripts/cost-model.ts [--rates 1,10,100,1000,10000] (MB/s) [--INPUT NUMBER]...
+ *   bun scripts/cost-model.ts --short         only the set-ups whose clients are rack-aware
  *   bun scripts/cost-model.ts --inputs        lists the inputs with their defaults
  */
 import { parseArgs } from "node:util";
@@ -55,9 +56,9 @@ const SYSTEMS: readonly System[] = [
   ["Kafka, tiered storage, rack-aware", (rate, inputs) => getKafkaUsage(true, rate, inputs, true)],
 ];
 
-function listRows(mbPerSecond: number, inputs: Inputs, types: readonly MachineType[]): string[][] {
+function listRows(systems: readonly System[], mbPerSecond: number, inputs: Inputs, types: readonly MachineType[]): string[][] {
   const rate = mbPerSecond < 1000 ? `${mbPerSecond} MB/s` : `${mbPerSecond / 1000} GB/s`;
-  return SYSTEMS.map(([name, getUsage], index) => {
+  return systems.map(([name, getUsage], index) => {
     const { type, usage, dollars, totalDollars } = chooseMachines((ofType) => getUsage(mbPerSecond, ofType), inputs, types);
     const { machines, volumes, bucket, requests, traffic } = dollars;
     const figures = [usage.machines, machines, volumes, bucket, requests, traffic, totalDollars];
@@ -80,7 +81,8 @@ function parseNumber(name: string, text: string): number {
 /** What the program prints for these arguments. */
 export function renderCostModel(args: readonly string[]): string {
   const numbers = Object.fromEntries(["rates", ...Object.keys(INPUTS)].map((name) => [name, { type: "string" } as const]));
-  const values: Record<string, unknown> = parseArgs({ args: [...args], options: { ...numbers, inputs: { type: "boolean" } } }).values;
+  const options = { ...numbers, inputs: { type: "boolean" }, short: { type: "boolean" } } as const;
+  const values: Record<string, unknown> = parseArgs({ args: [...args], options }).values;
   if (values.inputs === true) {
     const rows = Object.entries(INPUTS).map(([name, { value, about }]) => [`\`--${name}\``, `${value}`, about]);
     return formatTable(["Input", "Default", "Meaning"], rows);
@@ -90,7 +92,8 @@ export function renderCostModel(args: readonly string[]): string {
   const rates = `${values.rates ?? DEFAULT_RATES}`.split(",").map((text) => parseNumber("rates", text));
   const dollars = ["Machines", "Volumes", "Bucket", "Requests", "Traffic", "Total"].map((part) => `${part}, $`);
   const header = ["Produced", "System", "Machines", ...dollars, "Machine type"];
-  const rows = rates.flatMap((rate) => listRows(rate, inputs, listTypes(Object.keys(values))));
+  const systems = SYSTEMS.filter(([name]) => values.short !== true || name.endsWith("rack-aware"));
+  const rows = rates.flatMap((rate) => listRows(systems, rate, inputs, listTypes(Object.keys(values))));
   const breakEven = getExpressBreakEven(inputs);
   const from = Number.isFinite(breakEven) ? `from ${breakEven.toFixed(1)} MB/s on a broker` : "at no rate";
   return `${formatTable(header, rows)}\n\n\`express:\` costs less than \`peer:\` ${from}.`;

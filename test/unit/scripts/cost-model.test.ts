@@ -175,7 +175,12 @@ describe("machine types", () => {
 
 describe("the program", () => {
   test("prints the tables of docs/cost.md and scripts/README.md", () => {
-    expect(readPage("cost.md")).toContain(`\n\n${renderCostModel(["--rates", "1,100,1000"])}\n\n`);
+    expect(readPage("cost.md")).toContain(`\n\n${renderCostModel(["--rates", "1,100,1000", "--short"])}\n\n`);
+    const totals = renderCostModel(["--rates", "100"]);
+    for (const system of ["Kafka", "Weir, mirror with `express:`", "Weir, mirror with `express:`, relayed"]) {
+      const row = totals.split("\n").find((line) => line.includes(`| ${system} |`));
+      expect(readPage("cost.md")).toContain(`$${row?.split(" | ").at(-2)}`);
+    }
     expect(readPage("../scripts/README.md")).toContain(`\n\n${renderCostModel(["--inputs"])}\n\n`);
   });
 

@@ -11,7 +11,15 @@ const listFiles = (...patterns: readonly string[]): readonly string[] =>
   patterns.flatMap((pattern) => [...new Glob(pattern).scanSync(repositoryRoot)]);
 
 test("every link of a page leads to a file and a heading that exist", () => {
-  const pages = listFiles("*.md", "docs/**/*.md", "src/**/*.md", "{native,scripts,packaging,test}/*.md", "test/*/*.md", "test/*/*/*.md");
+  const pages = listFiles(
+    "*.md",
+    "docs/**/*.md",
+    "src/**/*.md",
+    "packaging/**/*.md",
+    "{native,scripts,test}/*.md",
+    "test/*/*.md",
+    "test/*/*/*.md",
+  );
   expect(pages).toContain("docs/operations.md");
   expect(pages.flatMap((page) => listDeadLinks(join(repositoryRoot, page)).map((link) => `${page}: ${link}`))).toEqual([]);
 });

@@ -143,7 +143,7 @@ export function findSigningScope({ config, store, s3Access }: Pick<LoginParts, "
   };
 }
 
-/** By service, as in docs/aws.md. */
+/** By service, as in packaging/aws/README.md. */
 const AWS_ACTIONS: Readonly<Record<string, string>> = {
   glue: "GetCatalog, GetDatabase, CreateDatabase, GetTable, CreateTable and UpdateTable",
   s3tables:

@@ -93,7 +93,8 @@ describe("the chart's examples", () => {
 
 describe("the pages", () => {
   test("the pool of volumes has a capacity that its type carries", () => {
-    const [, capacity, type = ""] = /broker\.capacity=(\d+)$.*?"InstanceType": "(.*?)"/ms.exec(readPage("aws.md")) ?? [];
+    const [, capacity, type = ""] =
+      /broker\.capacity=(\d+)$.*?"InstanceType": "(.*?)"/ms.exec(readPage("../packaging/aws/README.md")) ?? [];
     expect(Number(capacity)).toBeLessThanOrEqual(getCarriedWork(type));
   });
 
