@@ -69,7 +69,7 @@ export interface OpenClusterOptions {
   readonly sweepIntervalMs?: number;
   /** As in `World`. Absent: this process sweeps no WALs. */
   readonly openSideStore?: (store: string) => Promise<ObjectStore>;
-  /** As in `WalSweepDependencies`. */
+  /** As in `OtherBuckets`. */
   readonly sideStores?: readonly string[];
   /** As in `World`. */
   readonly pageWidth?: number | undefined;

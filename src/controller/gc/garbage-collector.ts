@@ -9,18 +9,14 @@
  * of a pass. A pass also pages in the pages that are due (`due-objects.ts`), and pages out replaced objects (`replaced-paging.ts`).
  */
 
-import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { CowMap } from "../../metadata/cow-map.ts";
 import type { ObjectState } from "../../metadata/entities.ts";
-import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import { isSettled } from "../../metadata/maps/settled-counts.ts";
-import type { ObjectStore } from "../../objectstore/object-store.ts";
-import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
-import type { BrokerChannel } from "../broker-channel.ts";
+import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { PageWriter } from "../page-writer.ts";
 import { DeadPages } from "./dead-pages.ts";
 import { DeletionPace } from "./deletion-pace.ts";
@@ -29,17 +25,14 @@ import { HiddenExpiry } from "./hidden-expiry.ts";
 import { OrphanSweep } from "./orphan-sweep.ts";
 import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
 import { ParcelSweep } from "./parcel-sweep.ts";
+import type { OtherBuckets } from "./removed-buckets.ts";
 import { chooseReplaced, REPLACED_PER_PAGE } from "./replaced-paging.ts";
 import { sweepRescued } from "./rescued-sweep.ts";
+import type { SweepDependencies } from "./sweep-times.ts";
 import { UncleanedExpiry } from "./uncleaned-expiry.ts";
-import { WalSweep, type WalSweepDependencies } from "./wal-sweep.ts";
+import { WalSweep } from "./wal-sweep.ts";
 
-export interface GarbageCollectorDependencies {
-  readonly log: MetadataLog;
-  readonly store: ObjectStore;
-  readonly channel: BrokerChannel;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "isInCharge">, Pick<OtherBuckets, "sideStores"> {
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;
   readonly pageWriter: PageWriter;
@@ -49,15 +42,11 @@ export interface GarbageCollectorDependencies {
   readonly isActiveController: () => boolean;
   /** As `standsInForController`. It is true for a serving controller too. */
   readonly isStandingIn: () => boolean;
-  readonly openSideStore: WalSweepDependencies["openSideStore"] | undefined;
-  readonly sideStores?: WalSweepDependencies["sideStores"];
-  readonly sweepIntervalMs: number;
-  readonly graceMs: number;
+  readonly openSideStore: OtherBuckets["openSideStore"] | undefined;
   /** How long objects stay whose data was copied into others. */
   readonly replacedRetentionMs: number;
   /** How long hidden forks stay. Undefined: this process lets none expire. */
   readonly undeleteMs: number | undefined;
-  readonly onBug: (error: unknown) => void;
 }
 
 /** Then a pass pages in no more, so that a large deleted topic does not hold up newer garbage. */
@@ -74,12 +63,7 @@ interface Seen {
 export class GarbageCollector {
   readonly #deps: GarbageCollectorDependencies;
   readonly #tasks: PeriodicTasks;
-  readonly #orphans: OrphanSweep;
-  readonly #wals: WalSweep | undefined;
-  readonly #parcels: ParcelSweep | undefined;
-  readonly #rescued: { close(): void } | undefined;
-  readonly #uncleaned: UncleanedExpiry;
-  readonly #hidden: HiddenExpiry;
+  readonly #sweeps: { close(): void }[];
   readonly #pages: DeadPages;
   readonly #pace = new DeletionPace();
   /** What the next pass takes. Its grace period runs during the pass before it. */
@@ -108,21 +92,16 @@ export class GarbageCollector {
     );
     log.onImage(() => passes.wake());
     const { isActiveController, isStandingIn, openSideStore } = dependencies;
-    this.#orphans = new OrphanSweep({ ...dependencies, isInCharge: () => isActiveController() || isStandingIn() });
-    this.#wals = openSideStore && new WalSweep({ ...dependencies, openSideStore, isInCharge: isStandingIn });
-    this.#parcels = openSideStore && new ParcelSweep({ ...dependencies, openSideStore, isInCharge: isStandingIn });
-    this.#rescued = openSideStore && sweepRescued({ ...dependencies, isInCharge: isStandingIn });
-    this.#uncleaned = new UncleanedExpiry(dependencies);
-    this.#hidden = new HiddenExpiry(dependencies);
+    this.#sweeps = [new OrphanSweep({ ...dependencies, isInCharge: () => isActiveController() || isStandingIn() })];
+    if (openSideStore !== undefined) {
+      const sweeping = { ...dependencies, openSideStore, isInCharge: isStandingIn };
+      this.#sweeps.push(new WalSweep(sweeping).start(), new ParcelSweep(sweeping).start(), sweepRescued(sweeping));
+    }
+    this.#sweeps.push(new UncleanedExpiry(dependencies), new HiddenExpiry(dependencies));
   }
 
   close(): void {
-    this.#orphans.close();
-    this.#wals?.close();
-    this.#parcels?.close();
-    this.#rescued?.close();
-    this.#uncleaned.close();
-    this.#hidden.close();
+    for (const sweep of this.#sweeps) sweep.close();
     this.#tasks.close();
   }
 

@@ -13,7 +13,6 @@
  * first sweep then comes soon, and the log notes its time.
  */
 
-import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { allows } from "../../metadata/cluster-format.ts";
@@ -27,30 +26,13 @@ import {
   writerEpochOf,
   writerPrefix,
 } from "../../metadata/log/keys.ts";
-import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import { ENDED_EPOCHS, type EndedEpoch, hasEnded, noteEpochSweeps, readEndedEpochs } from "../../metadata/maps/ended-epochs.ts";
 import { findSettledCount, isBelowSettled, listUnsweptEpochs, listUnsweptWriters } from "../../metadata/maps/settled-counts.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { keyPrefixAt } from "../../storage/upload/object-keys.ts";
-import type { Logger } from "../../telemetry/telemetry.ts";
-import type { BrokerChannel } from "../broker-channel.ts";
 import type { Change, SweptEpoch } from "../changes.ts";
 import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
-import { getFirstSweepPauseMs, getSecondSweepPauseMs } from "./sweep-times.ts";
-
-export interface OrphanSweepDependencies {
-  readonly log: MetadataLog;
-  readonly store: ObjectStore;
-  readonly channel: BrokerChannel;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly isInCharge: () => boolean;
-  /** Between the two sweeps. */
-  readonly sweepIntervalMs: number;
-  /** From the end of an epoch to its first sweep, and from a failed sweep to the next. */
-  readonly graceMs: number;
-  readonly onBug: (error: unknown) => void;
-}
+import { getFirstSweepPauseMs, getPauseUntilFirst, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
 interface PlannedSweep {
   readonly dueMs: number;
@@ -58,17 +40,17 @@ interface PlannedSweep {
 }
 
 export class OrphanSweep {
-  readonly #deps: OrphanSweepDependencies;
+  readonly #deps: SweepDependencies;
   readonly #tasks: PeriodicTasks;
   readonly #sweeps: PeriodicTask;
   readonly #planned = new Map<EndedEpoch, PlannedSweep>();
   #token: object | undefined;
 
-  constructor(dependencies: OrphanSweepDependencies) {
+  constructor(dependencies: SweepDependencies) {
     this.#deps = dependencies;
     this.#tasks = new PeriodicTasks(dependencies);
     this.#sweeps = this.#tasks.every(
-      () => this.#getPauseMs(),
+      () => (this.#planned.size > 0 ? getPauseUntilFirst(this.#planned.values(), dependencies.clock) : undefined),
       () => this.#sweep(),
     );
     dependencies.log.onImage(() => this.#plan());
@@ -104,13 +86,6 @@ export class OrphanSweep {
   #getFirstPauseMs(): number {
     const { graceMs, sweepIntervalMs } = this.#deps;
     return this.#hasRemoteSides ? getFirstSweepPauseMs(sweepIntervalMs) : Math.min(graceMs, sweepIntervalMs);
-  }
-
-  /** Undefined: no sweep is planned. */
-  #getPauseMs(): number | undefined {
-    if (this.#planned.size === 0) return undefined;
-    const dueMs = Math.min(...[...this.#planned.values()].map((sweep) => sweep.dueMs));
-    return Math.max(0, dueMs - this.#deps.clock.monotonicMs());
   }
 
   async #sweep(): Promise<void> {

@@ -1,26 +1,14 @@
-/**
- * When a sweep does without a bucket that the metadata log names. An operator takes a dead bucket out of the settings, and the sweeps must
- * end then. Such a bucket may also be that of another broker's `wal`, and only be unavailable. So the first sweep passes over it, and the
- * second one waits for it for 24 sweep intervals, unless it refuses this broker. Nothing in it is deleted.
- */
-import type { Clock } from "../../base/clock.ts";
 import { keepTrouble } from "../../base/trouble.ts";
-import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { withFolder } from "../../objectstore/scoped-store.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
-import type { Logger } from "../../telemetry/telemetry.ts";
+import type { SweepDependencies } from "./sweep-times.ts";
 
 export interface OtherBuckets {
-  readonly log: MetadataLog;
   /** As in `World`. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
   /** The buckets that this broker's settings name. A side that was begun in one of them may never have been listed. */
   readonly sideStores?: readonly string[] | undefined;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** `sweep.interval.ms` */
-  readonly sweepIntervalMs: number;
 }
 
 export interface BucketChore {
@@ -36,7 +24,7 @@ const WAITED_INTERVALS = 24;
 export async function tryPassOver<Chore extends BucketChore>(
   place: string,
   chores: readonly Chore[],
-  { log, openSideStore, sideStores = [], clock, logger, sweepIntervalMs }: OtherBuckets,
+  { log, openSideStore, sideStores = [], clock, logger, sweepIntervalMs }: SweepDependencies & OtherBuckets,
 ): Promise<readonly Chore[] | undefined> {
   if (place === CLUSTER_STORE || sideStores.includes(place)) return undefined;
   try {

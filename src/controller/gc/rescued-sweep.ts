@@ -1,30 +1,11 @@
-/**
- * Deletes the rescued records (`rescue.ts`) of topics that are deleted for good. All others stay until an operator deletes them, because
- * they may be the only copy. The keys have only the topic's name, so a topic or a hidden fork of that name keeps them. So does
- * one that has its records from a topic of that name, as after an undeletion under another name.
- */
-import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
-import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import { SOURCE_NAMES } from "../../metadata/maps/topic-past.ts";
-import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
+import { listWholeFolder } from "../../objectstore/object-store.ts";
 import { RESCUED_PREFIX, tryParseRescuedTopic } from "../../storage/wal/sides/rescued-keys.ts";
-import type { Logger } from "../../telemetry/telemetry.ts";
 import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
-import { getFirstSweepPauseMs } from "./sweep-times.ts";
+import { getFirstSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
-export interface RescuedSweepDependencies {
-  readonly log: MetadataLog;
-  /** The cluster's folder. */
-  readonly store: ObjectStore;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly isInCharge: () => boolean;
-  readonly sweepIntervalMs: number;
-  readonly onBug: (error: unknown) => void;
-}
-
-export function sweepRescued(dependencies: RescuedSweepDependencies): { close(): void } {
+export function sweepRescued(dependencies: SweepDependencies): { close(): void } {
   const { log, store, clock, logger, isInCharge, sweepIntervalMs } = dependencies;
   const tasks = new PeriodicTasks(dependencies);
   // A broker may live for less than an interval. An idle cluster makes no request.
@@ -48,7 +29,7 @@ export function sweepRescued(dependencies: RescuedSweepDependencies): { close():
   return tasks;
 }
 
-async function* listDeadKeys({ log, store }: RescuedSweepDependencies): AsyncGenerator<readonly string[]> {
+async function* listDeadKeys({ log, store }: SweepDependencies): AsyncGenerator<readonly string[]> {
   for await (const objects of listWholeFolder(store, RESCUED_PREFIX)) {
     // An image from before the listing may not have a new topic yet.
     await log.readToEnd();

@@ -1,7 +1,26 @@
-/** When sweeps run, and who runs them. Clocks decide only how long leftovers stay. */
+/** When the sweeps that delete leftover objects run, and on which broker. Clocks decide only how long leftovers stay. */
 import type { Clock } from "../../base/clock.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
+import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { BrokerChannel } from "../broker-channel.ts";
+
+export interface SweepDependencies {
+  readonly log: MetadataLog;
+  /** The cluster's folder. */
+  readonly store: ObjectStore;
+  readonly channel: BrokerChannel;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly isInCharge: () => boolean;
+  /** `sweep.interval.ms`: the time between the two sweeps. */
+  readonly sweepIntervalMs: number;
+  /** The longest time from a failed sweep to the next attempt. */
+  readonly graceMs: number;
+  readonly onBug: (error: unknown) => void;
+}
 
 export const DEFAULT_SWEEP_INTERVAL_MS = 3_600_000;
 /** It is short, because a broker may live for only a minute. It lets a takeover end first. */
@@ -17,13 +36,9 @@ export function getSecondSweepPauseMs(firstAtMs: number, intervalMs: number, clo
   return Math.min(intervalMs, Math.max(0, firstAtMs + intervalMs - clock.earliestWallMs()));
 }
 
-/** Until the first of the chores is due. Undefined: there is none, or another broker does them. */
-export function getChorePauseMs(
-  chores: ReadonlyMap<unknown, { readonly dueMs: number }>,
-  { clock, isInCharge }: { readonly clock: Clock; readonly isInCharge: () => boolean },
-): number | undefined {
-  if (chores.size === 0 || !isInCharge()) return undefined;
-  const dueMs = chores.values().reduce((first, chore) => Math.min(first, chore.dueMs), Number.POSITIVE_INFINITY);
+/** The pause until the first of these is due. There must be one. */
+export function getPauseUntilFirst(sweeps: Iterable<{ readonly dueMs: number }>, clock: Clock): number {
+  const dueMs = Iterator.from(sweeps).reduce((first, sweep) => Math.min(first, sweep.dueMs), Number.POSITIVE_INFINITY);
   return Math.max(0, dueMs - clock.monotonicMs());
 }
 
