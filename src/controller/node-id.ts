@@ -11,11 +11,11 @@ import { allows } from "../metadata/cluster-format.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { NODE_PREFIX, nodeIdOf, nodeKey } from "../metadata/log/keys.ts";
 import type { MetadataLog } from "../metadata/log/metadata-log.ts";
+import { createOrRead } from "../objectstore/create-or-read.ts";
 import { listWholeFolder, type ObjectStore } from "../objectstore/object-store.ts";
 
 type NodeIdSource = Pick<ClusterImage, "formatLevel" | "wals">;
 
-const CLAIM_ATTEMPTS = 10;
 /** Node ids are int32. The margin leaves room for claims that were never registered. */
 const LAST_RISING_ID = 2 ** 31 - 2 ** 20;
 /** Starts that fail before their registration leave claims. After so many, one listing replaces the requests for each. */
@@ -63,16 +63,8 @@ function findHighestNodeId(image: NodeIdSource, removedNodeId: number): number |
 }
 
 async function claim(store: ObjectStore, key: string, walId: string): Promise<boolean> {
-  const bytes = new TextEncoder().encode(walId);
-  for (let attempt = 1; ; attempt++) {
-    try {
-      const { outcome } = await store.createOnce(key, bytes);
-      // "exists" may be our own, of an earlier attempt or start.
-      return outcome === "created" || new TextDecoder().decode(await store.get(key)) === walId;
-    } catch (error) {
-      if (!(error instanceof Trouble) || !error.retryable || attempt === CLAIM_ATTEMPTS) throw error;
-    }
-  }
+  // An existing object may be our own, of an earlier attempt or start.
+  return new TextDecoder().decode(await createOrRead(store, key, new TextEncoder().encode(walId))) === walId;
 }
 
 /** A broker that was given this node id by its operator has registered since. */
