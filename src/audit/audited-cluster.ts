@@ -11,7 +11,7 @@ import { MetadataLog } from "../metadata/log/metadata-log.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import { readPage } from "../metadata/pages/page-reader.ts";
 import type { SegmentObject } from "../metadata/range-run.ts";
-import type { ListPage, ObjectInfo, ObjectStore } from "../objectstore/object-store.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
 import { ScopedStore } from "../objectstore/scoped-store.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
@@ -51,14 +51,4 @@ export async function openAuditedCluster(bucket: ObjectStore, world: AuditWorld)
   const log = await MetadataLog.open(clusterId, false, { ...world, store });
   await refuseGap(store, log);
   return { clusterId, store, log, readPage: ({ key, page }) => readPage(store, world.crc32c, key, page!.hash) };
-}
-
-/** Objects whose keys begin with `prefix`, a page at a time. */
-export async function* listPages(store: ObjectStore, prefix: string, after?: string): AsyncGenerator<readonly ObjectInfo[]> {
-  for (let next = after; ; ) {
-    const page: ListPage = await store.list(prefix, next);
-    yield page.objects;
-    next = page.next;
-    if (next === undefined) return;
-  }
 }

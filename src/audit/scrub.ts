@@ -7,9 +7,10 @@
 
 import { Pacer } from "../base/rates/pacer.ts";
 import { DATA_PREFIX } from "../metadata/log/keys.ts";
+import { listPages } from "../objectstore/object-store.ts";
 import { type CheckedSegment, checkSegment } from "../storage/segment/check-segment.ts";
 import { isPageKey } from "../storage/upload/object-keys.ts";
-import { type AuditedCluster, type AuditWorld, listPages } from "./audited-cluster.ts";
+import type { AuditedCluster, AuditWorld } from "./audited-cluster.ts";
 import { countObject, type Finding, type ObjectCount, type ReportFinding } from "./findings.ts";
 import { findPlaces, hasPages, selectInUse, walkPages } from "./page-walk.ts";
 import { findReferences, type Reference, selectDamaged, toReferences } from "./references.ts";

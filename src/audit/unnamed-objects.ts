@@ -7,11 +7,11 @@ import { isSettled } from "../metadata/maps/settled-counts.ts";
 import { decodePage } from "../metadata/pages/page-format.ts";
 import { describePage, type PageMember, spanMembers } from "../metadata/pages/page-members.ts";
 import type { RangeEntry } from "../metadata/range-run.ts";
-import type { ObjectInfo } from "../objectstore/object-store.ts";
+import { listPages, type ObjectInfo } from "../objectstore/object-store.ts";
 import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../storage/segment/read-index.ts";
 import type { StreamId } from "../storage/types.ts";
 import { isPageKey } from "../storage/upload/object-keys.ts";
-import { type AuditedCluster, listPages } from "./audited-cluster.ts";
+import type { AuditedCluster } from "./audited-cluster.ts";
 import { WalkedObjects } from "./walked-objects.ts";
 
 /** Its object has no number, and no known writer. */

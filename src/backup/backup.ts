@@ -4,7 +4,6 @@
  * A point exists if its manifest does, and its number is not below the floor of the newest manifest. So one write adds a point and gives up
  * old ones, and a slow command that creates a deleted number again adds nothing.
  */
-import { listPages } from "../audit/audited-cluster.ts";
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { isObject, tryParseJson } from "../base/text/json.ts";
 import { mistake, Trouble, unlessTrouble } from "../base/trouble.ts";
@@ -13,7 +12,7 @@ import { BACKUP_KEY } from "../metadata/log/keys.ts";
 import { rereadIfDamaged } from "../metadata/log/log-batch.ts";
 import { readSnapshot } from "../metadata/log/snapshot-reader.ts";
 import { createOrRead } from "../objectstore/create-or-read.ts";
-import type { ObjectStore } from "../objectstore/object-store.ts";
+import { listPages, type ObjectStore } from "../objectstore/object-store.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { decodePoint, encodePoint, POINT_PREFIX, type Point, pointKey, pointNumberOf } from "./point-format.ts";
 

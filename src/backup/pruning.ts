@@ -4,7 +4,7 @@
  * The rule needs one image, that of the oldest point that is kept. An object is deleted if that image does not reach it, and shows that it
  * can no longer be committed. It was garbage by then, and garbage never regains a reference, so no later point needs it.
  */
-import { listPages } from "../audit/audited-cluster.ts";
+
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -13,6 +13,7 @@ import { hasEnded } from "../metadata/maps/ended-epochs.ts";
 import { isBelowSettled } from "../metadata/maps/settled-counts.ts";
 import { readPage } from "../metadata/pages/page-reader.ts";
 import type { SegmentObject } from "../metadata/range-run.ts";
+import { listPages } from "../objectstore/object-store.ts";
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { listReferenced } from "./object-copier.ts";

@@ -155,6 +155,15 @@ export interface ObjectStore {
   close(): Promise<void>;
 }
 
+/** All pages of `list`, in the order of the keys. */
+export async function* listPages(store: Pick<ObjectStore, "list">, prefix: string, after?: string): AsyncGenerator<readonly ObjectInfo[]> {
+  do {
+    const page = await store.list(prefix, after);
+    yield page.objects;
+    after = page.next;
+  } while (after !== undefined);
+}
+
 /** The pages of `listFolder` that are not empty. `options` hold for each page. */
 export async function* listWholeFolder(
   store: Pick<ObjectStore, "listFolder">,

@@ -12,7 +12,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
-import { deleteAll, type ObjectStore } from "../../objectstore/object-store.ts";
+import { deleteAll, listPages, type ObjectStore } from "../../objectstore/object-store.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { DamagedBytes } from "../byte-codec.ts";
 import type { ClusterImage } from "../image.ts";
@@ -192,28 +192,24 @@ export class Snapshots {
     const { store } = this.#deps;
     const manifestSlots: number[] = [];
     const chunkKeys = new Set<string>();
-    for (let after: string | undefined; ; ) {
-      const page = await store.list(SNAPSHOT_PREFIX, after);
-      for (const { key } of page.objects) {
+    for await (const objects of listPages(store, SNAPSHOT_PREFIX)) {
+      for (const { key } of objects) {
         const slot = snapshotSlotOf(key);
         if (slot === undefined) continue;
         if (key.endsWith("/manifest")) manifestSlots.push(slot);
         else chunkKeys.add(key);
       }
-      after = page.next;
-      if (after === undefined) return { manifestSlots, chunkKeys };
     }
+    return { manifestSlots, chunkKeys };
   }
 
   async #deleteSlotsBelow(floor: number): Promise<void> {
     const { store } = this.#deps;
     const firstLive = slotKey(floor);
-    for (let after: string | undefined; ; ) {
-      const page = await store.list(LOG_PREFIX, after);
-      const dead = page.objects.map((object) => object.key).filter((key) => key < firstLive);
+    for await (const objects of listPages(store, LOG_PREFIX)) {
+      const dead = objects.map((object) => object.key).filter((key) => key < firstLive);
       if (dead.length > 0) await deleteAll(store, dead);
-      after = dead.length === page.objects.length ? page.next : undefined;
-      if (after === undefined) return;
+      if (dead.length < objects.length) return;
     }
   }
 

@@ -5,12 +5,11 @@
  *   early-page         a page is sent before one of its members
  *   unpruned-object    at the end, the backup has an object that its only point does not need
  */
-import { listPages } from "../../../src/audit/audited-cluster.ts";
 import { Backup } from "../../../src/backup/backup.ts";
 import type { BackupWorld } from "../../../src/backup/backup-world.ts";
 import { POINT_PREFIX, type Point, pointKey, pointNumberOf } from "../../../src/backup/point-format.ts";
 import { BACKUP_KEY } from "../../../src/metadata/log/keys.ts";
-import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
+import { listPages, type ObjectStore } from "../../../src/objectstore/object-store.ts";
 import type { History } from "../checkers/history.ts";
 import type { BucketWatcher } from "../world/watched-bucket.ts";
 import { BackupTally } from "./backup-tallies.ts";

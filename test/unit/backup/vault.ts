@@ -1,5 +1,5 @@
 /** A backup in memory with the commands on it, and a store whose requests a test sees and disturbs. */
-import { listPages, openAuditedCluster } from "../../../src/audit/audited-cluster.ts";
+import { openAuditedCluster } from "../../../src/audit/audited-cluster.ts";
 import { Backup } from "../../../src/backup/backup.ts";
 import type { BackupWorld } from "../../../src/backup/backup-world.ts";
 import { type CreateOptions, createPoint } from "../../../src/backup/create-point.ts";
@@ -8,7 +8,7 @@ import { type RestoreOptions, restorePoint } from "../../../src/backup/restore/r
 import { verifyPoint } from "../../../src/backup/verify-point.ts";
 import type { Clock } from "../../../src/base/clock.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
-import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
+import { listPages, type ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "../../../src/objectstore/store-decorator.ts";
 import { blockCodecs } from "../protocol/block-codecs.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
