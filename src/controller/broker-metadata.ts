@@ -271,10 +271,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   async editLinks(edit: LinkEdit, deadlineMs: number): Promise<LinkRefusal | undefined> {
-    const ticket = Symbol();
     const retention = edit.op === "add-topic" ? this.#undelete?.getRetention(edit.topic.configs) : undefined;
-    const submitted = this.#deps.channel.submit({ kind: "edit-links", edit, ...(retention && { retention }) }, ticket);
-    const outcome = await this.#withDeadline(submitted, deadlineMs, ticket);
+    const outcome = await this.#submit({ kind: "edit-links", edit, ...(retention && { retention }) }, deadlineMs);
     return outcome.kind === "refused" ? { code: outcome.code, message: outcome.message } : undefined;
   }
 
@@ -368,10 +366,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /** Forgets a broker that has left. Answers why not. */
-  async removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined> {
-    const ticket = Symbol();
-    const outcome = await this.#withDeadline(this.#deps.channel.submit({ kind: "remove-broker", nodeId }, ticket), deadlineMs, ticket);
-    return outcome.kind === "refused" ? outcome.message : undefined;
+  removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined> {
+    return this.#ask({ kind: "remove-broker", nodeId }, deadlineMs);
   }
 
   /** Until the key is committed or written off, it holds up this broker's settled count. */
@@ -454,17 +450,19 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /** Answers why the change was refused. */
-  async #ask(change: Change): Promise<string | undefined> {
-    const outcome = await this.#deps.channel.submit(change);
+  async #ask(change: Change, deadlineMs?: number): Promise<string | undefined> {
+    const outcome = await (deadlineMs === undefined ? this.#deps.channel.submit(change) : this.#submit(change, deadlineMs));
     return outcome.kind === "refused" ? outcome.message : undefined;
   }
 
   /** A controller of an older release does not know the change, so it is not sent below the format. */
   async #askToMark(change: Change, deadlineMs: number): Promise<string | undefined> {
-    if (!allows(this.image, "balance")) return describeFormatNeed("balance", "A mark");
+    return allows(this.image, "balance") ? this.#ask(change, deadlineMs) : describeFormatNeed("balance", "A mark");
+  }
+
+  #submit(change: Change, deadlineMs: number): Promise<ChangeOutcome> {
     const ticket = Symbol();
-    const outcome = await this.#withDeadline(this.#deps.channel.submit(change, ticket), deadlineMs, ticket);
-    return outcome.kind === "refused" ? outcome.message : undefined;
+    return this.#withDeadline(this.#deps.channel.submit(change, ticket), deadlineMs, ticket);
   }
 
   #changeWithin(change: Change, deadlineMs: number): Promise<ChangeOutcome> {

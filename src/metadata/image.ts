@@ -143,11 +143,11 @@ export class ClusterImage implements ImageView {
     return this.parts.topicsById.get(topicId);
   }
 
-  /** `ownerNodeId` is -1 while the partition is offline (see getOfflineReason). */
+  /** `ownerNodeId` is -1 while the partition is offline: its owner is gone or fenced, or has another WAL. */
   getPartition(topicId: string, partition: number): PartitionView | undefined {
     const state = this.getPartitionState(topicId, partition);
     if (state === undefined) return undefined;
-    const isOffline = this.#whyOffline(state) !== undefined;
+    const isOffline = this.#isOffline(state);
     const online = {
       ownerNodeId: state.ownerNodeId,
       leaderEpoch: state.leaderEpoch,
@@ -169,12 +169,6 @@ export class ClusterImage implements ImageView {
   findCompactionMs(topicId: string, partition: number, offset: number): number | undefined {
     const steps = this.getPartitionState(topicId, partition)?.uncleaned;
     return steps?.findLast(({ compactedEndOffset }) => compactedEndOffset <= offset)?.replacedAtMs;
-  }
-
-  /** Why nobody serves the partition, for operators; undefined when its owner does. */
-  getOfflineReason(topicId: string, partition: number): string | undefined {
-    const state = this.getPartitionState(topicId, partition);
-    return state === undefined ? undefined : this.#whyOffline(state);
   }
 
   topics(): Iterable<TopicState> {
@@ -310,11 +304,8 @@ export class ClusterImage implements ImageView {
     return this.#kafkaFeatures;
   }
 
-  #whyOffline(partition: PartitionState): string | undefined {
-    const owner = this.parts.brokersById.get(partition.ownerNodeId);
-    if (owner === undefined) return `its owner, broker ${partition.ownerNodeId}, is not registered`;
-    if (owner.isFenced) return `its owner, broker ${owner.nodeId}, is fenced`;
-    if (owner.walId === partition.ownerWalId) return undefined;
-    return `its tail lies in WAL ${partition.ownerWalId}, and broker ${owner.nodeId} now has WAL ${owner.walId}`;
+  #isOffline({ ownerNodeId, ownerWalId }: PartitionState): boolean {
+    const owner = this.parts.brokersById.get(ownerNodeId);
+    return owner === undefined || owner.isFenced || owner.walId !== ownerWalId;
   }
 }

@@ -1,6 +1,6 @@
 /** Follows the marks of this broker: logs their changes, exports them, and removes those whose time has passed. */
 import type { Clock } from "../../base/clock.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listMarks, MARKS, type Mark, readMarkEnd } from "../../metadata/balance/marks.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
@@ -45,11 +45,7 @@ export class OwnMarks {
   async removeExpired(): Promise<void> {
     const { metadata, clock } = this.#options;
     const expired = this.#marks.find((mark) => (readMarkEnd(metadata.image, this.#own, mark) ?? Number.NaN) <= clock.wallMs());
-    try {
-      if (expired !== undefined) await metadata.unmark(this.#own, expired, REMOVE_WITHIN_MS);
-    } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-    }
+    if (expired !== undefined) await metadata.unmark(this.#own, expired, REMOVE_WITHIN_MS).catch(ignoreTrouble);
   }
 
   get #own(): { readonly nodeId: number; readonly brokerEpoch: number } {

@@ -1,7 +1,7 @@
 /** Looks in the bucket for the uploaded copies of WALs that wait for a takeover, for a broker that does not hold them. */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { RemoteWal } from "../../metadata/takeovers/takeover-state.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { listUploadedReplicas } from "../../storage/wal/sides/uploaded-replica.ts";
@@ -43,11 +43,8 @@ export class UploadWatch {
   async #look(search: Search, walId: string, sideNumber: number): Promise<void> {
     const { store, clock } = this.#options;
     search.nextMs = Number.POSITIVE_INFINITY;
-    try {
-      search.isFound = (await listUploadedReplicas(store, walId, sideNumber)).length > 0;
-    } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-    }
+    const found = await listUploadedReplicas(store, walId, sideNumber).catch(ignoreTrouble);
+    if (found !== undefined) search.isFound = found.length > 0;
     search.nextMs = clock.monotonicMs() + longestPauseMs(PAUSE, ++search.count);
   }
 }

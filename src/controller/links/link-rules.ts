@@ -1,7 +1,7 @@
 /** Decides the changes of links (`metadata/links/link-edits.ts`) against a draft of the next image. */
 import { assert } from "../../base/assert.ts";
 import { allows } from "../../metadata/cluster-format.ts";
-import type { NewTopic, TopicFork } from "../../metadata/cluster-metadata.ts";
+import type { TopicFork } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import {
   DELETED_AFTER_SWITCH,
@@ -25,16 +25,9 @@ import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
 import type { RecordEditor } from "../removal-rules.ts";
 import { adoptSchemas } from "./adopt-schemas.ts";
-import { beginResync, cancelResync, finishResync } from "./resync-rules.ts";
+import { beginResync, cancelResync, finishResync, type TopicMaker } from "./resync-rules.ts";
 
 type Edit<Op extends LinkEdit["op"]> = Extract<LinkEdit, { readonly op: Op }>;
-
-/** What the controller does for other changes too, in the name of the broker that asks. */
-export interface TopicMaker {
-  readonly nodeId: number;
-  create(topicId: string, topic: NewTopic): ChangeOutcome;
-  delete(topicId: string): ChangeOutcome;
-}
 
 const DONE: ChangeOutcome = { kind: "done" };
 

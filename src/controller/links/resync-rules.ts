@@ -14,7 +14,9 @@ import { findForkError } from "../fork-check.ts";
 import type { DraftEditor } from "../registration.ts";
 import type { RecordEditor } from "../removal-rules.ts";
 
-interface Topics {
+/** What the controller does for other changes too, in the name of the broker that asks. */
+export interface TopicMaker {
+  readonly nodeId: number;
   create(topicId: string, topic: NewTopic): ChangeOutcome;
   delete(topicId: string): ChangeOutcome;
 }
@@ -53,7 +55,7 @@ export function cancelResync(editor: RecordEditor, { topicId, attemptId }: Extra
 }
 
 /** The caller raises the leader epochs of the copy. Everything that can refuse is checked before the first record. */
-export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: Topics): ChangeOutcome {
+export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: TopicMaker): ChangeOutcome {
   const { draft } = editor;
   const { topicId, keptId, copyId, endOffsets, commonEnds, sourceTopicId } = edit;
   const topic = draft.getTopic(topicId);

@@ -169,7 +169,7 @@ describe("a cluster of one", () => {
     await broker.close();
   });
 
-  test("shows a broker with another WAL its partitions as offline, with the reason", async () => {
+  test("shows a broker with another WAL its partitions as offline", async () => {
     const store = new MemoryStore(clock);
     const broker = await startBroker({ store, clock });
     const topicId = await createTopic(broker, "t");
@@ -178,7 +178,6 @@ describe("a cluster of one", () => {
     expect(opened.getOrphanedWals("wal-new").map((wal) => wal.walId)).toEqual(["wal-1"]);
     const other = await opened.register({ walId: "wal-new", rack: undefined, listeners: [] });
     expect(other.image.getPartition(topicId, 0)?.ownerNodeId).toBe(-1);
-    expect(other.image.getOfflineReason(topicId, 0)).toBe("its tail lies in WAL wal-1, and broker 1 now has WAL wal-new");
     await other.close();
     const back = await startBroker({ store, clock, seed: 3 });
     expect(back.image.getPartition(topicId, 0)?.ownerNodeId).toBe(1);
