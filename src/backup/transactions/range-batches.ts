@@ -1,9 +1,11 @@
 /** Reads the batches of ranges straight from their segment objects, with two requests for each object. */
+
 import { Trouble } from "../../base/trouble.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import type { RangeEntry, SegmentObject } from "../../metadata/range-run.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { openBlock } from "../../storage/segment/open-block.ts";
+import { isUnreadable } from "../../storage/segment/read-index.ts";
 import { SEGMENT_TAIL_BYTES } from "../../storage/segment/segment-format.ts";
 import { SegmentIndex } from "../../storage/segment/segment-index.ts";
 import type { StreamId } from "../../storage/types.ts";
@@ -22,6 +24,7 @@ export interface PartitionRange extends WantedRange {
 
 /** Brokers have deleted an object since the image was read. */
 export const OBJECT_GONE = "backup-object-gone";
+const READ_ATTEMPTS = 3;
 
 /** In the order in which the objects were committed. */
 export function groupByObject(ranges: readonly PartitionRange[]): readonly (readonly [SegmentObject, readonly PartitionRange[]])[] {
@@ -29,11 +32,34 @@ export function groupByObject(ranges: readonly PartitionRange[]): readonly (read
   return groups.map(([, group]) => [group[0]!.range.object, group]);
 }
 
-/** All ranges lie in `object`. Yields the batches of one block at a time. Rejects with Trouble `OBJECT_GONE`, "segment-damaged", or the store's. */
+/**
+ * All ranges lie in `object`. Yields the batches of one block at a time. Bytes that were damaged in transit are read again. Rejects with
+ * Trouble `OBJECT_GONE`, "segment-damaged", or the store's.
+ */
 export async function* readBatches(
+  store: ObjectStore,
+  object: SegmentObject,
+  ranges: readonly WantedRange[],
+  world: BackupWorld,
+): AsyncGenerator<readonly [WantedRange, readonly NewBatch[]]> {
+  for (let attempt = 1, yieldedCount = 0; ; attempt++) {
+    try {
+      for await (const block of readBlocks(store, object, ranges, yieldedCount, world)) {
+        yieldedCount += 1;
+        yield block;
+      }
+      return;
+    } catch (error) {
+      if (!isUnreadable(error) || attempt === READ_ATTEMPTS) throw error;
+    }
+  }
+}
+
+async function* readBlocks(
   store: ObjectStore,
   { key, sizeBytes }: SegmentObject,
   ranges: readonly WantedRange[],
+  skippedCount: number,
   { crc32c, jobs }: BackupWorld,
 ): AsyncGenerator<readonly [WantedRange, readonly NewBatch[]]> {
   const tail = await store.getTail(key, SEGMENT_TAIL_BYTES, { objectBytes: sizeBytes });
@@ -52,7 +78,7 @@ export async function* readBatches(
   const tailStart = tail.sizeBytes - tail.bytes.length;
   const bytes = start >= tailStart ? tail.bytes.subarray(start - tailStart) : await store.get(key, { start, end });
   if (bytes === undefined) throw objectGone(key);
-  for (const { wanted, entry } of blocks) {
+  for (const { wanted, entry } of blocks.slice(skippedCount)) {
     const stored = bytes.subarray(entry.position - start, entry.position - start + entry.storedBytes);
     const block = await openBlock(wanted, { objectKey: key, entry, stored }, jobs);
     const batches = Array.from({ length: block.batchCount }, (_, at) => ({

@@ -48,3 +48,21 @@ test.each([
   const found = blocks.flatMap(([, block]) => block.map(({ bytes }) => describeBatch(bytes)));
   expect(found).toEqual(["record", "record", "abort", wanted, "record", "commit"]);
 });
+
+test("a bit that flips in transit is read again, and lasting damage is reported", async () => {
+  const base = await AuditedWorld.open(0);
+  const { store, world } = { store: base.store, world: new Vault(base.clock).world };
+  await base.drive(createTopic(base.broker, "t", 1));
+  const later = new LaterRanges(base.broker.image);
+  later.follow(await append(base.broker.image, store, "t", [encodeBatch({ values: ["v"] })], 101), new Set(["*"]));
+  const getTail = store.getTail.bind(store);
+  let flips = 2;
+  store.getTail = async (...request) => {
+    const tail = (await getTail(...request))!;
+    return flips-- > 0 ? { ...tail, bytes: tail.bytes.map((byte) => byte ^ 1) } : tail;
+  };
+  const read = () => Array.fromAsync(readBatches(store, ...groupByObject(later.ranges)[0]!, world));
+  expect((await read()).map(([, batches]) => batches.length)).toEqual([1]);
+  flips = 3;
+  await expect(read()).rejects.toMatchObject({ code: "segment-damaged" });
+});
