@@ -92,7 +92,7 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   expectDone(topics.delete(topicId));
   const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };
   expectDone(topics.create(copyId, { ...alike, ...start }));
-  if (edit.tableEnds !== undefined) passTableOn(editor, topicId, copyId, edit.tableEnds);
+  if (edit.tableEnds !== undefined) giveTableToCopy(editor, topicId, copyId, edit.tableEnds);
   // A copy that begins empty inherits no growth and notes none, but the table still has the rows from before it.
   if (edit.tableEnds !== undefined && growth !== undefined && growth.partitionCount <= edit.sourcePartitionCount)
     editor.add(GROWTHS.record(copyId, growth));
@@ -108,12 +108,14 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
 }
 
 /** Its committer then writes the copy's id into the table (`table/commit/find-table.ts`). */
-function passTableOn(editor: DraftEditor, topicId: string, copyId: string, endOffsets: readonly number[]): void {
+function giveTableToCopy(editor: DraftEditor, topicId: string, copyId: string, endOffsets: readonly number[]): void {
   const { draft } = editor;
   const binding = TABLE_BINDINGS.getUncached(draft, topicId);
   if (binding === undefined) return;
   TABLE_BINDINGS.remove(editor, topicId);
-  editor.add(TABLE_BINDINGS.record(copyId, { ...binding, resynced: { topicId, endOffsets } }));
+  // `weir table resume` has accepted losses among the former records. From `endOffsets` on, the copy has other ones.
+  const acceptedEnds = binding.acceptedEnds?.map((end, partition) => Math.min(end, endOffsets[partition] ?? 0));
+  editor.add(TABLE_BINDINGS.record(copyId, { ...binding, acceptedEnds, resynced: { topicId, endOffsets } }));
   const pointer = TABLE_POINTERS.getUncached(draft, binding.name);
   if (pointer?.topicId === topicId) editor.add(TABLE_POINTERS.record(binding.name, { ...pointer, topicId: copyId }));
 }

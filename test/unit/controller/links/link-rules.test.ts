@@ -11,6 +11,7 @@ import {
   type LinkedState,
   PRODUCER_ID_FLOOR,
 } from "../../../../src/metadata/links/link-maps.ts";
+import { TABLE_BINDINGS } from "../../../../src/metadata/maps/table-bindings.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { DEADLINE_MS, drive, openCluster, startBroker } from "../cluster-harness.ts";
@@ -102,4 +103,19 @@ test("way 20: after a resync the copy has the table's settings, and the fork wit
   expect(await edit({ op: "finish-resync", ...attempt, ...ids, ...ends })).toBeUndefined();
   expect(broker.image.getTopic("t")?.configs).toEqual(configs);
   expect([...broker.image.getTopic("__t.before-resync")!.configs.keys()]).toEqual(["retention.ms"]);
+});
+
+test("a loss that `weir table resume` has accepted does not cover the offsets that a resync fills with other records", async () => {
+  const { clock, broker, edit, create } = await setUp();
+  await create();
+  await drive(clock, broker.createTopics([{ name: "t", partitionCount: 2, replicationFactor: 1, configs: new Map() }], DEADLINE_MS));
+  const { topicId } = broker.image.getTopic("t")!;
+  const binding = { name: "t", mode: "upsert", catalog: "built-in", boundAtMs: 1, wholeFrom: 0, uncompactedFrom: 0, acceptedEnds: [90, 5] };
+  await drive(clock, broker.alterConfigs(TABLE_BINDINGS.planChanges(broker.image, [[topicId, binding]]), DEADLINE_MS));
+  const attempt = { topicId, attemptId: "a", nowMs: 4 };
+  const ids = { keptId: randomUuid(new SystemRandom()), copyId: randomUuid(new SystemRandom()), sourceTopicId: null, groupIds: [] };
+  const ends = { endOffsets: [0, 0], commonEnds: null, tableEnds: [40, 40], sourcePartitionCount: 2, sourceEpoch: 0 };
+  expect(await edit({ op: "begin-resync", link: "old", ...attempt })).toBeUndefined();
+  expect(await edit({ op: "finish-resync", ...attempt, ...ids, ...ends })).toBeUndefined();
+  expect(TABLE_BINDINGS.get(broker.image, ids.copyId)?.acceptedEnds).toEqual([40, 5]);
 });
