@@ -35,7 +35,7 @@ export interface BrokerParts extends ServingParts {
   readonly services: Services;
   readonly storeChecks: StoreWatchers;
   readonly sides: Sides;
-  readonly copies: Pick<Replicas, "uploadAll" | "listDependentWals">;
+  readonly replicas: Pick<Replicas, "uploadAll" | "listDependentWals">;
   readonly lease: Lease | undefined;
   readonly fencing: BrokerFencing | undefined;
   readonly recovered: RecoveredOpening;
@@ -66,7 +66,7 @@ export interface StartFacts {
 
 /** Of the drain's time, what requests in flight get to end by themselves. */
 const REQUESTS_SHARE = 0.4;
-/** Of the drain's time, how long a broker waits for the owners of its copies to move or to be taken over, and for its clients to follow. */
+/** Of the drain's time, how long a broker waits for the owners of its replicas to move or to be taken over, and for its clients to follow. */
 const OTHERS_SHARE = 0.4;
 
 const placeOf = ({ name, host, port }: ListenerConfig): string => `${name}://${formatHostAndPort(host, port)}`;
@@ -213,7 +213,7 @@ export class Broker {
       await Promise.all([
         hasLeft ? undefined : storage.flushToObjects(abort.signal),
         relay?.writer.deleteAll(),
-        this.parts.copies.uploadAll(),
+        this.parts.replicas.uploadAll(),
       ]);
       recovered.close();
       partitions.close();
@@ -240,8 +240,8 @@ export class Broker {
 
   /** Undefined: nothing depends on this broker's WAL or device. */
   private describeRemains(ended: unknown, isWalEmpty: boolean): string | undefined {
-    const { world, copies, recovered, owned } = this.parts;
-    const walIds = copies.listDependentWals().join(",");
+    const { world, replicas, recovered, owned } = this.parts;
+    const walIds = replicas.listDependentWals().join(",");
     const keep = "other WALs still depend on their copies on this broker's device: keep the device, and start the broker with it again";
     if (walIds !== "") world.logger.warn("broker.keeps-copies", keep, { walIds });
     if (ended === "late") return "the drain deadline has passed; records that are not uploaded yet stay in the WAL";

@@ -173,9 +173,9 @@ function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOn
     openPath: async (kind, path, createSizeBytes) => {
       const addon = loadAddon();
       await awaitWalDevice(addon, path);
-      // Otherwise the broker's own commits would wait behind those of its copies.
-      const copiesDepth = config.walRemote?.kind === "peer" ? (REGION_COUNT - 1) * REPLICA_WRITE_DEPTH : 0;
-      const options = { path, kind, writeDepth: WAL_WRITE_DEPTH + copiesDepth, writeMethod: config.walWriteMethod };
+      // Otherwise the broker's own commits would wait behind those of its replicas.
+      const replicasDepth = config.walRemote?.kind === "peer" ? (REGION_COUNT - 1) * REPLICA_WRITE_DEPTH : 0;
+      const options = { path, kind, writeDepth: WAL_WRITE_DEPTH + replicasDepth, writeMethod: config.walWriteMethod };
       if (existing !== undefined) return openNativeWalDevice(addon, { ...options, readOnly: isReadOnly });
       return openNativeWalDevice(addon, createSizeBytes === undefined ? options : { ...options, createSizeBytes });
     },

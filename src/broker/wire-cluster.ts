@@ -6,7 +6,7 @@
 import { AccessWatch, readAuthorizerMode } from "../cluster/access-watch.ts";
 import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
 import { followMembers } from "../cluster/membership.ts";
-import { depart, releaseCopies } from "../cluster/moves/departure.ts";
+import { depart, releaseReplicas } from "../cluster/moves/departure.ts";
 import { Leaving } from "../cluster/moves/leaving.ts";
 import { MoveQueue } from "../cluster/moves/move-queue.ts";
 import { PeerClusterAdmin } from "../cluster/peer-cluster-admin.ts";
@@ -79,7 +79,7 @@ export interface Cluster extends Service {
   countRelayed(bytes: number, requests: number): void;
   readonly moves: Pick<MoveQueue, "renew" | "list">;
   /**
-   * Hands all partitions over to other brokers, and waits up to `withinMs` until no WAL depends on a copy here. Takeovers stop then.
+   * Hands all partitions over to other brokers, and waits up to `withinMs` until no WAL depends on a replica here. Takeovers stop then.
    * `drain.linger.ms` ends within that time too, and lasts longer while `isAwaited`. It does not leave before `whenRelayed`.
    * True: this broker has left the cluster.
    */
@@ -138,7 +138,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {
       // An owner may be dead, and only its holder can take it over.
-      const whenReleased = releaseCopies({ metadata, holder, nodeId, clock }, withinMs)
+      const whenReleased = releaseReplicas({ metadata, holder, nodeId, clock }, withinMs)
         .finally(() => membership.close())
         .finally(() => whenRelayed);
       const underWay = Promise.all([leaving.close(), moves.whenBatchEnds, fitness.beginDrain()]);

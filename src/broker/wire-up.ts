@@ -45,7 +45,7 @@ import { DeviceLock } from "./start/device-lock.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
 import { StartRetry } from "./start/start-retry.ts";
 import { openCluster, probeStore, readOrFormatHeader, reportOtherWals, tryReadHeader } from "./start/start-steps.ts";
-import { clearFormerWal, isDeviceNeeded, prepareEvacuator, refuseOldFormat, renewWal, saveFoundCopies } from "./start/wal-renewal.ts";
+import { clearFormerWal, isDeviceNeeded, prepareEvacuator, refuseOldFormat, renewWal, saveFoundReplicas } from "./start/wal-renewal.ts";
 import { StepTimes } from "./step-times.ts";
 import { wireTables } from "./tables/wire-tables.ts";
 import { Undo } from "./undo.ts";
@@ -145,30 +145,32 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
     const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { walId, wasKnown }, start);
-    const copies = undo.add(await wireReplicas(parts, device, header));
-    const membership = undo.add(wireMembership(parts, copies.holder));
+    const replicas = undo.add(await wireReplicas(parts, device, header));
+    const membership = undo.add(wireMembership(parts, replicas.holder));
     followConfigs(parts);
     const logins = undo.add(wireLogins(parts, kerberos));
 
     // 6. The WAL's records.
     const { nodeId } = cluster;
-    const lease = undo.add(wireLease(parts, copies.peerSides));
+    const lease = undo.add(wireLease(parts, replicas.peerSides));
     const sides = undo.add(await wireSides(parts, lease));
     const volume = readVolumeLimits(config);
     // The closures of this function live as long as the broker. None may refer to `opened`, which holds the recovered records.
-    const opened = await openOwnWal({ ...parts, device: copies.device, nodeId, wasKnown, volume, side: sides.first });
+    const opened = await openOwnWal({ ...parts, device: replicas.device, nodeId, wasKnown, volume, side: sides.first });
     steps.done("recoverMs");
     lockUndo.forget();
     const wal = undo.add(opened.wal);
-    copies.shareVolumeWith(wal);
-    const mirror = undo.add(wireMirror({ ...parts, buckets: sides, peerSides: copies.peerSides, wal, isYielding: membership.isYielding }));
+    replicas.shareVolumeWith(wal);
+    const mirror = undo.add(
+      wireMirror({ ...parts, buckets: sides, peerSides: replicas.peerSides, wal, isYielding: membership.isYielding }),
+    );
 
     // 7. Serving.
     const deadlineMs = config.getNumber("request.timeout.ms");
     await createMissingUsers(firstUsers, { credentials: logins.credentials, logger, deadlineMs });
     const owned = ownPartitions({ ...parts, nodeId, wasKnown, opened });
     const fencing = wireFencing(parts, lease, wal, device);
-    const early = { http, copies, membership, logins, lease, sides, mirror, log: cluster.log };
+    const early = { http, replicas, membership, logins, lease, sides, mirror, log: cluster.log };
     const broker = new Broker(wireServices({ ...parts, ...early, owned, fencing }, status));
     status.broker = broker;
     const walDescription = isMirror(config) ? `${config.get("wal")} on ${device.description}` : device.description;
@@ -212,7 +214,7 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   refuseOldFormat(step);
   await checkMovedDisk(step, foundDevice);
   start.onDeviceJudged?.(isDeviceNeeded(cluster.image, foundHeader));
-  await saveFoundCopies(step, foundDevice, retry);
+  await saveFoundReplicas(step, foundDevice, retry);
   const cleared = await clearFormerWal(step, retry, lock);
   dismissEvacuator();
   await probeAfterQuarantine(config, world, cleared.cluster.image, retry);
@@ -249,7 +251,7 @@ async function register(found: FirstParts & StoreParts, cluster: OpenedCluster, 
 
 /** What steps 1 to 6 have constructed for the services. */
 interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease" | "sides" | "owned" | "fencing"> {
-  readonly copies: Replicas;
+  readonly replicas: Replicas;
   readonly membership: Membership;
   readonly logins: Logins;
   readonly mirror: Service | undefined;
@@ -273,7 +275,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const waiters = new FetchWaiters(world.clock);
   const tables = wireTables(parts, () => registry, services);
   services.add("handed-over", wireMaintenance(parts, tables.hold));
-  const cluster = services.add("ended", wireCluster(parts, early.membership, early.copies.holder));
+  const cluster = services.add("ended", wireCluster(parts, early.membership, early.replicas.holder));
   const security = services.add("begun", wireSecurity(parts, early.logins));
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
   const relay = services.add("answered", wireRelay(parts, cluster));

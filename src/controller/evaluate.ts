@@ -45,7 +45,7 @@ import { type IsAbsent, type Loads, PartitionPlacer } from "./placement/placemen
 import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
 import { forgetBroker, noteSweep, removeWal } from "./removal-rules.ts";
 import { forgetEpochs, raiseCount } from "./settling-rules.ts";
-import { closeSuspicion, findHeldCopy, retireWal, setSide, suspect } from "./takeover-rules.ts";
+import { closeSuspicion, findHeldReplica, retireWal, setSide, suspect } from "./takeover-rules.ts";
 import { noteFirstRetention, noteRetention, removeHidden, toDeletionRecord } from "./undelete-rules.ts";
 
 /** Above it a CreateTopics or CreatePartitions is answered "limit-exceeded". */
@@ -528,8 +528,8 @@ export class Evaluation implements DraftEditor {
     const left = this.#findTopic((partition) => partition.ownerWalId === walId);
     if (left !== undefined) return refused("broker-owns-partitions", `partitions of ${left} depend on WAL ${walId} of broker ${nodeId}`);
     // The holder that is evacuated has failed, so its owners change sides anyway.
-    const heldCopy = reason === "drained" ? findHeldCopy(this.draft, nodeId) : undefined;
-    if (heldCopy !== undefined) return heldCopy;
+    const heldReplica = reason === "drained" ? findHeldReplica(this.draft, nodeId) : undefined;
+    if (heldReplica !== undefined) return heldReplica;
     retireWal(this, walId);
     this.add({ type: "broker-ended", nodeId, brokerEpoch, reason });
     this.add(endedEpochNote(brokerEpoch));

@@ -70,7 +70,7 @@ export function retireWal(editor: Editor, walId: string): void {
 }
 
 /** A holder that left would leave its owners without a remote side. */
-export function findHeldCopy(draft: ImageDraft, nodeId: number): ChangeOutcome | undefined {
+export function findHeldReplica(draft: ImageDraft, nodeId: number): ChangeOutcome | undefined {
   const [held] = listHeldBy(draft.takeovers.remoteWals.values(), nodeId);
   return held && refused("broker-holds-copies", `broker ${nodeId} holds the copy of WAL ${held.walId}`);
 }

@@ -68,7 +68,7 @@ export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): vo
  * Before the evacuation, which may wait for the holder of this broker's WAL. After a power cut that holder waits for this broker in turn.
  * A device that cannot be read now does not end the start, because the running holder tries again.
  */
-export async function saveFoundCopies({ world, cluster, header }: RenewalStep, device: WalDevice, retry: StartRetry): Promise<void> {
+export async function saveFoundReplicas({ world, cluster, header }: RenewalStep, device: WalDevice, retry: StartRetry): Promise<void> {
   if (!header.regionBlocks) return;
   try {
     const save = () => saveReplicas(device, header, cluster.image, { ...world, store: cluster.clusterStore });
@@ -168,12 +168,12 @@ function holdsRecords(image: ClusterImage, walId: string): boolean {
   return image.hasPartitionsOf(walId) && (broker === undefined || !isEmptyWalNoted(image, broker));
 }
 
-/** The regions stay where they are while one of them has a copy that the log lists, or may yet list. */
+/** The regions stay where they are while one of them has a replica that the log lists, or may yet list. */
 async function keepsRegions({ config, world, cluster, header }: RenewalStep, device: WalDevice): Promise<boolean> {
   for (const region of listRegions(device, header.regionBlocks)) {
-    const copy = await readReplicaHeader(region, world.crc32c);
-    if (typeof copy === "string" || judgeReplica(cluster.image, copy).kind === "obsolete") continue;
-    if (config.walRemote === undefined) throw holdsCopy(copy.walId);
+    const replica = await readReplicaHeader(region, world.crc32c);
+    if (typeof replica === "string" || judgeReplica(cluster.image, replica).kind === "obsolete") continue;
+    if (config.walRemote === undefined) throw holdsReplica(replica.walId);
     return true;
   }
   return false;
@@ -215,7 +215,7 @@ function stillNeeded(config: Config, { walId }: WalHeader): Trouble {
   );
 }
 
-function holdsCopy(walId: string): Trouble {
+function holdsReplica(walId: string): Trouble {
   return new Trouble({
     code: "wal-holds-copy",
     message: `the device holds the copy of WAL ${walId} of another broker, so it cannot become a device-only WAL yet`,

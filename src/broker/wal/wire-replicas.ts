@@ -38,7 +38,7 @@ export async function wireReplicas(parts: RegisteredParts, device: WalDevice, he
   const closing = new AbortController();
   const regions = listRegions(device, header.regionBlocks);
   let volume: Pick<Wal, "countReplicaWrite"> | undefined;
-  const meters = regions.length === 0 ? undefined : new ReplicaMetrics(metrics, clock, () => holder.copies);
+  const meters = regions.length === 0 ? undefined : new ReplicaMetrics(metrics, clock, () => holder.replicas);
   const holder: RegionHolder = new RegionHolder({
     nodeId: config.nodeId,
     metadata,
@@ -46,7 +46,7 @@ export async function wireReplicas(parts: RegisteredParts, device: WalDevice, he
     devicePlace: world.describeProcess(config).walPlace,
     takesReplicas: config.walRemote?.kind === "peer",
     prewrites: getWalKind(config.wal).filePath !== undefined,
-    rescue: (copy) => rescueUntilDone(copy, { ...tools, rescue, metadata, signal: closing.signal }),
+    rescue: (replica) => rescueUntilDone(replica, { ...tools, rescue, metadata, signal: closing.signal }),
     onClosed: () => uploads.wake(),
     onBug,
     allocateRing: (capacityBytes) => world.allocateRing(capacityBytes),
@@ -54,7 +54,7 @@ export async function wireReplicas(parts: RegisteredParts, device: WalDevice, he
     crc32c,
     logger,
   });
-  const uploads = new ReplicaUploads({ ...tools, nodeId: config.nodeId, metadata, listReplicas: () => holder.copies });
+  const uploads = new ReplicaUploads({ ...tools, nodeId: config.nodeId, metadata, listReplicas: () => holder.replicas });
   const close = (): Promise<void> => {
     closing.abort();
     uploads.close();

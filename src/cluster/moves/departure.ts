@@ -1,6 +1,6 @@
 /**
  * A broker that stops while others live gives them its partitions first, while it goes on serving. Clients follow without an error. Then its registration ends,
- * and only after that does it refuse connections. Meanwhile, the owners of the copies that it holds change to other sides.
+ * and only after that does it refuse connections. Meanwhile, the owners of the replicas that it holds change to other sides.
  */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
@@ -28,7 +28,7 @@ export interface Giver {
 }
 
 export interface DepartureOptions extends Giver {
-  /** The result of `releaseCopies`. */
+  /** The result of `releaseReplicas`. */
   readonly whenReleased: Promise<boolean>;
   /** Hand-overs that began before the drain. Their partitions cannot be part of another one. */
   readonly underWay: Promise<unknown>;
@@ -122,8 +122,8 @@ function markInBackground(giver: Giver): void {
   giver.metadata.mark(own, "leaving", MARK_WITHIN_MS).catch(ignoreTrouble);
 }
 
-/** False: after `withinMs`, the log still lists a copy on this broker. The broker cannot leave then, and only signs off. */
-export async function releaseCopies({ metadata, holder, nodeId, clock }: ReleaseOptions, withinMs: number): Promise<boolean> {
+/** False: after `withinMs`, the log still lists a replica on this broker. The broker cannot leave then, and only signs off. */
+export async function releaseReplicas({ metadata, holder, nodeId, clock }: ReleaseOptions, withinMs: number): Promise<boolean> {
   const timeout = new CallTimeout(clock, withinMs, undefined);
   await holder.releaseHolder(timeout.signal);
   timeout.dispose();

@@ -1,7 +1,7 @@
 /**
  * What a broker does between a notice and its drain. It serves all the while, and each step ends if the notice is withdrawn.
  *
- * 1. It sets the mark `leaving`, and its pings say that it is draining. It receives no partitions and no copies.
+ * 1. It sets the mark `leaving`, and its pings say that it is draining. It receives no partitions and no replicas.
  * 2. It waits while nobody can receive. It also waits while the others would be overloaded, until a minute is left.
  * 3. It hands its partitions over, and tries again after a failure.
  * 4. The drain is due when it has owned nothing for 6 s, or when 15 s are left.

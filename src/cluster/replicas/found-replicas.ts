@@ -25,11 +25,11 @@ export async function saveReplicas(
 ): Promise<boolean> {
   let hasRescued = false;
   for (const region of listRegions(device, header.regionBlocks)) {
-    const copy = await readReplicaHeader(region, tools.crc32c);
-    if (typeof copy === "string") continue;
-    const standing = judgeReplica(image, copy);
-    if (standing.kind === "listed") await uploadListed(region, copy, image, tools);
-    if (standing.kind === "obsolete" && standing.hasWalEnded && (await new Rescue(tools).run({ device: region, header: copy }, image))) {
+    const replica = await readReplicaHeader(region, tools.crc32c);
+    if (typeof replica === "string") continue;
+    const standing = judgeReplica(image, replica);
+    if (standing.kind === "listed") await uploadListed(region, replica, image, tools);
+    if (standing.kind === "obsolete" && standing.hasWalEnded && (await new Rescue(tools).run({ device: region, header: replica }, image))) {
       await eraseReplica(region);
       hasRescued = true;
     }

@@ -30,7 +30,7 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
   readonly #options: OwnerStreamOptions;
   readonly #sender = new FrameSender();
   readonly #reader: ReplicaFrameReader;
-  #copy: HeldReplica | undefined;
+  #replica: HeldReplica | undefined;
   #writer: ReplicaWriter | undefined;
   #answeredLsn = 0;
   #isPaused = false;
@@ -106,7 +106,7 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
     if (frame.type === "entries" && writer !== undefined) fault = writer.add(frame.bytes);
     else if (frame.type === "commit" && writer !== undefined) fault = writer.begin(frame.header, frame.bytes);
     else if (frame.type === "confirm" && writer !== undefined) this.#send({ type: "confirmed" });
-    else if (frame.type === "begin" && this.#copy === undefined) this.#copy = this.#options.begin(frame.header, this);
+    else if (frame.type === "begin" && this.#replica === undefined) this.#replica = this.#options.begin(frame.header, this);
     else if (frame.type === "discard") this.#options.discard(frame.walId, frame.numbers);
     else fault = `the owner has sent an unexpected frame "${frame.type}"`;
     if (fault !== undefined) this.#close(fault);
@@ -134,8 +134,8 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
   }
 
   #close(reason: string): void {
-    if (this.#copy === undefined) this.refuse(REPLICA_FAILURES.closed, reason);
-    else void this.#copy.close(REPLICA_FAILURES.closed, reason);
+    if (this.#replica === undefined) this.refuse(REPLICA_FAILURES.closed, reason);
+    else void this.#replica.close(REPLICA_FAILURES.closed, reason);
   }
 
   #hangUp(reason: string): void {

@@ -36,7 +36,7 @@ export interface RegionHolderOptions {
   /** As in `OpenWalOptions`. */
   readonly prewrites: boolean;
   /** As `Rescue.run`, repeated until it has succeeded. False: this broker stops, and the replica must stay. */
-  readonly rescue: (copy: HeldReplica) => Promise<boolean>;
+  readonly rescue: (replica: HeldReplica) => Promise<boolean>;
   /** A replica has been closed. */
   readonly onClosed: () => void;
   readonly onBug: (error: unknown) => void;
@@ -48,7 +48,7 @@ export interface RegionHolderOptions {
 
 interface Place {
   readonly region: Region;
-  copy: HeldReplica | undefined;
+  replica: HeldReplica | undefined;
   /** Its last replica has finished with the region and the memory. */
   whenFree: Promise<void>;
   /** Allocated for the region's first replica, and kept. */
@@ -70,11 +70,11 @@ export class RegionHolder implements ReplicaHolder {
 
   constructor(options: RegionHolderOptions) {
     this.#options = options;
-    this.#places = options.regions.map((region) => ({ region, copy: undefined, whenFree: Promise.resolve(), memory: undefined }));
+    this.#places = options.regions.map((region) => ({ region, replica: undefined, whenFree: Promise.resolve(), memory: undefined }));
   }
 
-  get copies(): readonly HeldReplica[] {
-    return this.#places.flatMap(({ copy }) => copy ?? []);
+  get replicas(): readonly HeldReplica[] {
+    return this.#places.flatMap(({ replica }) => replica ?? []);
   }
 
   /** They are of WALs that have ended, and may have records that are nowhere else. */
@@ -88,9 +88,13 @@ export class RegionHolder implements ReplicaHolder {
     for (const place of this.#places) {
       const header = await readReplicaHeader(place.region, crc32c);
       if (typeof header === "string") continue;
-      place.copy = this.#makeReplica(place, header);
+      place.replica = this.#makeReplica(place, header);
       if (judgeReplica(metadata.image, header).kind === "obsolete") continue;
-      logger.info("wal.copy-found", "the device has a replica of another broker's WAL, which takes no more writes", place.copy.logFields);
+      logger.info(
+        "wal.copy-found",
+        "the device has a replica of another broker's WAL, which takes no more writes",
+        place.replica.logFields,
+      );
     }
     for (const { walId, side } of listHeldBy(metadata.image.remoteWals(), nodeId)) {
       if (this.#findPlace(walId, side.number) !== undefined) continue;
@@ -116,13 +120,15 @@ export class RegionHolder implements ReplicaHolder {
     const { metadata, devicePlace } = this.#options;
     const sideNumber = metadata.image.getRemoteWal(walId)?.side.number ?? 0;
     const place = this.#findPlace(walId, sideNumber);
-    const copy = place?.copy;
-    await copy?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");
-    return copy === undefined || place?.copy !== copy ? undefined : { devicePlace, offsetBytes: copy.region.offsetBytes, sideNumber };
+    const replica = place?.replica;
+    await replica?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");
+    return replica === undefined || place?.replica !== replica
+      ? undefined
+      : { devicePlace, offsetBytes: replica.region.offsetBytes, sideNumber };
   }
 
   releaseHolder(signal: AbortSignal): Promise<void> {
-    if (!this.#isDraining) for (const copy of this.copies) copy.askToMove();
+    if (!this.#isDraining) for (const replica of this.replicas) replica.askToMove();
     this.#isDraining = true;
     if (signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
@@ -140,7 +146,7 @@ export class RegionHolder implements ReplicaHolder {
   /** Resolves when nothing is being written to a region, so that the device may be closed. The replicas stay on it. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all(this.#places.map(({ copy, whenFree }) => copy?.close(REPLICA_FAILURES.closed, "the holder stops") ?? whenFree));
+    await Promise.all(this.#places.map(({ replica, whenFree }) => replica?.close(REPLICA_FAILURES.closed, "the holder stops") ?? whenFree));
   }
 
   #begin(ownerId: number, headerBlock: Uint8Array, owner: ReplicaOwner): HeldReplica | undefined {
@@ -157,10 +163,10 @@ export class RegionHolder implements ReplicaHolder {
       return undefined;
     }
     place.memory ??= allocateRing(REPLICA_MEMORY_BYTES);
-    place.copy = this.#makeReplica(place, header);
-    place.copy.begin(owner, place.memory, prewrites);
-    logger.info("wal.copy-begun", `this broker holds a replica of the WAL of broker ${ownerId}`, place.copy.logFields);
-    return place.copy;
+    place.replica = this.#makeReplica(place, header);
+    place.replica.begin(owner, place.memory, prewrites);
+    logger.info("wal.copy-begun", `this broker holds a replica of the WAL of broker ${ownerId}`, place.replica.logFields);
+    return place.replica;
   }
 
   #findRefusal(ownerId: number, header: ReplicaHeader): Refusal | undefined {
@@ -188,7 +194,7 @@ export class RegionHolder implements ReplicaHolder {
       };
     }
     const reason = `its ${this.#places.length} regions for replicas are in use; give each zone about the same number of brokers`;
-    return this.#places.find(({ copy }) => copy === undefined) ?? { code: REPLICA_FAILURES.noFreeRegion, reason };
+    return this.#places.find(({ replica }) => replica === undefined) ?? { code: REPLICA_FAILURES.noFreeRegion, reason };
   }
 
   #makeReplica({ region, whenFree }: Place, header: ReplicaHeader): HeldReplica {
@@ -201,12 +207,12 @@ export class RegionHolder implements ReplicaHolder {
   }
 
   #findPlace(walId: string, sideNumber: number): Place | undefined {
-    return this.#places.find(({ copy }) => copy?.header.walId === walId && copy.header.side.number === sideNumber);
+    return this.#places.find(({ replica }) => replica?.header.walId === walId && replica.header.side.number === sideNumber);
   }
 
   #discard(ownerId: number, walId: string, numbers: readonly number[]): void {
     for (const place of this.#places) {
-      const header = place.copy?.header;
+      const header = place.replica?.header;
       if (header?.walId !== walId || header.claimedBy?.nodeId !== ownerId || !numbers.includes(header.side.number)) continue;
       if (judgeReplica(this.#options.metadata.image, header).kind === "unlisted") this.#free(place, "its owner has discarded it");
     }
@@ -215,37 +221,37 @@ export class RegionHolder implements ReplicaHolder {
   /** After each change of the image. */
   #review(): void {
     for (const place of this.#places) {
-      const standing = place.copy && judgeReplica(this.#options.metadata.image, place.copy.header);
+      const standing = place.replica && judgeReplica(this.#options.metadata.image, place.replica.header);
       if (standing?.kind === "obsolete" && standing.hasWalEnded) this.#rescueAndFree(place, standing.reason).catch(this.#options.onBug);
       else if (standing?.kind === "obsolete") this.#free(place, standing.reason);
-      else if (standing?.kind === "listed" && standing.isOwnerFenced) void place.copy?.close(SIDE_SEALED, "its owner's epoch has ended");
+      else if (standing?.kind === "listed" && standing.isOwnerFenced) void place.replica?.close(SIDE_SEALED, "its owner's epoch has ended");
     }
     this.#wakeIfReleased();
   }
 
   async #rescueAndFree(place: Place, reason: string): Promise<void> {
-    const copy = place.copy!;
-    if (this.#inRescue.has(copy)) return;
-    this.#inRescue.add(copy);
-    await copy.close(REPLICA_FAILURES.closed, reason);
-    if (!(await this.#options.rescue(copy))) return;
-    this.#inRescue.delete(copy);
-    if (place.copy === copy) this.#free(place, reason);
+    const replica = place.replica!;
+    if (this.#inRescue.has(replica)) return;
+    this.#inRescue.add(replica);
+    await replica.close(REPLICA_FAILURES.closed, reason);
+    if (!(await this.#options.rescue(replica))) return;
+    this.#inRescue.delete(replica);
+    if (place.replica === replica) this.#free(place, reason);
     this.#wakeIfReleased();
   }
 
   #free(place: Place, reason: string): void {
-    const { copy } = place;
-    if (copy === undefined || this.#isClosed) return;
-    assert(judgeReplica(this.#options.metadata.image, copy.header).kind !== "listed", "a listed replica is freed", copy.header.walId);
-    place.copy = undefined;
-    place.whenFree = copy.free(reason);
+    const { replica } = place;
+    if (replica === undefined || this.#isClosed) return;
+    assert(judgeReplica(this.#options.metadata.image, replica.header).kind !== "listed", "a listed replica is freed", replica.header.walId);
+    place.replica = undefined;
+    place.whenFree = replica.free(reason);
   }
 
   #wakeIfReleased(): void {
     const { metadata, nodeId } = this.#options;
     if (this.#releaseWaiters.size === 0) return;
-    if (this.#inRescue.size > 0 || this.copies.some(({ isOpen }) => isOpen) || listHeldBy(metadata.image.remoteWals(), nodeId).length > 0)
+    if (this.#inRescue.size > 0 || this.replicas.some(({ isOpen }) => isOpen) || listHeldBy(metadata.image.remoteWals(), nodeId).length > 0)
       return;
     for (const done of [...this.#releaseWaiters]) done();
   }

@@ -10,7 +10,7 @@ export type ReplicaStanding =
   | { readonly kind: "listed"; readonly isOwnerFenced: boolean }
   /** Its owner may yet have it listed. */
   | { readonly kind: "unlisted" }
-  /** No later image can list it. `hasWalEnded`: a takeover may have ended the WAL without this copy (`controller/gc/rescue.ts`). */
+  /** No later image can list it. `hasWalEnded`: a takeover may have ended the WAL without this replica (`controller/gc/rescue.ts`). */
   | { readonly kind: "obsolete"; readonly reason: string; readonly hasWalEnded: boolean };
 
 /**

@@ -47,12 +47,12 @@ export class ReplicaUploads {
 
   /** The replicas for which the device must be kept. */
   listNeeded(): readonly HeldReplica[] {
-    return this.#options.listReplicas().filter((copy) => this.#isListed(copy) && !this.#uploaded.has(copy));
+    return this.#options.listReplicas().filter((replica) => this.#isListed(replica) && !this.#uploaded.has(replica));
   }
 
   /** For a broker that stops. It closes the listed replicas, and resolves when they are uploaded or not listed any more. */
   async uploadAll(): Promise<void> {
-    await Promise.all(this.listNeeded().map((copy) => this.#upload(copy)));
+    await Promise.all(this.listNeeded().map((replica) => this.#upload(replica)));
   }
 
   close(): void {
@@ -65,9 +65,9 @@ export class ReplicaUploads {
 
   #check(): void {
     const { clock, onBug } = this.#options;
-    for (const copy of this.listNeeded().filter(({ isOpen }) => !isOpen)) {
-      const closedMs = this.#closedMs.getOrInsertComputed(copy, () => clock.monotonicMs() - CHECK_EVERY_MS);
-      if (clock.monotonicMs() - closedMs >= DELAY_MS && !this.#isTakenOverHere(copy)) this.#upload(copy).catch(onBug);
+    for (const replica of this.listNeeded().filter(({ isOpen }) => !isOpen)) {
+      const closedMs = this.#closedMs.getOrInsertComputed(replica, () => clock.monotonicMs() - CHECK_EVERY_MS);
+      if (clock.monotonicMs() - closedMs >= DELAY_MS && !this.#isTakenOverHere(replica)) this.#upload(replica).catch(onBug);
     }
   }
 
@@ -79,23 +79,23 @@ export class ReplicaUploads {
     return attempt?.count === 1 && attempt.recoveringBroker?.nodeId === nodeId && !isGivenUp(attempt, owner);
   }
 
-  #upload(copy: HeldReplica): Promise<void> {
-    return this.#uploads.getOrInsertComputed(copy, () => this.#uploadUntilDone(copy));
+  #upload(replica: HeldReplica): Promise<void> {
+    return this.#uploads.getOrInsertComputed(replica, () => this.#uploadUntilDone(replica));
   }
 
-  async #uploadUntilDone(copy: HeldReplica): Promise<void> {
+  async #uploadUntilDone(replica: HeldReplica): Promise<void> {
     const { metadata, crc32c } = this.#options;
-    await copy.close(REPLICA_FAILURES.closed, "the holder stops");
+    await replica.close(REPLICA_FAILURES.closed, "the holder stops");
     const attempt = async (): Promise<void> => {
-      if (!this.#isListed(copy)) return;
+      if (!this.#isListed(replica)) return;
       // The header on the device says where the replica ends.
-      const stored = await readReplicaHeader(copy.region, crc32c);
-      const header = typeof stored === "string" ? copy.header : stored;
-      if (this.#isListed(copy)) await uploadListed(copy.region, header, metadata.image, this.#options);
+      const stored = await readReplicaHeader(replica.region, crc32c);
+      const header = typeof stored === "string" ? replica.header : stored;
+      if (this.#isListed(replica)) await uploadListed(replica.region, header, metadata.image, this.#options);
     };
     try {
-      await this.#retry.run(`uploading the replica of WAL ${copy.header.walId}`, this.#tasks.signal, () => true, attempt);
-      this.#uploaded.add(copy);
+      await this.#retry.run(`uploading the replica of WAL ${replica.header.walId}`, this.#tasks.signal, () => true, attempt);
+      this.#uploaded.add(replica);
     } catch (error) {
       if (!this.#tasks.isClosed) throw error;
     }

@@ -1,6 +1,6 @@
 /**
  * Chooses the holder for `wal=mirror:DEVICE,peer:`. It is a serving broker in another zone and on another machine, with the fewest
- * copies. A broker without `broker.rack` is in a zone that consists of its machine.
+ * replicas. A broker without `broker.rack` is in a zone that consists of its machine.
  */
 import { assert } from "../../base/assert.ts";
 import { longestPauseMs } from "../../base/backoff.ts";
@@ -78,7 +78,7 @@ export class PeerPreference implements SidePreference {
     // Only the holder could take this WAL over.
     if (hasMark(this.#options.metadata.image, holder, "unwritable")) return "its holder cannot write to the object store";
     const state = this.#options.peers.getState(holderId);
-    // A late ping proves nothing on a full network, or while the holder answers writes. A copy that moves no byte does.
+    // A late ping proves nothing on a full network, or while the holder answers writes. A replica that moves no byte does.
     if (isAnswering(state)) return undefined;
     const isExcused = state?.isConnected === true && (sinceAnswerMs < SILENCE_MS || this.#mayBeCongested(holderId));
     return isExcused ? undefined : "its holder does not answer";
@@ -94,7 +94,7 @@ export class PeerPreference implements SidePreference {
 
   close(): void {}
 
-  /** Only a sender notices a full network. So a holder whose network is full of copies does not say so, but their owners do. */
+  /** Only a sender notices a full network. So a holder whose network is full of replicas does not say so, but their owners do. */
   #mayBeCongested(holderId: number): boolean {
     const { metadata, peers } = this.#options;
     const held = new Set(listHeldBy(metadata.image.remoteWals(), holderId).map(({ walId }) => walId));

@@ -30,7 +30,7 @@ export interface SideManagerOptions {
   readonly setSide: (listing: SideListing) => Promise<string | undefined>;
   /** The log says that all records of this WAL are in segment objects. It needs no side any more. */
   readonly isRetired: () => boolean;
-  /** This broker asks to be taken over. Its holder seals the copy for that, and a change of sides would undo the takeover. */
+  /** This broker asks to be taken over. Its holder seals the replica for that, and a change of sides would undo the takeover. */
   readonly isYielding: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -58,7 +58,7 @@ export interface TakeoverOptions {
   readonly cannotEvacuate: () => boolean;
   readonly evacuators: Evacuators;
   readonly offline: Pick<OfflinePartitions, "update">;
-  /** Makes this broker's copy of that WAL refuse its owner. Undefined: it has no such copy. */
+  /** Makes this broker's replica of that WAL refuse its owner. Undefined: it has no such replica. */
   readonly sealReplica: (walId: string) => Promise<SealedReplica | undefined>;
   readonly uploads: Pick<UploadWatch, "isUploaded">;
   readonly nodeId: number;
@@ -179,7 +179,7 @@ export class Takeover {
     this.#standby.update(reports.some((report) => this.#needsEvacuator(report)));
   }
 
-  /** A holder seals its copy first. The watchdog is set when the evacuator gets its order. */
+  /** A holder seals its replica first. The watchdog is set when the evacuator gets its order. */
   #needsEvacuator(report: PeerReport): boolean {
     const { running, watchdog } = this.#getCase(report);
     return running === undefined ? this.#takeoverTasks.isImminent(report) : running === "side" && watchdog === undefined;
@@ -263,7 +263,7 @@ export class Takeover {
     const place = remoteWal?.side.place;
     const copy = place?.kind === "peer" && place.nodeId === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
-    // An owner that had run since this broker's start would have left the copy. That start may have waited for it already.
+    // An owner that had run since this broker's start would have left the replica. That start may have waited for it already.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };
     const outcome = await this.#evacuate(open, { nodeId, verdict: { ...verdict, ...held } });

@@ -1,4 +1,4 @@
-/** Looks in the bucket for the uploaded copies of WALs that wait for a takeover, for a broker that does not hold them. */
+/** Looks in the bucket for the uploaded replicas of WALs that wait for a takeover, for a broker that does not hold them. */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";

@@ -85,9 +85,9 @@ export class Rescue {
   }
 
   async #runOnCopies(store: ObjectStore, walId: string, sideNumber: number, image: RescueImage): Promise<void> {
-    for (const copy of await listUploadedReplicas(store, walId, sideNumber)) {
+    for (const replica of await listUploadedReplicas(store, walId, sideNumber)) {
       try {
-        const device = await openUploadedReplica(copy, { ...this.#options, store });
+        const device = await openUploadedReplica(replica, { ...this.#options, store });
         await this.run({ device, header: device.header }, image);
       } catch (error) {
         // An interrupted sweep has rescued from it, and has deleted some of its parts.

@@ -12,7 +12,7 @@ export function isInUse(remoteWal: RemoteWal | undefined): remoteWal is RemoteWa
   return remoteWal !== undefined && remoteWal.retiredSlot === undefined;
 }
 
-/** The WALs in use whose listed side is a copy on that broker. */
+/** The WALs in use whose listed side is a replica on that broker. */
 export function listHeldBy(remoteWals: Iterable<RemoteWal>, nodeId: number): readonly RemoteWal[] {
   return [...remoteWals].filter(
     (remoteWal) => isInUse(remoteWal) && remoteWal.side.place.kind === "peer" && remoteWal.side.place.nodeId === nodeId,

@@ -200,8 +200,8 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     scenario: "machines-peer-two-lost-holder-drains",
     harm: "a holder exits with 0 while a lost owner's records are only on its volume",
     file: "src/cluster/replicas/replica-uploads.ts",
-    find: "this.#isListed(copy) && !this.#uploaded.has(copy)",
-    replace: "copy === undefined",
+    find: "this.#isListed(replica) && !this.#uploaded.has(replica)",
+    replace: "replica === undefined",
   },
   {
     ...FORMER_WAL_FORMATTED,

@@ -191,7 +191,7 @@ export class CopyWorld {
 
   /** As "node:side". */
   get held(): string[] {
-    return this.holder.copies.map(({ header }) => `${header.claimedBy?.nodeId}:${header.side.number}`);
+    return this.holder.replicas.map(({ header }) => `${header.claimedBy?.nodeId}:${header.side.number}`);
   }
 }
 

@@ -312,7 +312,7 @@ describe("a region", () => {
     world.list(former, 3, 5);
     const begun = watch(world.open(next, 2).begin(next.chain.getHeader(2)));
     world.run(100);
-    expect([begun.state, world.holder.copies[0]?.region.index]).toEqual(["open", 1]);
+    expect([begun.state, world.holder.replicas[0]?.region.index]).toEqual(["open", 1]);
     world.device.completeAll();
     world.run(100);
     expect(begun.state).toBe("done");
