@@ -51,7 +51,7 @@ export type ObjectUse =
   | "unknown, because a page cannot be read";
 
 /** What the image or a page says of an object. */
-interface Standing {
+interface Status {
   readonly object: SegmentObject | undefined;
   readonly use: ObjectUse;
   readonly references: readonly Reference[];
@@ -110,35 +110,35 @@ export async function reportObject(
   const { store, log } = cluster;
   const [info, bytes] = [await store.head(key), await store.get(key)];
   const segment = bytes === undefined || isPageKey(key) ? undefined : await checkSegment(key, bytes, world.crc32c, world.jobs);
-  const { object, use, references, page } = await findStanding(key, segment?.index, cluster, onProgress);
+  const { object, use, references, page } = await findStatus(key, segment?.index, cluster, onProgress);
   if (info === undefined || bytes === undefined) throw missing(key, references);
   const walPart = walPartOf(key);
   const wal = [...log.image.wals()].find(({ walId }) => walPart !== undefined && walId.startsWith(walPart));
   const written = { key, sizeBytes: bytes.length, writtenMs: info.lastModifiedMs };
   const writer = { nodeId: object?.nodeId ?? wal?.nodeId, walId: object?.walId ?? wal?.walId, brokerEpoch: writerEpochOf(key) };
-  const standing = { use, ...(page && { page }) };
+  const status = { use, ...(page && { page }) };
   if (segment === undefined) {
     const usedBy = references.map(describeReference);
-    return { ...written, kind: "page", ...writer, ...standing, parts: [], usedBy, ...explainPage(bytes, object, world) };
+    return { ...written, kind: "page", ...writer, ...status, parts: [], usedBy, ...explainPage(bytes, object, world) };
   }
   const parts = listParts(references, segment, log.image);
   const damage = segment.damage.map(({ message }) => message.replace(`segment object ${key}: `, ""));
-  return { ...written, kind: isMergedKey(key) ? "merge" : "upload", ...writer, ...standing, parts, damage };
+  return { ...written, kind: isMergedKey(key) ? "merge" : "upload", ...writer, ...status, parts, damage };
 }
 
 /** With an index, only the logs that can have the object are walked. */
-async function findStanding(
+async function findStatus(
   key: string,
   index: SegmentIndex | undefined,
   cluster: AuditedCluster,
   onProgress: ((text: string) => void) | undefined,
-): Promise<Standing> {
+): Promise<Status> {
   const { log } = cluster;
   if (log.image.getObject(key) === undefined && hasPages(log.image)) {
     const isWanted = (walked: WalkedLog): boolean => index === undefined || mayHold(index, walked);
     const { places, lost } = await findPlaces(cluster, (object) => object.key === key, { isWanted, onProgress });
     const placed = places.get(key);
-    if (placed !== undefined) return toStanding(placed);
+    if (placed !== undefined) return toStatus(placed);
     if (lost.length > 0) return { object: undefined, use: "unknown, because a page cannot be read", references: [] };
   }
   const { image } = log;
@@ -153,7 +153,7 @@ function mayHold(index: SegmentIndex, { topic, partition }: WalkedLog): boolean 
   return [topic, ...(topic.fork?.sources ?? [])].some(({ topicId }) => index.findStream({ topicId, partition }) !== undefined);
 }
 
-function toStanding(places: readonly PlacedRange[]): Standing {
+function toStatus(places: readonly PlacedRange[]): Status {
   const placed = places.find(({ log }) => log !== undefined) ?? places[0]!;
   const page = placed.pages.at(-1)?.key;
   return { object: placed.range.object, use: USE_IN_PAGE[useOf(placed)], references: toReferences(places), ...(page && { page }) };

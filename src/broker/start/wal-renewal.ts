@@ -8,7 +8,7 @@
 import { longestPauseMs } from "../../base/backoff.ts";
 import { mistake, Trouble } from "../../base/trouble.ts";
 import { saveReplicas } from "../../cluster/replicas/found-replicas.ts";
-import { judgeReplica } from "../../cluster/replicas/replica-standing.ts";
+import { judgeReplica } from "../../cluster/replicas/replica-status.ts";
 import type { Config } from "../../config/config.ts";
 import { getWalKind, isWalReachable } from "../../config/wal-kinds.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";

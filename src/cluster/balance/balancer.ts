@@ -23,9 +23,9 @@ import type { LoadPlan } from "./plan-load.ts";
 import { hasRoomForGaps } from "./plan-spread.ts";
 import { type Batch, GIVE, SHARE } from "./round.ts";
 import { type IsDue, type IsHomeDue, Situation } from "./situation.ts";
-import { FINE_TOLERANCE, isNewcomer, type Standing, TOLERANCE } from "./standing.ts";
 import { Steadiness } from "./steadiness.ts";
 import type { Surveyed } from "./survey.ts";
+import { FINE_TOLERANCE, isNewcomer, TOLERANCE, type Usage } from "./usage.ts";
 
 export interface BalancerOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "onChange" | "reach">;
@@ -111,13 +111,13 @@ export class Balancer {
       this.#patience.postpone();
       this.#gaps.postpone();
     } else if (situation.isByLoad) {
-      this.#patience.observe(situation.standings, situation.mean, clock.monotonicMs());
+      this.#patience.observe(situation.usages, situation.mean, clock.monotonicMs());
       this.#gaps.observe(() => situation.listGaps().keys(), metadata.image.parts.topicsById.size, clock.monotonicMs());
     }
     if (clock.monotonicMs() < Math.max(this.notBeforeMs, this.#planAgainMs)) return;
     this.#warnOfEmptyZones(situation);
     const waits = situation.isByLoad ? explainPatience(situation, this.#patience, clock.monotonicMs()) : [];
-    if (!situation.standings.some(isNewcomer)) this.#logHolds(waits);
+    if (!situation.usages.some(isNewcomer)) this.#logHolds(waits);
     const isHomeDue: IsHomeDue = (zone) => this.#getHomeWaitMs(situation, zone) === 0;
     if (!situation.mayMove(this.#getIsDue(situation), isHomeDue) && this.#listDueGapZones(situation).length === 0) return;
     this.#isInRound = true;
@@ -161,9 +161,9 @@ export class Balancer {
     const { metadata, peers, clock } = this.#options;
     const reporting = surveyed.map(({ nodeId }) => nodeId).join();
     if (reporting !== this.#parked.reporting) this.#parked = { reporting, nodeIds: new Set() };
-    const standings = surveyed.map((each): Standing => (this.#parked.nodeIds.has(each.nodeId) ? { ...each, share: "taken" } : each));
+    const usages = surveyed.map((each): Usage => (this.#parked.nodeIds.has(each.nodeId) ? { ...each, share: "taken" } : each));
     const isOldAndThere = (nodeId: number): boolean => !knowsBalancer(metadata.image, nodeId) && isAnswering(peers.getState(nodeId));
-    const situation = new Situation(metadata.image, standings, clock.wallMs(), isOldAndThere, this.#localTopics.ids);
+    const situation = new Situation(metadata.image, usages, clock.wallMs(), isOldAndThere, this.#localTopics.ids);
     this.#exiles.observe(situation.exiles, clock.monotonicMs());
     return situation;
   }
@@ -182,9 +182,9 @@ export class Balancer {
   }
 
   /** While a newcomer is being filled, the other brokers are evened out too, without the patience. */
-  #getIsDue({ isByLoad, standings, mean }: Situation): IsDue {
+  #getIsDue({ isByLoad, usages, mean }: Situation): IsDue {
     const nowMs = this.#options.clock.monotonicMs();
-    const isFilling = standings.some((standing) => isNewcomer(standing) && standing.share === "begun");
+    const isFilling = usages.some((usage) => isNewcomer(usage) && usage.share === "begun");
     return (giver, taker) => {
       if (!isByLoad || !giver.isBalanced || giver === taker) return false;
       return this.#patience.getWaitMs(giver, taker, nowMs) === 0 || (isFilling && isWorthMoving(giver, taker, mean, FINE_TOLERANCE));
@@ -238,21 +238,21 @@ export class Balancer {
     if (!batches.some(({ reason }) => reason === "spread")) this.#gaps.forget(gapZones);
     if (this.#isClosed || clock.monotonicMs() < this.notBeforeMs) return;
     for (const { nodeId } of obstacles) this.#stuckMs.set(nodeId, clock.monotonicMs());
-    if (batches.length === 0 && !situation.standings.some(isNewcomer)) this.#logHolds(obstacles.map(explainObstacle));
+    if (batches.length === 0 && !situation.usages.some(isNewcomer)) this.#logHolds(obstacles.map(explainObstacle));
     const beganMs = clock.monotonicMs();
     await this.#tellNewcomers(situation, batches);
-    const isPatient = !situation.standings.some((standing) => isNewcomer(standing) && standing.share === "begun");
+    const isPatient = !situation.usages.some((usage) => isNewcomer(usage) && usage.share === "begun");
     const movedFrom = await Promise.all(
       [...Map.groupBy(batches, ({ fromNodeId }) => fromNodeId)].map(([from, ofGiver]) => this.#give(from, ofGiver)),
     );
-    const givers = situation.standings.filter(({ nodeId }) => movedFrom.includes(nodeId));
+    const givers = situation.usages.filter(({ nodeId }) => movedFrom.includes(nodeId));
     if (isPatient && givers.length > 0 && batches.some(({ reason }) => reason === "load"))
       this.#patience.noteMoves(givers, clock.monotonicMs());
     if (obstacles.length > 0 || batches.length === 0) this.#planAgainMs = beganMs + BETWEEN_ROUNDS_MS;
     if (batches.length === 0) return;
     const rounds = givers.length > 0 ? 0 : this.#failed.rounds + 1;
     this.#failed = { rounds, untilMs: rounds === 0 ? 0 : clock.monotonicMs() + longestPauseMs(AFTER_FAILURES, rounds) };
-    this.#pausedUntilMs = situation.standings.some(isNewcomer)
+    this.#pausedUntilMs = situation.usages.some(isNewcomer)
       ? Math.max(beganMs + FILL_STEP.everyMs, clock.monotonicMs() + FILL_STEP.leastPauseMs)
       : clock.monotonicMs() + BETWEEN_ROUNDS_MS;
   }
@@ -260,14 +260,14 @@ export class Balancer {
   async #tellNewcomers(situation: Situation, batches: readonly Batch[]): Promise<void> {
     const { metadata, brokers, clock } = this.#options;
     const isOver = batches.length === 0 || clock.monotonicMs() > this.#steadiness.changedMs + FILL_LIMIT_MS;
-    const hasSilent = situation.standings.length < listServing(metadata.image).length;
-    const tell = async ({ nodeId }: Standing): Promise<void> => {
+    const hasSilent = situation.usages.length < listServing(metadata.image).length;
+    const tell = async ({ nodeId }: Usage): Promise<void> => {
       const asked = batches.reduce((sum, { toNodeId, partitions }) => sum + (toNodeId === nodeId ? partitions.length : 0), 0);
       if (asked === 0 && !isOver) return;
       if (asked === 0 && hasSilent && situation.lacksPartitions(nodeId, true)) this.#parked.nodeIds.add(nodeId);
       else await brokers.ask(nodeId, SHARE, { asked }, ASK_WITHIN_MS);
     };
-    await Promise.all(situation.standings.filter(isNewcomer).map(tell));
+    await Promise.all(situation.usages.filter(isNewcomer).map(tell));
   }
 
   /** Answers `fromNodeId` if partitions have moved. */
@@ -306,11 +306,11 @@ export class Balancer {
   }
 }
 
-function hasNewcomer({ standings }: Situation, zone: string): boolean {
-  return standings.some((standing) => standing.zone === zone && isNewcomer(standing));
+function hasNewcomer({ usages }: Situation, zone: string): boolean {
+  return usages.some((usage) => usage.zone === zone && isNewcomer(usage));
 }
 
 /** Those that could receive the partitions that topics lack there. */
-function listOpenZones({ standings }: Situation): readonly string[] {
-  return [...new Set(standings.filter(hasRoomForGaps).flatMap(({ zone }) => zone ?? []))];
+function listOpenZones({ usages }: Situation): readonly string[] {
+  return [...new Set(usages.filter(hasRoomForGaps).flatMap(({ zone }) => zone ?? []))];
 }

@@ -13,8 +13,8 @@ import type { Obstacle } from "./plan-load.ts";
 import { hasRoomForGaps, SPREAD_USE } from "./plan-spread.ts";
 import { type Batch, formatUse } from "./round.ts";
 import type { Situation } from "./situation.ts";
-import { areUneven, findMean, mayTake, type Standing, TOLERANCE, useOf } from "./standing.ts";
 import type { Surveyed } from "./survey.ts";
+import { areUneven, findMean, mayTake, TOLERANCE, type Usage, useOf } from "./usage.ts";
 
 export type Hold = AnyHold<StreamId>;
 
@@ -69,7 +69,7 @@ export function explainEmptyZone(image: ClusterImage, { zone, partitions }: Exil
 /** For each home zone whose partitions do not return now. `planned` is the next round without its waits. */
 export function explainExiles(
   image: ClusterImage,
-  { exiles, standings }: Situation,
+  { exiles, usages }: Situation,
   planned: readonly Batch[],
   getWaitMs: (zone: string) => number,
 ): readonly Hold[] {
@@ -79,7 +79,7 @@ export function explainExiles(
     const hold = (why: string): Hold[] => [
       { rule: "zone-away", partition: toId(partitions[0]!), message: `${describeExile(zone, partitions.length)}: ${why}` },
     ];
-    const takers = standings.filter((taker) => taker.zone === zone && mayTake(taker));
+    const takers = usages.filter((taker) => taker.zone === zone && mayTake(taker));
     if (takers.length === 0) return hold("no broker of that zone receives from the balancer");
     const isPlanned = planned.some(({ reason, toNodeId }) => reason === "zone" && takers.some(({ nodeId }) => nodeId === toNodeId));
     if (!isPlanned) return hold("they are pinned or assigned, or wait for their owner or for other moves");
@@ -92,7 +92,7 @@ export function explainGaps(situation: Situation, planned: readonly Batch[], get
   return [...situation.listGaps()].flatMap(([zone, { length }]): Hold[] => {
     const gap = `${length} ${length === 1 ? "topic has" : "topics have"} too few partitions in zone ${JSON.stringify(zone)}`;
     const hold = (why: string): Hold[] => [{ rule: "zone-gap", message: `${gap}: ${why}` }];
-    const takers = situation.standings.filter((taker) => taker.zone === zone && hasRoomForGaps(taker));
+    const takers = situation.usages.filter((taker) => taker.zone === zone && hasRoomForGaps(taker));
     if (takers.length === 0) return hold(`no broker of that zone receives from the balancer and is below ${formatUse(SPREAD_USE)}`);
     const isPlanned = planned.some(({ reason, toNodeId }) => reason === "spread" && takers.some(({ nodeId }) => nodeId === toNodeId));
     if (!isPlanned) return hold("the others are pinned, assigned or too busy for that zone, or wait for other moves");
@@ -109,9 +109,9 @@ function toId({ topicId, partition }: StreamId): StreamId {
 }
 
 /** For each giver whose difference has not lasted for the patience. */
-export function explainPatience({ standings, mean }: Situation, patience: Patience, nowMs: number): readonly Hold[] {
-  const takers = standings.filter(mayTake);
-  return standings.flatMap((giver) => {
+export function explainPatience({ usages, mean }: Situation, patience: Patience, nowMs: number): readonly Hold[] {
+  const takers = usages.filter(mayTake);
+  return usages.flatMap((giver) => {
     const uneven = takers.filter((taker) => giver.isBalanced && isWorthMoving(giver, taker, mean, TOLERANCE));
     const waitMs = Math.min(...uneven.map((taker) => patience.getWaitMs(giver, taker, nowMs) ?? patience.patienceMs));
     if (uneven.length === 0 || waitMs === 0) return [];
@@ -123,7 +123,7 @@ export function explainPatience({ standings, mean }: Situation, patience: Patien
 }
 
 /** The rules that hold however long the load lasts. */
-export function explainStandings(image: ClusterImage, surveyed: readonly Standing[]): readonly Hold[] {
+export function explainStandings(image: ClusterImage, surveyed: readonly Usage[]): readonly Hold[] {
   if (!surveyed.some(({ isBalanced }) => isBalanced))
     return [{ rule: "off", message: "auto.leader.rebalance.enable is false on every broker" }];
   if (!allows(image, "balance")) {
@@ -131,10 +131,10 @@ export function explainStandings(image: ClusterImage, surveyed: readonly Standin
     return [{ rule: "format", message: `with cluster format ${image.formatLevel}, only brokers that join are filled; run \`${raise}\`` }];
   }
   const holds = listServing(image).flatMap(({ nodeId }): Hold[] => {
-    const standing = surveyed.find((each) => each.nodeId === nodeId);
-    if (standing === undefined) return [{ rule: "silent", broker: nodeId, message: `broker ${nodeId} does not report, and is left out` }];
-    if (mayTake(standing)) return [];
-    const { marks, doubt = "it has auto.leader.rebalance.enable=false" } = standing;
+    const usage = surveyed.find((each) => each.nodeId === nodeId);
+    if (usage === undefined) return [{ rule: "silent", broker: nodeId, message: `broker ${nodeId} does not report, and is left out` }];
+    if (mayTake(usage)) return [];
+    const { marks, doubt = "it has auto.leader.rebalance.enable=false" } = usage;
     const why = marks.length > 0 ? `it is marked ${marks.join(" and ")}` : doubt;
     return [{ rule: "closed", broker: nodeId, message: `broker ${nodeId} receives nothing: ${why}` }];
   });

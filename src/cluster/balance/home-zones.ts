@@ -5,7 +5,7 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { Held, Holdings } from "./holdings.ts";
 import type { Batch } from "./round.ts";
-import { mayTake, type Standing, useOf } from "./standing.ts";
+import { mayTake, type Usage, useOf } from "./usage.ts";
 
 /** A giver's batches pause one after the other. */
 const TAKERS_PER_ZONE = 4;
@@ -38,12 +38,12 @@ function listOutside(image: ClusterImage, { topicId, partitions }: TopicState, z
 }
 
 /** Each topic is spread by number over the brokers of its zone. Balancing by work follows. */
-export function planHomecomings(holdings: Holdings, standings: readonly Standing[], zones: readonly string[]): readonly Batch[] {
-  const receivers = standings.filter((standing) => mayTake(standing) && zones.some((zone) => zone === standing.zone));
+export function planHomecomings(holdings: Holdings, usages: readonly Usage[], zones: readonly string[]): readonly Batch[] {
+  const receivers = usages.filter((usage) => mayTake(usage) && zones.some((zone) => zone === usage.zone));
   if (receivers.length === 0) return [];
   const takersByZone = Map.groupBy(receivers, ({ zone }) => zone);
   const gains = new Gains(holdings);
-  return standings.flatMap(({ nodeId: fromNodeId, zone: ownZone }) => {
+  return usages.flatMap(({ nodeId: fromNodeId, zone: ownZone }) => {
     const findZone = (held: Held): string | undefined => holdings.getHomeZone(held.topicId);
     const mayReturn = (zone: string | undefined): boolean => zone !== ownZone && takersByZone.has(zone);
     const away = holdings.listMovable(fromNodeId, false).filter((held) => mayReturn(findZone(held)));
@@ -70,14 +70,14 @@ class Gains {
     this.#holdings = holdings;
   }
 
-  count({ nodeId }: Standing): number {
+  count({ nodeId }: Usage): number {
     return this.#holdings.count(nodeId, false) + (this.#totals.get(nodeId) ?? 0);
   }
 
   /** The node id of the taker with the fewest partitions of the topic, and then of all. It gains one. */
-  pick(takers: readonly Standing[], topicId: string): number {
+  pick(takers: readonly Usage[], topicId: string): number {
     const gainOf = (nodeId: number): number => this.#ofTopics.get(`${nodeId} ${topicId}`) ?? 0;
-    const countOf = ({ nodeId }: Standing): number => this.#holdings.countOfTopic(nodeId, topicId) + gainOf(nodeId);
+    const countOf = ({ nodeId }: Usage): number => this.#holdings.countOfTopic(nodeId, topicId) + gainOf(nodeId);
     const { nodeId } = takers.reduce((best, other) =>
       (countOf(other) - countOf(best) || this.count(other) - this.count(best)) < 0 ? other : best,
     );

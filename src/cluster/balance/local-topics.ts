@@ -7,7 +7,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { AnyBroker } from "../load/any-broker.ts";
 import { INFLOW, type TopicInflow } from "../load/load-report.ts";
-import type { Standing } from "./standing.ts";
+import type { Usage } from "./usage.ts";
 
 /** Producers that ignore zones reach a half with two zones, and less with more. */
 const LOCAL_SHARE = 0.7;
@@ -36,11 +36,11 @@ export class LocalTopics {
   }
 
   /** Call it before a plan. A broker that does not answer, or has an earlier release, is left out. */
-  async refresh(standings: readonly Standing[]): Promise<void> {
-    const zones = [...Map.groupBy(standings, ({ zone }) => zone)].filter(([zone]) => zone !== undefined);
+  async refresh(usages: readonly Usage[]): Promise<void> {
+    const zones = [...Map.groupBy(usages, ({ zone }) => zone)].filter(([zone]) => zone !== undefined);
     if (zones.length < 2) this.#ids = new Set();
     if (zones.length < 2 || this.#clock.monotonicMs() - this.#askedMs < FRESH_MS) return;
-    const ask = async ({ nodeId }: Standing) => (await this.#brokers.ask(nodeId, INFLOW, null, ASK_WITHIN_MS)) ?? [];
+    const ask = async ({ nodeId }: Usage) => (await this.#brokers.ask(nodeId, INFLOW, null, ASK_WITHIN_MS)) ?? [];
     this.#ids = findLocalTopics(await Promise.all(zones.map(async ([, members]) => (await Promise.all(members.map(ask))).flat())));
     this.#askedMs = this.#clock.monotonicMs();
   }

@@ -4,7 +4,7 @@
  */
 import { getLittleWork } from "../../controller/placement/room.ts";
 import type { Averages } from "../load/load-report.ts";
-import { areUneven, FINE_TOLERANCE, gapOf, isAhead, mayTake, type Standing, TOLERANCE, useOf } from "./standing.ts";
+import { areUneven, FINE_TOLERANCE, gapOf, isAhead, mayTake, TOLERANCE, type Usage, useOf } from "./usage.ts";
 
 const FIRST_MS = 30_000;
 const LONGEST_MS = 3_600_000;
@@ -38,12 +38,12 @@ export class Patience {
   }
 
   /** Call it with each survey. */
-  observe(standings: readonly Standing[], mean: Averages, nowMs: number): void {
+  observe(usages: readonly Usage[], mean: Averages, nowMs: number): void {
     if (nowMs - this.#movedMs > FORGET_AFTER_MS) this.#patienceMs = FIRST_MS;
     const [highSinceMs, lowSinceMs] = [new Map<number, number>(), new Map<number, number>()];
-    const takers = standings.filter(mayTake);
+    const takers = usages.filter(mayTake);
     let goesOn = false;
-    for (const giver of standings.filter(({ isBalanced }) => isBalanced)) {
+    for (const giver of usages.filter(({ isBalanced }) => isBalanced)) {
       for (const taker of takers) {
         const isOpen = this.#isInEpisode(giver, taker, nowMs) && isAhead(giver, taker, mean, FINE_TOLERANCE, "short");
         if (!isOpen && !isWorthMoving(giver, taker, mean, TOLERANCE)) continue;
@@ -60,7 +60,7 @@ export class Patience {
   }
 
   /** How much longer the difference must last. Undefined: the two are not counted as uneven. */
-  getWaitMs(giver: Standing, taker: Standing, nowMs: number): number | undefined {
+  getWaitMs(giver: Usage, taker: Usage, nowMs: number): number | undefined {
     const [highSinceMs, lowSinceMs] = [this.#highSinceMs.get(giver.nodeId), this.#lowSinceMs.get(taker.nodeId)];
     if (highSinceMs === undefined || lowSinceMs === undefined) return undefined;
     const isUrgent = useOf(giver) > URGENT.use || this.#urgentIds.has(giver.nodeId);
@@ -68,13 +68,13 @@ export class Patience {
   }
 
   /** Partitions of these givers have moved because the patience had passed. */
-  noteMoves(givers: readonly Standing[], nowMs: number): void {
+  noteMoves(givers: readonly Usage[], nowMs: number): void {
     this.#episodeBeganMs ??= nowMs;
     this.#movedMs = nowMs;
     for (const giver of givers) if (useOf(giver) > URGENT.use) this.#urgentIds.add(giver.nodeId);
   }
 
-  #isInEpisode(giver: Standing, taker: Standing, nowMs: number): boolean {
+  #isInEpisode(giver: Usage, taker: Usage, nowMs: number): boolean {
     return this.#episodeBeganMs !== undefined && this.getWaitMs(giver, taker, nowMs) === 0;
   }
 
@@ -86,6 +86,6 @@ export class Patience {
   }
 }
 
-export function isWorthMoving(giver: Standing, taker: Standing, mean: Averages, tolerance: number): boolean {
+export function isWorthMoving(giver: Usage, taker: Usage, mean: Averages, tolerance: number): boolean {
   return areUneven(giver, taker, mean, tolerance) && gapOf(giver, taker, "short") > getLittleWork(Math.min(giver.capacity, taker.capacity));
 }

@@ -13,17 +13,17 @@ import type { StreamId } from "../../storage/types.ts";
 import { type Averages, IDLE_WORK, NO_WORK, type PartitionWork } from "../load/load-report.ts";
 import type { Held, Holdings } from "./holdings.ts";
 import { type Batch, formatUse } from "./round.ts";
-import { areUneven, FINE_TOLERANCE, findMean, gapOf, isNewcomer, mayTake, type Standing, TOLERANCE, useOf } from "./standing.ts";
+import { areUneven, FINE_TOLERANCE, findMean, gapOf, isNewcomer, mayTake, TOLERANCE, type Usage, useOf } from "./usage.ts";
 import type { ZoneSpread } from "./zone-spread.ts";
 
 export interface LoadPlanInputs {
-  readonly standings: readonly Standing[];
+  readonly usages: readonly Usage[];
   readonly mean: Averages;
   readonly holdings: Holdings;
   readonly spread: ZoneSpread;
   /** By the node id of each giver: its busy partitions. */
   readonly busy: ReadonlyMap<number, readonly PartitionWork[]>;
-  readonly isDue: (giver: Standing, taker: Standing) => boolean;
+  readonly isDue: (giver: Usage, taker: Usage) => boolean;
 }
 
 /**
@@ -55,7 +55,7 @@ export interface Candidate extends Held, Averages {}
 
 /** A broker as the batches of this round leave it. */
 interface Party {
-  readonly standing: Standing;
+  readonly usage: Usage;
   readonly capacity: number;
   readonly work: { short: number; long: number };
   /** As a taker, it stops at this use. */
@@ -68,35 +68,33 @@ export function planLoad(inputs: LoadPlanInputs): LoadPlan {
   const whole = planAmong(inputs);
   const involved = new Set(whole.batches.flatMap(({ fromNodeId, toNodeId }) => [fromNodeId, toNodeId]));
   const inZones = [...new Set([...inputs.holdings.listHomeZones(), ...inputs.spread.zones])].flatMap((zone) => {
-    const standings = inputs.standings.filter((standing) => standing.zone === zone);
-    // The standings of those brokers are out of date until the next round.
-    if (standings.length < 2 || standings.some(({ nodeId }) => involved.has(nodeId))) return [];
-    return planAmong({ ...inputs, standings, mean: findMean(standings) }).batches;
+    const usages = inputs.usages.filter((usage) => usage.zone === zone);
+    // The usages of those brokers are out of date until the next round.
+    if (usages.length < 2 || usages.some(({ nodeId }) => involved.has(nodeId))) return [];
+    return planAmong({ ...inputs, usages, mean: findMean(usages) }).batches;
   });
   const obstacles = whole.obstacles.filter(({ nodeId }) => !inZones.some(({ fromNodeId }) => fromNodeId === nodeId));
   return { batches: [...whole.batches, ...inZones], obstacles };
 }
 
 function planAmong(inputs: LoadPlanInputs): LoadPlan {
-  const { standings, mean, busy } = inputs;
-  const parties = standings.map((standing) => makeParty(standing, mean));
-  const givers = parties.filter(({ standing }) => busy.has(standing.nodeId)).sort((left, right) => useOf(right) - useOf(left));
+  const { usages, mean, busy } = inputs;
+  const parties = usages.map((usage) => makeParty(usage, mean));
+  const givers = parties.filter(({ usage }) => busy.has(usage.nodeId)).sort((left, right) => useOf(right) - useOf(left));
   const batches: Batch[] = [];
   const obstacles: Obstacle[] = [];
   for (const giver of givers) {
-    const takers = parties.filter(
-      ({ standing }) => standing !== giver.standing && mayTake(standing) && inputs.isDue(giver.standing, standing),
-    );
-    if (findTaker(giver, takers, mean) === undefined && !isHot(giver.standing, mean)) continue;
-    const candidates = listCandidates(inputs.holdings, giver.standing.nodeId, busy.get(giver.standing.nodeId)!);
+    const takers = parties.filter(({ usage }) => usage !== giver.usage && mayTake(usage) && inputs.isDue(giver.usage, usage));
+    if (findTaker(giver, takers, mean) === undefined && !isHot(giver.usage, mean)) continue;
+    const candidates = listCandidates(inputs.holdings, giver.usage.nodeId, busy.get(giver.usage.nodeId)!);
     const given = give(inputs, giver, takers, candidates);
     batches.push(...given);
-    if (given.length === 0) obstacles.push(findObstacle(inputs, giver.standing, candidates));
+    if (given.length === 0) obstacles.push(findObstacle(inputs, giver.usage, candidates));
   }
   return { batches, obstacles };
 }
 
-function isHot({ hottest, capacity }: Standing, mean: Averages): boolean {
+function isHot({ hottest, capacity }: Usage, mean: Averages): boolean {
   return hottest.short > mean.short * capacity;
 }
 
@@ -105,10 +103,10 @@ export function getStep(mean: Averages): number {
   return Math.max(mean.short / 3, LEAST_STEP_USE);
 }
 
-function makeParty(standing: Standing, mean: Averages): Party {
-  const stepped = useOf(standing) + getStep(mean);
-  const goal = isNewcomer(standing) && stepped < mean.short * (1 - TOLERANCE) ? stepped : mean.short;
-  return { standing, capacity: standing.capacity, work: { ...standing.work }, goal, gains: new Map() };
+function makeParty(usage: Usage, mean: Averages): Party {
+  const stepped = useOf(usage) + getStep(mean);
+  const goal = isNewcomer(usage) && stepped < mean.short * (1 - TOLERANCE) ? stepped : mean.short;
+  return { usage, capacity: usage.capacity, work: { ...usage.work }, goal, gains: new Map() };
 }
 
 /** The large ones first. */
@@ -131,7 +129,7 @@ export function listCandidates(holdings: Holdings, nodeId: number, busy: readonl
 function give(inputs: LoadPlanInputs, giver: Party, allTakers: readonly Party[], allCandidates: readonly Candidate[]): readonly Batch[] {
   const { mean, holdings, spread } = inputs;
   const batches: Batch[] = [];
-  const floor = useOf(giver.standing) > mean.short ? mean.short : 0;
+  const floor = useOf(giver.usage) > mean.short ? mean.short : 0;
   let takers = allTakers;
   let candidates = allCandidates;
   let room = BATCH_PARTITIONS;
@@ -140,7 +138,7 @@ function give(inputs: LoadPlanInputs, giver: Party, allTakers: readonly Party[],
     if (taker === undefined) break;
     takers = takers.filter((other) => other !== taker);
     const why = describePair(giver, taker, mean);
-    const allowed = candidates.filter(({ topicId }) => mayGo(inputs, topicId, giver.standing.zone, taker.standing.zone));
+    const allowed = candidates.filter(({ topicId }) => mayGo(inputs, topicId, giver.usage.zone, taker.usage.zone));
     const chosen = choose({ giver, taker, spread, floor, slack: OVERSHOOT * mean.short, room }, order(holdings, giver, taker, allowed));
     if (chosen.length === 0) continue;
     for (const candidate of chosen) shift(candidate, giver, taker, spread);
@@ -148,8 +146,8 @@ function give(inputs: LoadPlanInputs, giver: Party, allTakers: readonly Party[],
     candidates = candidates.filter((candidate) => !gone.has(candidate));
     room -= chosen.length;
     const partitions = chosen.map(({ topicId, partition, leaderEpoch }) => ({ topicId, partition, leaderEpoch }));
-    const reason = isNewcomer(taker.standing) ? "join" : "load";
-    batches.push({ fromNodeId: giver.standing.nodeId, toNodeId: taker.standing.nodeId, reason, why, partitions });
+    const reason = isNewcomer(taker.usage) ? "join" : "load";
+    batches.push({ fromNodeId: giver.usage.nodeId, toNodeId: taker.usage.nodeId, reason, why, partitions });
   }
   return batches;
 }
@@ -170,17 +168,17 @@ function findTaker(giver: Party, takers: readonly Party[], mean: Averages): Part
     .sort((left, right) => useOf(left) - useOf(right));
   const [lowest] = open;
   const isNear = (taker: Party): boolean => useOf(taker) - useOf(lowest!) <= TOLERANCE * mean.short;
-  return open.find((taker) => taker.standing.zone === giver.standing.zone && isNear(taker)) ?? lowest;
+  return open.find((taker) => taker.usage.zone === giver.usage.zone && isNear(taker)) ?? lowest;
 }
 
 /** First from the topics of which the giver has most more than the taker at that time, so that each topic is spread. */
 function order(holdings: Holdings, giver: Party, taker: Party, bySize: readonly Candidate[]): readonly Candidate[] {
   const ratio = giver.capacity / taker.capacity;
   const wanted = (taker.goal - useOf(taker)) * taker.capacity;
-  const countOf = ({ standing, gains }: Party, topicId: string): number =>
-    holdings.countOfTopic(standing.nodeId, topicId) + (gains.get(topicId) ?? 0);
+  const countOf = ({ usage, gains }: Party, topicId: string): number =>
+    holdings.countOfTopic(usage.nodeId, topicId) + (gains.get(topicId) ?? 0);
   const leads = new Map<string, number>();
-  const byLead = Map.groupBy(isNewcomer(taker.standing) ? mix(bySize, giver.work.short / wanted) : bySize, ({ topicId }) => {
+  const byLead = Map.groupBy(isNewcomer(taker.usage) ? mix(bySize, giver.work.short / wanted) : bySize, ({ topicId }) => {
     const lead = leads.get(topicId) ?? countOf(giver, topicId) - ratio * countOf(taker, topicId);
     leads.set(topicId, lead - 1 - ratio);
     return Math.round(lead);
@@ -213,10 +211,10 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   const to = { capacity: taker.capacity, work: { ...taker.work } };
   const chosen: Candidate[] = [];
   const chosenCounts = new Map<string, number>();
-  const { zone } = giver.standing;
+  const { zone } = giver.usage;
   // An idle partition would not relieve a full giver.
   const isNeeded = ({ topicId, short }: Candidate, giverUse: number, chosenCount: number): boolean =>
-    zone !== taker.standing.zone && spread.countSpare(topicId, zone) <= chosenCount && (giverUse <= FULL_USE || short < 2 * IDLE_WORK);
+    zone !== taker.usage.zone && spread.countSpare(topicId, zone) <= chosenCount && (giverUse <= FULL_USE || short < 2 * IDLE_WORK);
   for (const candidate of ordered) {
     if (chosen.length === room || useOf(to) >= taker.goal || useOf(from) <= floor) break;
     const isTooMuch =
@@ -251,21 +249,21 @@ function shiftWork({ short, long }: Averages, giver: Side, taker: Side): void {
 
 function shift(candidate: Candidate, giver: Party, taker: Party, spread: ZoneSpread): void {
   const { topicId } = candidate;
-  spread.noteMove(topicId, giver.standing.zone, taker.standing.zone);
+  spread.noteMove(topicId, giver.usage.zone, taker.usage.zone);
   shiftWork(candidate, giver, taker);
   giver.gains.set(topicId, (giver.gains.get(topicId) ?? 0) - 1);
   taker.gains.set(topicId, (taker.gains.get(topicId) ?? 0) + 1);
 }
 
 function describePair(giver: Party, taker: Party, mean: Averages): string {
-  const [from, to] = [giver.standing, taker.standing];
+  const [from, to] = [giver.usage, taker.usage];
   const slow = from.marks.includes("slow") ? " is slow and" : "";
   const joined = isNewcomer(to) ? " has joined and" : "";
   const uses = `broker ${from.nodeId}${slow} has a use of ${formatUse(useOf(giver))}, broker ${to.nodeId}${joined} has ${formatUse(useOf(taker))}`;
   return `${uses}, and the mean is ${formatUse(mean.short)}`;
 }
 
-function findObstacle({ busy, mean, holdings, spread }: LoadPlanInputs, giver: Standing, candidates: readonly Candidate[]): Obstacle {
+function findObstacle({ busy, mean, holdings, spread }: LoadPlanInputs, giver: Usage, candidates: readonly Candidate[]): Obstacle {
   const { nodeId, work, capacity, zone } = giver;
   const hot = busy.get(nodeId)?.find(({ short }) => short > mean.short * capacity);
   if (hot !== undefined) return { nodeId, rule: "hot", partition: { topicId: hot.topicId, partition: hot.partition } };

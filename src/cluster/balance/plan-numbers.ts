@@ -4,7 +4,7 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { Held, Holdings } from "./holdings.ts";
 import type { Batch } from "./round.ts";
-import { isKeptEmpty, isNewcomer, mayTake, type Standing, useOf } from "./standing.ts";
+import { isKeptEmpty, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts";
 
 /** A newcomer is filled to its share. Other brokers may differ by a little more. */
 const EVEN_WITHIN = { newcomer: 1, other: 2 };
@@ -13,9 +13,9 @@ const MAX_LOADED = 8;
 const EMPTYING_TAKERS = 4;
 
 /** A partition that a client has assigned to a broker returns when that broker comes back. */
-export function planReturns(holdings: Holdings, standings: readonly Standing[], newcomers: readonly Standing[]): readonly Batch[] {
+export function planReturns(holdings: Holdings, usages: readonly Usage[], newcomers: readonly Usage[]): readonly Batch[] {
   if (newcomers.length === 0) return [];
-  return standings.flatMap(({ nodeId: fromNodeId }) => {
+  return usages.flatMap(({ nodeId: fromNodeId }) => {
     const strayed = holdings.listStrayed(fromNodeId);
     const toNodeId = newcomers.find(({ nodeId }) => strayed.has(nodeId))?.nodeId;
     if (toNodeId === undefined) return [];
@@ -25,9 +25,9 @@ export function planReturns(holdings: Holdings, standings: readonly Standing[], 
 }
 
 /** A broker that is kept empty has partitions if it once was the only one that could take them. Balancing by work follows. */
-export function planEmptying(holdings: Holdings, standings: readonly Standing[]): readonly Batch[] {
-  const byUse = standings.filter(mayTake).sort((left, right) => useOf(left) - useOf(right));
-  return standings.filter(isKeptEmpty).flatMap((giver) => {
+export function planEmptying(holdings: Holdings, usages: readonly Usage[]): readonly Batch[] {
+  const byUse = usages.filter(mayTake).sort((left, right) => useOf(left) - useOf(right));
+  return usages.filter(isKeptEmpty).flatMap((giver) => {
     const { nodeId: fromNodeId, zone } = giver;
     const movable = [false, true].flatMap((isInternal) => holdings.listMovable(fromNodeId, isInternal));
     const free = movable.filter(({ topicId }) => holdings.mayCross(topicId, zone, undefined));
@@ -44,7 +44,7 @@ export function planEmptying(holdings: Holdings, standings: readonly Standing[])
 }
 
 /** Whether the first takers stay below FULL_USE with equal parts of the giver's work. */
-function canCarry(byUse: readonly Standing[], { work }: Standing): boolean {
+function canCarry(byUse: readonly Usage[], { work }: Usage): boolean {
   const takers = byUse.slice(0, EMPTYING_TAKERS);
   return takers.length > 0 && takers.every((taker) => useOf(taker) + work.short / takers.length / taker.capacity <= FULL_USE);
 }
@@ -63,20 +63,20 @@ interface Coordinator {
 export function planCoordinators(
   image: ClusterImage,
   holdings: Holdings,
-  standings: readonly Standing[],
-  takers: readonly Standing[],
+  usages: readonly Usage[],
+  takers: readonly Usage[],
 ): readonly Batch[] {
   if (takers.length === 0) return [];
-  const all = standings.map((standing): Coordinator => {
-    const { nodeId } = standing;
-    const evenWithin = EVEN_WITHIN[isNewcomer(standing) ? "newcomer" : "other"];
+  const all = usages.map((usage): Coordinator => {
+    const { nodeId } = usage;
+    const evenWithin = EVEN_WITHIN[isNewcomer(usage) ? "newcomer" : "other"];
     const movable = holdings.listMovable(nodeId, true);
     const isUsed = ({ topicId, partition }: Held): boolean => image.getPartitionState(topicId, partition)!.committedEndOffset > 0;
     const { used = [], empty = [] } = Object.groupBy(movable, (held) => (isUsed(held) ? "used" : "empty"));
     return { nodeId, evenWithin, count: holdings.count(nodeId, true), used, empty, usedCount: used.length };
   });
-  const share = Math.floor(all.reduce((sum, { count }) => sum + count, 0) / standings.filter(mayTake).length);
-  const usedShare = Math.ceil(all.reduce((sum, { usedCount }) => sum + usedCount, 0) / standings.filter(mayTake).length);
+  const share = Math.floor(all.reduce((sum, { count }) => sum + count, 0) / usages.filter(mayTake).length);
+  const usedShare = Math.ceil(all.reduce((sum, { usedCount }) => sum + usedCount, 0) / usages.filter(mayTake).length);
   return takers.flatMap(({ nodeId }) => fill(all.find((each) => each.nodeId === nodeId)!, all, share, usedShare));
 }
 

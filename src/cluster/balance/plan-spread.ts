@@ -8,14 +8,14 @@ import type { Averages, PartitionWork } from "../load/load-report.ts";
 import type { Holdings } from "./holdings.ts";
 import { type Candidate, getStep, listCandidates, TAKERS_PER_GIVER } from "./plan-load.ts";
 import type { Batch } from "./round.ts";
-import { countGivers, isNewcomer, mayTake, type Standing, useOf } from "./standing.ts";
+import { countGivers, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts";
 import type { ZoneSpread } from "./zone-spread.ts";
 
 /** A taker stays below it. A full broker may give these partitions away again, so the distance to FULL_USE prevents a cycle. */
 export const SPREAD_USE = FULL_USE - 0.1;
 
 export interface SpreadInputs {
-  readonly standings: readonly Standing[];
+  readonly usages: readonly Usage[];
   readonly mean: Averages;
   readonly holdings: Holdings;
   readonly spread: ZoneSpread;
@@ -26,35 +26,35 @@ export interface SpreadInputs {
 }
 
 interface Taker {
-  readonly standing: Standing;
+  readonly usage: Usage;
   /** The use that it gains in this round. */
   gainedUse: number;
   /** By topic id. */
   readonly gains: Map<string, number>;
 }
 
-export function hasRoomForGaps(standing: Standing): boolean {
-  return mayTake(standing) && getHigherUse(standing) < SPREAD_USE;
+export function hasRoomForGaps(usage: Usage): boolean {
+  return mayTake(usage) && getHigherUse(usage) < SPREAD_USE;
 }
 
-function getHigherUse(standing: Standing): number {
-  return Math.max(useOf(standing), useOf(standing, "long"));
+function getHigherUse(usage: Usage): number {
+  return Math.max(useOf(usage), useOf(usage, "long"));
 }
 
 export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]> {
-  const { standings, holdings, spread, zones, askWork } = inputs;
-  const open = standings.filter((standing) => hasRoomForGaps(standing) && zones.some((zone) => zone === standing.zone));
+  const { usages, holdings, spread, zones, askWork } = inputs;
+  const open = usages.filter((usage) => hasRoomForGaps(usage) && zones.some((zone) => zone === usage.zone));
   const gaps = open.length === 0 ? undefined : spread.listGaps();
-  const takers = open.filter(({ zone }) => gaps?.has(zone!)).map((standing): Taker => ({ standing, gainedUse: 0, gains: new Map() }));
-  const lacking = new Set([...new Set(takers.map(({ standing }) => standing.zone!))].flatMap((zone) => gaps!.get(zone)!));
+  const takers = open.filter(({ zone }) => gaps?.has(zone!)).map((usage): Taker => ({ usage, gainedUse: 0, gains: new Map() }));
+  const lacking = new Set([...new Set(takers.map(({ usage }) => usage.zone!))].flatMap((zone) => gaps!.get(zone)!));
   if (lacking.size === 0) return [];
-  const canGive = ({ nodeId, zone }: Standing): boolean =>
+  const canGive = ({ nodeId, zone }: Usage): boolean =>
     holdings.listMovable(nodeId, false).some(({ topicId }) => lacking.has(topicId) && spread.isAboveQuota(topicId, zone));
-  const waiting = standings.toSorted((left, right) => useOf(left) - useOf(right));
+  const waiting = usages.toSorted((left, right) => useOf(left) - useOf(right));
   // If the most used brokers have nothing that fits, the next ones are asked.
   while (waiting.length > 0) {
-    const givers: Standing[] = [];
-    while (waiting.length > 0 && givers.length < countGivers(standings)) givers.push(...[waiting.pop()!].filter(canGive));
+    const givers: Usage[] = [];
+    while (waiting.length > 0 && givers.length < countGivers(usages)) givers.push(...[waiting.pop()!].filter(canGive));
     const answers = await Promise.all(givers.map(({ nodeId }) => askWork(nodeId)));
     const offers = givers.flatMap((giver, index) => {
       const busy = answers[index];
@@ -69,13 +69,13 @@ export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]
 
 /** What one broker can give, and what it gives in this round. */
 class Offer {
-  readonly giver: Standing;
+  readonly giver: Usage;
   /** By topic id. The smallest is last. */
   readonly left: ReadonlyMap<string, Candidate[]>;
-  readonly #given = new Map<Standing, Candidate[]>();
+  readonly #given = new Map<Usage, Candidate[]>();
   #givenCount = 0;
 
-  constructor(giver: Standing, bySize: readonly Candidate[], lacking: ReadonlySet<string>) {
+  constructor(giver: Usage, bySize: readonly Candidate[], lacking: ReadonlySet<string>) {
     this.giver = giver;
     this.left = Map.groupBy(
       bySize.filter(({ topicId }) => lacking.has(topicId)),
@@ -83,12 +83,12 @@ class Offer {
     );
   }
 
-  mayGiveTo(taker: Standing): boolean {
+  mayGiveTo(taker: Usage): boolean {
     const hasRoom = this.#givenCount < BATCH_PARTITIONS && (this.#given.size < TAKERS_PER_GIVER || this.#given.has(taker));
     return hasRoom && (this.giver.isBalanced || isNewcomer(taker));
   }
 
-  give(topicId: string, taker: Standing): void {
+  give(topicId: string, taker: Usage): void {
     if (!this.#given.has(taker)) this.#given.set(taker, []);
     this.#given.get(taker)!.push(this.left.get(topicId)!.pop()!);
     this.#givenCount++;
@@ -114,21 +114,21 @@ function fillGaps(inputs: SpreadInputs, offers: readonly Offer[], takers: readon
 function tryMove({ holdings, spread, mean }: SpreadInputs, offer: Offer, topicId: string, takers: readonly Taker[]): boolean {
   const candidate = offer.left.get(topicId)!.at(-1);
   if (candidate === undefined || !spread.isAboveQuota(topicId, offer.giver.zone)) return false;
-  const addedUse = ({ capacity }: Standing): number => Math.max(candidate.short, candidate.long) / capacity;
+  const addedUse = ({ capacity }: Usage): number => Math.max(candidate.short, candidate.long) / capacity;
   const fitting = takers.filter(
-    ({ standing, gainedUse }) =>
-      offer.mayGiveTo(standing) &&
-      (gainedUse === 0 || gainedUse + addedUse(standing) <= getStep(mean)) &&
-      getHigherUse(standing) + gainedUse + addedUse(standing) <= SPREAD_USE &&
-      spread.countSpare(topicId, standing.zone) < 0,
+    ({ usage, gainedUse }) =>
+      offer.mayGiveTo(usage) &&
+      (gainedUse === 0 || gainedUse + addedUse(usage) <= getStep(mean)) &&
+      getHigherUse(usage) + gainedUse + addedUse(usage) <= SPREAD_USE &&
+      spread.countSpare(topicId, usage.zone) < 0,
   );
   if (fitting.length === 0) return false;
-  const countOf = ({ standing, gains }: Taker): number => holdings.countOfTopic(standing.nodeId, topicId) + (gains.get(topicId) ?? 0);
-  const useAfter = ({ standing, gainedUse }: Taker): number => useOf(standing) + gainedUse;
+  const countOf = ({ usage, gains }: Taker): number => holdings.countOfTopic(usage.nodeId, topicId) + (gains.get(topicId) ?? 0);
+  const useAfter = ({ usage, gainedUse }: Taker): number => useOf(usage) + gainedUse;
   const taker = fitting.reduce((best, other) => ((countOf(other) - countOf(best) || useAfter(other) - useAfter(best)) < 0 ? other : best));
-  offer.give(topicId, taker.standing);
-  spread.noteMove(topicId, offer.giver.zone, taker.standing.zone);
-  taker.gainedUse += addedUse(taker.standing);
+  offer.give(topicId, taker.usage);
+  spread.noteMove(topicId, offer.giver.zone, taker.usage.zone);
+  taker.gainedUse += addedUse(taker.usage);
   taker.gains.set(topicId, (taker.gains.get(topicId) ?? 0) + 1);
   return true;
 }

@@ -17,13 +17,13 @@ import {
   isKeptEmpty,
   isNewcomer,
   mayTake,
-  type Standing,
   TOLERANCE,
+  type Usage,
   useOf,
-} from "./standing.ts";
+} from "./usage.ts";
 import { ZoneSpread } from "./zone-spread.ts";
 
-export type IsDue = (giver: Standing, taker: Standing) => boolean;
+export type IsDue = (giver: Usage, taker: Usage) => boolean;
 /** Whether partitions may return to their home zone now. */
 export type IsHomeDue = (zone: string) => boolean;
 
@@ -45,7 +45,7 @@ const NOMINAL_CAPACITY = 250_000_000;
 export class Situation {
   /** False: the cluster's format has no marks and pins. Brokers that join are filled by number, and nothing else moves. */
   readonly isByLoad: boolean;
-  readonly standings: readonly Standing[];
+  readonly usages: readonly Usage[];
   readonly mean: Averages;
   readonly exiles: readonly Exile[];
   readonly #image: ClusterImage;
@@ -56,7 +56,7 @@ export class Situation {
   /** `isAnswering` is for brokers of earlier releases, which send no reports. `localIds`: as in `local-topics.ts`. */
   constructor(
     image: ClusterImage,
-    surveyed: readonly Standing[],
+    surveyed: readonly Usage[],
     wallMs: number,
     isAnswering: (nodeId: number) => boolean,
     localIds: ReadonlySet<string>,
@@ -66,8 +66,8 @@ export class Situation {
     this.#wallMs = wallMs;
     this.isByLoad = allows(image, "balance");
     const isNeeded = this.isByLoad || surveyed.some(isNewcomer);
-    this.standings = this.isByLoad ? surveyed : isNeeded ? this.#countOnly(surveyed, isAnswering) : [];
-    this.mean = findMean(this.standings);
+    this.usages = this.isByLoad ? surveyed : isNeeded ? this.#countOnly(surveyed, isAnswering) : [];
+    this.mean = findMean(this.usages);
     this.exiles = listExiles(image);
   }
 
@@ -84,18 +84,18 @@ export class Situation {
 
   /** Whether a plan may have moves. It is cheap. */
   mayMove(isDue: IsDue, isHomeDue: IsHomeDue): boolean {
-    const hasPartitions = ({ nodeId }: Standing): boolean => this.#image.hasPartitionsOf(this.#image.getBroker(nodeId)?.walId ?? "");
-    if (this.standings.some((standing) => isKeptEmpty(standing) && hasPartitions(standing))) return true;
+    const hasPartitions = ({ nodeId }: Usage): boolean => this.#image.hasPartitionsOf(this.#image.getBroker(nodeId)?.walId ?? "");
+    if (this.usages.some((usage) => isKeptEmpty(usage) && hasPartitions(usage))) return true;
     return (
-      this.exiles.some(({ zone }) => isHomeDue(zone) && this.standings.some((taker) => taker.zone === zone && mayTake(taker))) ||
-      this.standings.some(isNewcomer) ||
-      this.standings.some((giver) => this.standings.some((taker) => mayTake(taker) && isDue(giver, taker)))
+      this.exiles.some(({ zone }) => isHomeDue(zone) && this.usages.some((taker) => taker.zone === zone && mayTake(taker))) ||
+      this.usages.some(isNewcomer) ||
+      this.usages.some((giver) => this.usages.some((taker) => mayTake(taker) && isDue(giver, taker)))
     );
   }
 
   /** Whether the broker has clearly fewer partitions than the mean, with those of silent brokers or without them. */
   lacksPartitions(nodeId: number, countsSilent: boolean): boolean {
-    const counted = countsSilent ? listServing(this.#image) : this.standings;
+    const counted = countsSilent ? listServing(this.#image) : this.usages;
     const lacks = (isInternal: boolean): boolean => {
       const total = counted.reduce((sum, other) => sum + this.holdings.count(other.nodeId, isInternal), 0);
       return this.holdings.count(nodeId, isInternal) < Math.floor(total / counted.length) * (1 - TOLERANCE);
@@ -109,39 +109,39 @@ export class Situation {
     if (first.length > 0) return { batches: first, obstacles: [] };
     const spread = new ZoneSpread(this.#image, this.#localIds);
     const { gapZones: zones, askWork } = request;
-    const fillings = this.isByLoad ? await planSpread({ standings: this.standings, mean, holdings, spread, zones, askWork }) : [];
+    const fillings = this.isByLoad ? await planSpread({ usages: this.usages, mean, holdings, spread, zones, askWork }) : [];
     if (fillings.length > 0) return { batches: fillings, obstacles: [] };
     // A broker that started with the others, or has received a takeover, needs no filling.
-    const standings = this.standings.map((standing): Standing => {
-      const hasShare = standing.share === "wanted" && !this.lacksPartitions(standing.nodeId, false);
-      return hasShare ? { ...standing, share: "taken" } : standing;
+    const usages = this.usages.map((usage): Usage => {
+      const hasShare = usage.share === "wanted" && !this.lacksPartitions(usage.nodeId, false);
+      return hasShare ? { ...usage, share: "taken" } : usage;
     });
     const isDue: IsDue = (giver, taker) =>
       isNewcomer(taker) ? areUneven(giver, taker, mean, taker.share === "begun" ? FINE_TOLERANCE : TOLERANCE) : request.isDue(giver, taker);
-    const takers = standings.filter(mayTake);
-    const givers = standings
+    const takers = usages.filter(mayTake);
+    const givers = usages
       .filter((giver) => !giver.marks.includes("unwritable") && takers.some((taker) => isDue(giver, taker)))
       .sort((left, right) => request.getStuckMs(left.nodeId) - request.getStuckMs(right.nodeId) || useOf(right) - useOf(left))
-      .slice(0, countGivers(standings));
+      .slice(0, countGivers(usages));
     const answers = await Promise.all(givers.map(({ nodeId }) => (this.isByLoad ? request.askWork(nodeId) : [])));
     const busy = new Map(givers.flatMap(({ nodeId }, index) => (answers[index] === undefined ? [] : [[nodeId, answers[index]] as const])));
-    const { batches, obstacles } = planLoad({ standings, mean, holdings, spread, busy, isDue });
+    const { batches, obstacles } = planLoad({ usages, mean, holdings, spread, busy, isDue });
     const filled = takers.filter((taker) => isNewcomer(taker) || batches.some(({ toNodeId }) => toNodeId === taker.nodeId));
-    return { batches: [...batches, ...planCoordinators(this.#image, holdings, standings, filled)], obstacles };
+    return { batches: [...batches, ...planCoordinators(this.#image, holdings, usages, filled)], obstacles };
   }
 
   /** The moves that come before those by work. A round has only one kind of them. */
   #planByRules(isHomeDue: IsHomeDue): readonly Batch[] {
-    const { holdings, standings, exiles } = this;
-    const returns = planReturns(holdings, standings, standings.filter(isNewcomer));
+    const { holdings, usages, exiles } = this;
+    const returns = planReturns(holdings, usages, usages.filter(isNewcomer));
     if (returns.length > 0) return returns;
-    const homecomings = planHomecomings(holdings, standings, exiles.map(({ zone }) => zone).filter(isHomeDue));
-    return homecomings.length > 0 ? homecomings : planEmptying(holdings, standings);
+    const homecomings = planHomecomings(holdings, usages, exiles.map(({ zone }) => zone).filter(isHomeDue));
+    return homecomings.length > 0 ? homecomings : planEmptying(holdings, usages);
   }
 
-  #countOnly(surveyed: readonly Standing[], isAnswering: (nodeId: number) => boolean): readonly Standing[] {
-    return listServing(this.#image).flatMap(({ nodeId, rack }): Standing[] => {
-      const report = surveyed.find((standing) => standing.nodeId === nodeId);
+  #countOnly(surveyed: readonly Usage[], isAnswering: (nodeId: number) => boolean): readonly Usage[] {
+    return listServing(this.#image).flatMap(({ nodeId, rack }): Usage[] => {
+      const report = surveyed.find((usage) => usage.nodeId === nodeId);
       if (report === undefined && !isAnswering(nodeId)) return [];
       const work = this.holdings.count(nodeId, false) * IDLE_WORK;
       const { share = "taken", isBalanced = true } = report ?? {};

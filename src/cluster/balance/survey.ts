@@ -10,7 +10,7 @@ import { Scaling } from "../load/scaling.ts";
 import { knowsBalancer } from "./election.ts";
 import { assumeSharedLimit } from "./shared-limit.ts";
 import { isStoreTroubled } from "./slow-brokers.ts";
-import type { Standing } from "./standing.ts";
+import type { Usage } from "./usage.ts";
 
 export interface SurveyOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
@@ -21,7 +21,7 @@ export interface SurveyOptions {
 }
 
 /** A broker with its report. */
-export type Surveyed = Standing & LoadReport;
+export type Surveyed = Usage & LoadReport;
 
 const ANSWER_WITHIN_MS = 1_000;
 

@@ -9,7 +9,7 @@ import { type UploadTools, uploadReplica } from "../../storage/wal/sides/uploade
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { HeldReplica } from "./held-replica.ts";
-import { judgeReplica, type ReplicaImage } from "./replica-standing.ts";
+import { judgeReplica, type ReplicaImage } from "./replica-status.ts";
 
 export type UploadImage = ReplicaImage & Pick<ClusterImage, "getWal">;
 
@@ -27,9 +27,9 @@ export async function saveReplicas(
   for (const region of listRegions(device, header.regionBlocks)) {
     const replica = await readReplicaHeader(region, tools.crc32c);
     if (typeof replica === "string") continue;
-    const standing = judgeReplica(image, replica);
-    if (standing.kind === "listed") await uploadListed(region, replica, image, tools);
-    if (standing.kind === "obsolete" && standing.hasWalEnded && (await new Rescue(tools).run({ device: region, header: replica }, image))) {
+    const status = judgeReplica(image, replica);
+    if (status.kind === "listed") await uploadListed(region, replica, image, tools);
+    if (status.kind === "obsolete" && status.hasWalEnded && (await new Rescue(tools).run({ device: region, header: replica }, image))) {
       await eraseReplica(region);
       hasRescued = true;
     }

@@ -2,7 +2,7 @@
  * Implements `ReplicaHolder`: gives the regions of this broker's device to the replicas of other brokers' WALs, and takes them back.
  *
  * Invariants:
- * - A region is freed only if no image can ever list its replica (`replica-standing.ts`), or if the owner says that none will.
+ * - A region is freed only if no image can ever list its replica (`replica-status.ts`), or if the owner says that none will.
  * - The replica of a WAL that has ended is freed only after its rescue.
  * - A replica begins with a side number that the log has not reached, and is never begun twice. So nobody can write to a listed replica
  * except
@@ -21,7 +21,7 @@ import { decodeHeader } from "../../storage/wal/wal-format.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { HeldReplica, type ReplicaOwner } from "./held-replica.ts";
 import { OwnerStream } from "./owner-stream.ts";
-import { judgeReplica, type ReplicaImage } from "./replica-standing.ts";
+import { judgeReplica, type ReplicaImage } from "./replica-status.ts";
 import { REPLICA_FAILURES, type ReplicaHolder } from "./replicas.ts";
 
 export interface RegionHolderOptions {
@@ -221,10 +221,10 @@ export class RegionHolder implements ReplicaHolder {
   /** After each change of the image. */
   #review(): void {
     for (const place of this.#places) {
-      const standing = place.replica && judgeReplica(this.#options.metadata.image, place.replica.header);
-      if (standing?.kind === "obsolete" && standing.hasWalEnded) this.#rescueAndFree(place, standing.reason).catch(this.#options.onBug);
-      else if (standing?.kind === "obsolete") this.#free(place, standing.reason);
-      else if (standing?.kind === "listed" && standing.isOwnerFenced) void place.replica?.close(SIDE_SEALED, "its owner's epoch has ended");
+      const status = place.replica && judgeReplica(this.#options.metadata.image, place.replica.header);
+      if (status?.kind === "obsolete" && status.hasWalEnded) this.#rescueAndFree(place, status.reason).catch(this.#options.onBug);
+      else if (status?.kind === "obsolete") this.#free(place, status.reason);
+      else if (status?.kind === "listed" && status.isOwnerFenced) void place.replica?.close(SIDE_SEALED, "its owner's epoch has ended");
     }
     this.#wakeIfReleased();
   }

@@ -10,7 +10,7 @@ import { readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import type { UploadTools } from "../../storage/wal/sides/uploaded-replica.ts";
 import { type UploadImage, uploadListed } from "./found-replicas.ts";
 import type { HeldReplica } from "./held-replica.ts";
-import { judgeReplica } from "./replica-standing.ts";
+import { judgeReplica } from "./replica-status.ts";
 import { REPLICA_FAILURES } from "./replicas.ts";
 
 export interface ReplicaUploadsOptions extends UploadTools {

@@ -36,7 +36,7 @@ export interface PageRules {
  * "waits": the range is expected to leave later, together with its neighbours. "stays": it is not. Otherwise the range may leave, and this
  * names the logs that share it. Only ranges with the same logs fit into one page.
  */
-type Standing = "waits" | "stays" | `with ${string}`;
+type Verdict = "waits" | "stays" | `with ${string}`;
 
 /** A log that may have the same ranges as another one. Only those within [fromOffset, endOffset) may leave it. */
 interface Relative {
@@ -51,16 +51,16 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
   const log = topic?.partitions[stream.partition];
   if (topic === undefined || log === undefined || log.ranges.count <= rules.width || !allows(image, "pages")) return [];
   const ranges = [...log.ranges];
-  const standings = ranges.map(makeJudge(image, topic, stream.partition, rules));
+  const verdicts = ranges.map(makeJudge(image, topic, stream.partition, rules));
   const runs: (readonly RangeEntry[])[] = [];
   for (let from = 0, to = 1; from < ranges.length; from = to++) {
-    const standing = standings[from]!;
-    if (standing === "waits" || standing === "stays") continue;
+    const verdict = verdicts[from]!;
+    if (verdict === "waits" || verdict === "stays") continue;
     const depth = depthOf(ranges[from]!.object);
-    while (standings[to] === standing && depthOf(ranges[to]!.object) === depth) to += 1;
+    while (verdicts[to] === verdict && depthOf(ranges[to]!.object) === depth) to += 1;
     // Neither the first range nor the newest one leaves, so both neighbours exist.
     const isDeeper = (at: number): boolean => depthOf(ranges[at]!.object) > depth;
-    const isBorder = (at: number): boolean => isDeeper(at) || (standings[at] !== "waits" && standings[at] !== standing);
+    const isBorder = (at: number): boolean => isDeeper(at) || (verdicts[at] !== "waits" && verdicts[at] !== verdict);
     let shortest = Number.POSITIVE_INFINITY;
     if (isDeeper(from - 1) && isDeeper(to)) shortest = 1;
     // Borders may come and go. Pages of two pages would then make the tree deep.
@@ -100,7 +100,7 @@ function* divide(ranges: readonly RangeEntry[], width: number, shortest: number)
 }
 
 /** The answer is called for each range of the log, in order. */
-function makeJudge(image: ClusterImage, topic: TopicState, partition: number, rules: PageRules): (range: RangeEntry) => Standing {
+function makeJudge(image: ClusterImage, topic: TopicState, partition: number, rules: PageRules): (range: RangeEntry) => Verdict {
   const { width, keptCount = width, isFinal, isUnfit, holdsYielded, holdsDirty } = rules;
   const own = toRelative(topic, partition, keptCount);
   const { compactedEndOffset = 0 } = topic.partitions[partition]!;

@@ -35,7 +35,7 @@ export const COPY_RULES: readonly Mutant[] = [
     name: "copy-open-after-the-fence",
     harm: "an owner that was taken over from its volume still acknowledges",
     file: HOLDER,
-    find: "&& standing.isOwnerFenced)",
+    find: "&& status.isOwnerFenced)",
     replace: "&& this.#isClosed)",
     tests: HOLDER_TESTS,
   },
@@ -50,7 +50,7 @@ export const COPY_RULES: readonly Mutant[] = [
   {
     name: "copy-unlisted-is-freed",
     harm: "the log lists a copy that its holder has erased",
-    file: "src/cluster/replicas/replica-standing.ts",
+    file: "src/cluster/replicas/replica-status.ts",
     find: "remoteWal.side.number > side.number",
     replace: "remoteWal.side.number !== side.number",
     tests: HOLDER_TESTS,

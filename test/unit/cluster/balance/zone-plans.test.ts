@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Batch } from "../../../../src/cluster/balance/round.ts";
 import { Situation } from "../../../../src/cluster/balance/situation.ts";
-import { areUneven, FINE_TOLERANCE, type Standing } from "../../../../src/cluster/balance/standing.ts";
+import { areUneven, FINE_TOLERANCE, type Usage } from "../../../../src/cluster/balance/usage.ts";
 import { IDLE_WORK, type PartitionWork } from "../../../../src/cluster/load/load-report.ts";
 import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { makeImage } from "../../support/make-image.ts";
@@ -58,14 +58,14 @@ class RandomCluster {
   /** Plans a round and carries it out. */
   async runRound(): Promise<readonly Batch[]> {
     const brokers = this.racks.map((rack, index) => ({ nodeId: index + 1, rack }));
-    const standings = brokers.map(({ nodeId, rack: zone }): Standing => {
+    const usages = brokers.map(({ nodeId, rack: zone }): Usage => {
       const work = this.getUse(nodeId) * CAPACITY;
       const hottest = Math.max(0, ...this.#listWork(nodeId).map(({ short }) => short));
       const loads = { work: { short: work, long: work }, hottest: { short: hottest, long: hottest }, capacity: CAPACITY };
       return { nodeId, zone, ...loads, marks: [], share: "taken", isBalanced: true };
     });
     const image = makeImage({ formatLevel: NEWEST_FORMAT, brokers, topics: this.topics });
-    const situation = new Situation(image, standings, 0, () => true, this.localIds);
+    const situation = new Situation(image, usages, 0, () => true, this.localIds);
     const { batches } = await situation.plan({
       isDue: (giver, taker) => areUneven(giver, taker, situation.mean, FINE_TOLERANCE),
       isHomeDue: () => true,

@@ -4,7 +4,7 @@ import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { Undo } from "../../../../src/broker/undo.ts";
 import type { World } from "../../../../src/broker/world.ts";
 import { RegionHolder, type RegionHolderOptions } from "../../../../src/cluster/replicas/region-holder.ts";
-import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-standing.ts";
+import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-status.ts";
 import type { PeerSide } from "../../../../src/cluster/replicas/replicas.ts";
 import { StreamSides } from "../../../../src/cluster/replicas/stream-sides.ts";
 import type { SealedReplica } from "../../../../src/machine/evacuation-order.ts";

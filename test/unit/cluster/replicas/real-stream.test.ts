@@ -7,7 +7,7 @@ import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
 import { RegionHolder } from "../../../../src/cluster/replicas/region-holder.ts";
-import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-standing.ts";
+import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-status.ts";
 import { StreamSides } from "../../../../src/cluster/replicas/stream-sides.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { NetworkPeers } from "../../../../src/peer/network-peers.ts";

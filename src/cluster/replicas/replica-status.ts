@@ -5,7 +5,7 @@ import type { ReplicaHeader } from "../../storage/wal/regions/regions.ts";
 
 export type ReplicaImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "getBroker" | "remoteWals">;
 
-export type ReplicaStanding =
+export type ReplicaStatus =
   /** `isOwnerFenced`: the owner's epoch has ended, and the replica waits for its evacuation. */
   | { readonly kind: "listed"; readonly isOwnerFenced: boolean }
   /** Its owner may yet have it listed. */
@@ -17,7 +17,7 @@ export type ReplicaStanding =
  * A replica begins only while the holder's image has its WAL. So an image without that WAL is not behind. The WAL was retired and removed,
  * or the replica is of another cluster.
  */
-export function judgeReplica(image: ReplicaImage, { walId, claimedBy, side }: ReplicaHeader): ReplicaStanding {
+export function judgeReplica(image: ReplicaImage, { walId, claimedBy, side }: ReplicaHeader): ReplicaStatus {
   const remoteWal = claimedBy?.clusterId === image.clusterId ? image.getRemoteWal(walId) : undefined;
   if (claimedBy === undefined || remoteWal === undefined) return obsolete("the metadata log does not have its WAL", true);
   if (remoteWal.retiredSlot !== undefined) return obsolete("its WAL is retired", true);
@@ -29,6 +29,6 @@ export function judgeReplica(image: ReplicaImage, { walId, claimedBy, side }: Re
   return isOwnerFenced ? obsolete("its owner's epoch has ended before it was listed") : { kind: "unlisted" };
 }
 
-function obsolete(reason: string, hasWalEnded = false): ReplicaStanding {
+function obsolete(reason: string, hasWalEnded = false): ReplicaStatus {
   return { kind: "obsolete", reason, hasWalEnded };
 }

@@ -3,7 +3,7 @@ import type { Mark } from "../../metadata/balance/marks.ts";
 import { type Averages, type LoadReport, NO_WORK } from "../load/load-report.ts";
 
 /** A serving broker whose load is known. */
-export interface Standing extends Pick<LoadReport, "work" | "hottest" | "share" | "isBalanced" | "doubt"> {
+export interface Usage extends Pick<LoadReport, "work" | "hottest" | "share" | "isBalanced" | "doubt"> {
   readonly nodeId: number;
   readonly zone: string | undefined;
   /** Halved if the broker is slow. */
@@ -11,7 +11,7 @@ export interface Standing extends Pick<LoadReport, "work" | "hottest" | "share" 
   readonly marks: readonly Mark[];
 }
 
-type Loaded = Pick<Standing, "work" | "capacity">;
+type Loaded = Pick<Usage, "work" | "capacity">;
 
 /** Two brokers are uneven if their uses differ by more than this part of the mean. */
 export const TOLERANCE = 0.1;
@@ -36,42 +36,42 @@ export function areUneven(giver: Loaded, taker: Loaded, mean: Averages, toleranc
   return isAhead(giver, taker, mean, tolerance, "short") && isAhead(giver, taker, mean, tolerance, "long");
 }
 
-export function mayTake({ marks, isBalanced, doubt }: Standing): boolean {
+export function mayTake({ marks, isBalanced, doubt }: Usage): boolean {
   return isBalanced && marks.length === 0 && doubt === undefined;
 }
 
-export function isKeptEmpty({ marks }: Standing): boolean {
+export function isKeptEmpty({ marks }: Usage): boolean {
   return marks.includes("operator");
 }
 
-export function isNewcomer(standing: Standing): boolean {
-  return standing.share !== "taken" && mayTake(standing);
+export function isNewcomer(usage: Usage): boolean {
+  return usage.share !== "taken" && mayTake(usage);
 }
 
 /** How many brokers may give in one round. */
-export function countGivers(standings: readonly Standing[]): number {
-  return Math.max(4, Math.ceil(standings.length / 4));
+export function countGivers(usages: readonly Usage[]): number {
+  return Math.max(4, Math.ceil(usages.length / 4));
 }
 
 /** The use that balancing can reach. */
-export function findMean(standings: readonly Standing[]): Averages {
-  return standings.length === 0 ? NO_WORK : { short: findLevel(standings, "short"), long: findLevel(standings, "long") };
+export function findMean(usages: readonly Usage[]): Averages {
+  return usages.length === 0 ? NO_WORK : { short: findLevel(usages, "short"), long: findLevel(usages, "long") };
 }
 
 /**
  * Total work by total capacity. A broker below the mean that may take nothing is left out. So is a partition that alone is above the
  * mean, with its broker's capacity.
  */
-function findLevel(standings: readonly Standing[], average: keyof Averages): number {
-  let counted = standings;
-  let work = standings.reduce((sum, standing) => sum + standing.work[average], 0);
+function findLevel(usages: readonly Usage[], average: keyof Averages): number {
+  let counted = usages;
+  let work = usages.reduce((sum, usage) => sum + usage.work[average], 0);
   for (;;) {
     const level = work / counted.reduce((sum, { capacity }) => sum + capacity, 0);
     const hot = counted.filter(({ hottest, capacity }) => hottest[average] > level * capacity);
-    const closed = counted.filter((standing) => !mayTake(standing) && useOf(standing, average) < level);
+    const closed = counted.filter((usage) => !mayTake(usage) && useOf(usage, average) < level);
     const leftOut = closed.length > 0 ? closed : hot;
     if (leftOut.length === 0 || leftOut.length === counted.length) return level;
-    work -= leftOut.reduce((sum, standing) => sum + (leftOut === hot ? standing.hottest : standing.work)[average], 0);
-    counted = counted.filter((standing) => !leftOut.includes(standing));
+    work -= leftOut.reduce((sum, usage) => sum + (leftOut === hot ? usage.hottest : usage.work)[average], 0);
+    counted = counted.filter((usage) => !leftOut.includes(usage));
   }
 }
