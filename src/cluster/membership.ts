@@ -38,7 +38,7 @@ export function followMembers({ metadata, peers, nodeId, logger }: MembershipOpt
   peers.handle(NUDGE, async (_from, { slot, bytes }) => {
     await (bytes === undefined ? metadata.reach(slot) : metadata.accept({ slot, bytes }));
   });
-  peers.onDoubt(() => metadata.reach(metadata.image.slot + 1));
+  peers.onRefreshNeeded(() => metadata.reach(metadata.image.slot + 1));
   metadata.onChange(follow);
   follow();
 }

@@ -1,6 +1,6 @@
 /**
  * The connections of one broker with all others. Each broker connects to each other one and sends its requests there (`peer-client.ts`);
- * what the others ask comes over the connections that they have made (`peer-guest.ts`). So a pair has two connections, and neither side
+ * what the others ask comes over the connections that they have made (`inbound-connection.ts`). So a pair has two connections, and neither side
  * waits for the other to begin.
  *
  * Who may connect is decided here, by the fingerprint that the transport vouches for.
@@ -13,13 +13,13 @@ import { messageOf } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { HostAndPort } from "../config/config.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+import { InboundConnection } from "./inbound-connection.ts";
 import { LoopWatch } from "./loop-watch.ts";
 import { Newcomers } from "./newcomers.ts";
 import { PeerArrival } from "./peer-arrival.ts";
 import { type PeerCall, type PeerCallKind, type PeerHandler, PING } from "./peer-call.ts";
 import { PeerChannel } from "./peer-channel.ts";
 import { PeerClient } from "./peer-client.ts";
-import { PeerGuest } from "./peer-guest.ts";
 import { PeerMetrics } from "./peer-metrics.ts";
 import { type PeerNetwork, type PeerPlace, type PeerState, type StreamHandler, unreachable } from "./peer-network.ts";
 import { PeerStreams } from "./peer-streams.ts";
@@ -58,7 +58,7 @@ export class NetworkPeers implements PeerNetwork {
   private readonly options: NetworkPeersOptions;
   private readonly listener: TransportListener;
   private readonly clients = new Map<number, PeerClient>();
-  private readonly guests = new Map<number, PeerChannel>();
+  private readonly inboundChannels = new Map<number, PeerChannel>();
   private readonly strangers = new Set<PeerArrival>();
   private readonly streams: PeerStreams;
   /** Certificates of the last processes that were peers. One that does not know yet that it has left connects again. */
@@ -116,7 +116,7 @@ export class NetworkPeers implements PeerNetwork {
       const reason = place === undefined ? "it is no broker of this cluster any more" : "it was started again";
       client.close(reason);
       if (place?.fingerprint === client.place.fingerprint) continue;
-      this.guests.get(nodeId)?.close(reason);
+      this.inboundChannels.get(nodeId)?.close(reason);
       this.streams.closeAll(nodeId);
     }
     for (const [nodeId, place] of wanted) if (!this.clients.has(nodeId)) this.clients.set(nodeId, new PeerClient(place, this.clientParts));
@@ -186,7 +186,7 @@ export class NetworkPeers implements PeerNetwork {
     this.#isCutOff = isCutOff;
   }
 
-  onDoubt(learn: () => Promise<void>): void {
+  onRefreshNeeded(learn: () => Promise<void>): void {
     this.learn = learn;
     this.newcomers = new Newcomers(this.options.clock, learn);
   }
@@ -205,7 +205,7 @@ export class NetworkPeers implements PeerNetwork {
     this.setPeers([]);
     this.isClosed = true;
     this.listener.close();
-    for (const channel of [...this.guests.values()]) channel.close("this broker stops");
+    for (const channel of [...this.inboundChannels.values()]) channel.close("this broker stops");
     for (const arrival of [...this.strangers]) arrival.close();
   }
 
@@ -229,27 +229,31 @@ export class NetworkPeers implements PeerNetwork {
   /** The process may have left the cluster between its handshake and its first byte. */
   private route(connection: TransportConnection, fingerprint: string, firstByte: number): ConnectionEvents {
     const nodeId = this.findNode(fingerprint);
-    if (nodeId !== undefined && firstByte === 0) return this.acceptGuest(nodeId, connection);
+    if (nodeId !== undefined && firstByte === 0) return this.acceptInbound(nodeId, connection);
     const events = nodeId === undefined ? undefined : this.streams.accept(nodeId, connection, firstByte);
     if (events === undefined) connection.terminate();
     return events ?? { data: () => {}, drained: () => {}, ended: () => {} };
   }
 
-  private acceptGuest(nodeId: number, connection: TransportConnection): ConnectionEvents {
+  private acceptInbound(nodeId: number, connection: TransportConnection): ConnectionEvents {
     const { clock, logger, onBug } = this.options;
     const channel: PeerChannel = new PeerChannel({
-      message: (message) => guest.take(message),
+      message: (message) => inbound.take(message),
       closed: (reason) => {
-        guest.ended();
-        if (this.guests.get(nodeId) !== channel) return;
-        this.guests.delete(nodeId);
+        inbound.ended();
+        if (this.inboundChannels.get(nodeId) !== channel) return;
+        this.inboundChannels.delete(nodeId);
         logger.debug("peer.disconnected", `the connection from broker ${nodeId} has ended`, { peer: nodeId, reason });
       },
     });
-    const guest: PeerGuest = new PeerGuest(nodeId, channel, { clock, findHandler: (kind) => this.handlers.get(kind), onBug });
+    const inbound: InboundConnection = new InboundConnection(nodeId, channel, {
+      clock,
+      findHandler: (kind) => this.handlers.get(kind),
+      onBug,
+    });
     channel.attach(connection);
-    const previous = this.guests.get(nodeId);
-    this.guests.set(nodeId, channel);
+    const previous = this.inboundChannels.get(nodeId);
+    this.inboundChannels.set(nodeId, channel);
     previous?.close("it has connected again");
     return channel;
   }

@@ -17,7 +17,7 @@ export class NoPeers implements PeerNetwork {
   tell(): void {}
   handle(): void {}
   onLost(): void {}
-  onDoubt(): void {}
+  onRefreshNeeded(): void {}
   reportCutOff(): void {}
   getState(): undefined {
     return undefined;

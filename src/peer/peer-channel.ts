@@ -1,5 +1,5 @@
 /**
- * The messages of `messages.ts` over one connection, for both of its ends: `peer-client.ts` (the side that connected) and `peer-guest.ts`
+ * The messages of `messages.ts` over one connection, for both of its ends: `peer-client.ts` (the side that connected) and `inbound-connection.ts`
  * (the side that accepted).
  */
 import { type FramedProtocol, FramedStream, type StreamEvents } from "./framed-stream.ts";

@@ -1,6 +1,6 @@
 /**
  * Our connection to one peer, which carries our requests: connects at once and again after each loss, and keeps what was asked until it is answered, its time is
- * up or the connection is lost. `peer-guest.ts` is the other end.
+ * up or the connection is lost. `inbound-connection.ts` is the other end.
  *
  * A loss is reported when a peer that had answered is gone and the first attempt to reach it again fails: a killed process refuses at once.
  */

@@ -69,7 +69,7 @@ export interface PeerNetwork {
    * `learn` reads the metadata log to its end and calls `setPeers`. It is called when a process with an unknown certificate connects, which is refused if it is
    * still unknown then, and before a peer is called lost, which may have left the cluster.
    */
-  onDoubt(learn: () => Promise<void>): void;
+  onRefreshNeeded(learn: () => Promise<void>): void;
   /** While `isCutOff` returns true, the answers to pings say that this broker cannot reach the object store. */
   reportCutOff(isCutOff: () => boolean): void;
   /** Set when this broker begins to stop. The answers to pings say so from then on. */

@@ -62,7 +62,7 @@ function makePeers(all: Handlers, nodeId: number): PeerNetwork {
     reportCutOff: () => {},
     isNetworkBusy: () => false,
     isDraining: false,
-    onDoubt: () => {},
+    onRefreshNeeded: () => {},
     getState: (of) => (all.has(of) ? { isConnected: true, silentMs: 0, loopDelayMs: 0 } : undefined),
     close: async () => {},
   };

@@ -88,7 +88,7 @@ test("a peer that has left the cluster is not reported as lost, though its end w
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
   let reads = 0;
-  one.peers.onDoubt(async () => {
+  one.peers.onRefreshNeeded(async () => {
     reads++;
     one.peers.setPeers([]);
   });
@@ -101,7 +101,7 @@ test("a peer that has left the cluster is not reported as lost, though its end w
 test("a peer is reported as lost also when the metadata log cannot be read", () => {
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
-  one.peers.onDoubt(() => never);
+  one.peers.onRefreshNeeded(() => never);
   two.process.kill("test");
   sim.run(1_000);
   expect(one.lost).toEqual([2]);
@@ -154,7 +154,7 @@ test("a peer that has registered a moment ago is let in after the log was read",
   const sim = new SimPeers();
   const [one, two] = [sim.start(1), sim.start(2)];
   let reads = 0;
-  one.peers.onDoubt(async () => {
+  one.peers.onRefreshNeeded(async () => {
     reads++;
     one.peers.setPeers([one.place, two.place]);
   });
@@ -169,7 +169,7 @@ test("a stranger is refused after the log was read, and cannot make us read it a
   const sim = new SimPeers();
   const [one, stranger] = [sim.start(1), sim.start(2)];
   let reads = 0;
-  one.peers.onDoubt(async () => {
+  one.peers.onRefreshNeeded(async () => {
     reads++;
   });
   const served: unknown[] = [];
@@ -200,7 +200,7 @@ test("a stranger that says nothing wrong but its certificate is not taken for a 
 test("a metadata log that cannot be read does not keep a stranger waiting for ever", () => {
   const sim = new SimPeers();
   const [one, stranger] = [sim.start(1), sim.start(2)];
-  one.peers.onDoubt(() => never);
+  one.peers.onRefreshNeeded(() => never);
   stranger.peers.setPeers([one.place]);
   sim.runUntil(() => one.logger.names().includes("peer.refused"));
   expect(one.logger.events[0]?.fields.reason).toContain("was not read within");

@@ -42,7 +42,7 @@ test("what a newcomer sends is not looked at until the metadata log names it, an
   one.peers.handle(untyped("verify"), async () => served.push("request"));
   const asked = Promise.withResolvers<void>();
   const learnt = Promise.withResolvers<void>();
-  one.peers.onDoubt(async () => {
+  one.peers.onRefreshNeeded(async () => {
     asked.resolve();
     await learnt.promise;
     served.push("log read");

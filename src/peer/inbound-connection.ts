@@ -11,21 +11,21 @@ const SILENCE_MAX_MS = 30_000;
 /** More requests wait in the connection. */
 const SERVED_AT_ONCE_MAX = 256;
 
-export interface GuestParts {
+export interface InboundParts {
   readonly clock: Clock;
   readonly findHandler: (kind: string) => PeerHandler | undefined;
   readonly onBug: (error: unknown) => void;
 }
 
-export class PeerGuest {
+export class InboundConnection {
   readonly nodeId: number;
   private readonly channel: PeerChannel;
-  private readonly parts: GuestParts;
+  private readonly parts: InboundParts;
   private hasGreeted = false;
   private served = 0;
   private timer: TimerHandle;
 
-  constructor(nodeId: number, channel: PeerChannel, parts: GuestParts) {
+  constructor(nodeId: number, channel: PeerChannel, parts: InboundParts) {
     this.nodeId = nodeId;
     this.channel = channel;
     this.parts = parts;
