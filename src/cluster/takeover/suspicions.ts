@@ -1,5 +1,5 @@
 /**
- * Silence cannot tell a dead broker from a broken network. The metadata log can, so it is the witness. This file opens suspicions against
+ * Silence cannot tell a dead broker from a broken network. The metadata log can, so it decides. This file opens suspicions against
  * silent brokers, answers those against this broker, and says when one has stayed open for long enough.
  *
  * Nothing is written below cluster format 6, or before this broker serves, because its first change says that its WAL is open.
@@ -16,12 +16,12 @@ import type { Suspicion } from "../../metadata/takeovers/takeover-state.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { CascadeLimit, getZone } from "./cascade-limit.ts";
 import { countReached, isHeard, isMajority, type PeerReport } from "./failure-detector.ts";
-import type { WitnessClock } from "./witness-clock.ts";
+import type { ObserverClock } from "./observer-clock.ts";
 
 export interface SuspicionsOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch" | "suspect" | "answerSuspicion">;
   readonly fencer: Pick<Fencer, "canReach" | "isGone">;
-  readonly witness: WitnessClock;
+  readonly observer: ObserverClock;
   /** This broker alone cannot write, and asks to be taken over. */
   readonly isYielding: () => boolean;
   readonly nodeId: number;
@@ -41,7 +41,7 @@ export interface OpenSuspicion {
   readonly isInherited: boolean;
 }
 
-/** A suspicion in the log, as this broker has seen it. Times are those of the witness clock. */
+/** A suspicion in the log, as this broker has seen it. Times are those of the observer clock. */
 interface Watched {
   readonly suspicion: Suspicion;
   readonly walId: string;
@@ -54,7 +54,7 @@ interface Watched {
 /** This broker's case against one registration. It ends when that broker answers pings again. */
 interface Doubt {
   readonly brokerEpoch: number;
-  /** By the witness clock. */
+  /** By the observer clock. */
   readonly sinceMs: number;
   sentCount: number;
   /** By the monotonic clock. */
@@ -103,7 +103,7 @@ export class Suspicions {
     });
   }
 
-  /** Called at each check, after the witness clock's tick. */
+  /** Called at each check, after the observer clock's tick. */
   update(reports: readonly PeerReport[]): void {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
@@ -119,16 +119,16 @@ export class Suspicions {
   }
 
   findOpen(report: PeerReport): OpenSuspicion | undefined {
-    const { metadata, witness, waitMs } = this.#options;
+    const { metadata, observer, waitMs } = this.#options;
     const watched = this.#watched.get(report.broker.nodeId);
     if (watched === undefined) return undefined;
     // A suspect that answers pings lives, and can only be short of the bucket.
     const isLong = report.heardSlot === undefined || isHeard(report) || watched.isProtected || this.#isSplit(watched.suspicion);
     const { slot } = watched.suspicion;
-    const openMs = witness.nowMs - watched.seenAtMs;
+    const openMs = observer.nowMs - watched.seenAtMs;
     const leftMs = Math.max(
       Math.max(waitMs, isLong ? LONG_WAIT_MS : 0, report.isBusy ? BUSY_WAIT_MS : 0) - openMs,
-      LONG_WAIT_MS - witness.sinceOutageMs,
+      LONG_WAIT_MS - observer.sinceOutageMs,
     );
     return { slot, leftMs, isInherited: slot < metadata.brokerEpoch && openMs >= waitMs };
   }
@@ -144,7 +144,7 @@ export class Suspicions {
   }
 
   #followLog(): void {
-    const { metadata, witness } = this.#options;
+    const { metadata, observer } = this.#options;
     const { image } = metadata;
     for (const [nodeId, watched] of this.#watched) {
       if (image.getSuspicion(nodeId)?.slot !== watched.suspicion.slot) this.#noteClosed(watched);
@@ -156,7 +156,7 @@ export class Suspicions {
       if (suspicion.senderNodeId !== broker.nodeId) this.#noteSpoken(suspicion.senderNodeId);
       const zone = getZone(image, broker);
       const isProtected = this.#cascade.protects(image, zone);
-      this.#watched.set(broker.nodeId, { suspicion, walId: broker.walId, zone, seenAtMs: witness.nowMs, isProtected });
+      this.#watched.set(broker.nodeId, { suspicion, walId: broker.walId, zone, seenAtMs: observer.nowMs, isProtected });
     }
   }
 
@@ -174,13 +174,13 @@ export class Suspicions {
   }
 
   #answer(own: BrokerState, reports: readonly PeerReport[]): void {
-    const { metadata, witness, logger } = this.#options;
+    const { metadata, observer, logger } = this.#options;
     const watched = this.#watched.get(own.nodeId);
     if (watched === undefined || this.#sending.has(own.nodeId)) return;
     // Nobody on another machine can take over a device-only WAL, so its broker always answers.
     const hasRemoteSide = metadata.image.getRemoteWal(own.walId) !== undefined;
     // The controller would write the answer of a broker that cannot reach the bucket itself.
-    if (hasRemoteSide && witness.isCutOff) return;
+    if (hasRemoteSide && observer.isCutOff) return;
     if (this.#options.isYielding()) return;
     const { senderNodeId: peer, slot } = watched.suspicion;
     if (hasRemoteSide && this.#mustYield(own, watched, reports)) {
@@ -197,19 +197,19 @@ export class Suspicions {
   }
 
   #mustYield({ walId }: BrokerState, { suspicion, seenAtMs }: Watched, reports: readonly PeerReport[]): boolean {
-    const { metadata, witness, waitMs } = this.#options;
+    const { metadata, observer, waitMs } = this.#options;
     if (!metadata.image.hasPartitionsOf(walId)) return false;
-    if (witness.nowMs - seenAtMs >= waitMs + WITHHOLD_MS) return false;
+    if (observer.nowMs - seenAtMs >= waitMs + WITHHOLD_MS) return false;
     return isMajority(suspicion.reachedCount, reports) && !isMajority(countReached(reports), reports);
   }
 
   /** For how long the reason for a suspicion must have lasted. Undefined: there is none. */
   #findGraceMs({ broker, contact }: PeerReport): number | undefined {
-    const { metadata, fencer, witness } = this.#options;
+    const { metadata, fencer, observer } = this.#options;
     if (contact === "answering" || contact === "none") return undefined;
     const hasRemoteSide = metadata.image.getRemoteWal(broker.walId) !== undefined;
     // Without a remote side it serves on until its WAL is full.
-    if (contact === "cut-off") return hasRemoteSide && witness.sinceOutageMs >= AFTER_OUTAGE_MS ? 0 : undefined;
+    if (contact === "cut-off") return hasRemoteSide && observer.sinceOutageMs >= AFTER_OUTAGE_MS ? 0 : undefined;
     const member = metadata.image.getMember(broker.nodeId);
     if (member !== undefined && (hasRemoteSide ? fencer.isGone(member) : fencer.canReach(member))) return NEIGHBOUR_MS;
     return contact === "unreached" ? FIRST_CONTACT_MS : 0;
@@ -219,11 +219,11 @@ export class Suspicions {
     const known = this.#doubts.get(nodeId);
     return known?.brokerEpoch === brokerEpoch
       ? known
-      : { brokerEpoch, sinceMs: this.#options.witness.nowMs, sentCount: 0, nextMs: 0, hasSpoken: false };
+      : { brokerEpoch, sinceMs: this.#options.observer.nowMs, sentCount: 0, nextMs: 0, hasSpoken: false };
   }
 
   #suspectIfDue(report: PeerReport, reports: readonly PeerReport[]): void {
-    const { metadata, witness, clock, logger, nodeId: ownId } = this.#options;
+    const { metadata, observer, clock, logger, nodeId: ownId } = this.#options;
     const { nodeId, brokerEpoch } = report.broker;
     const doubt = this.#getDoubt(report.broker);
     if (this.#watched.has(nodeId) || this.#sending.has(nodeId)) {
@@ -231,8 +231,8 @@ export class Suspicions {
       if (doubt.sentCount > 0) doubt.nextMs = clock.monotonicMs() + longestPauseMs(PAUSE, doubt.sentCount);
       return;
     }
-    if (!witness.isOnTime || clock.monotonicMs() < doubt.nextMs) return;
-    if (witness.nowMs - doubt.sinceMs < (this.#findGraceMs(report) ?? 0)) return;
+    if (!observer.isOnTime || clock.monotonicMs() < doubt.nextMs) return;
+    if (observer.nowMs - doubt.sinceMs < (this.#findGraceMs(report) ?? 0)) return;
     doubt.sentCount++;
     const reachedCount = countReached(reports);
     this.#send(nodeId, async () => {

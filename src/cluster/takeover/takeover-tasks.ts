@@ -20,15 +20,15 @@ import type { MemberInfo } from "../../metadata/record-parts.ts";
 import { getPatienceMs, isGivenUp, isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import type { RemoteWal, TakeoverAttempt } from "../../metadata/takeovers/takeover-state.ts";
 import { countReached, isHeard, isMajority, type PeerReport } from "./failure-detector.ts";
+import type { ObserverClock } from "./observer-clock.ts";
 import { LONG_WAIT_MS, type Suspicions } from "./suspicions.ts";
 import type { UploadWatch } from "./upload-watch.ts";
-import type { WitnessClock } from "./witness-clock.ts";
 
 export interface TakeoverTasksOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch">;
   readonly fencer: Pick<Fencer, "canReach" | "isGone" | "assess">;
   readonly suspicions: Pick<Suspicions, "findOpen">;
-  readonly witness: Pick<WitnessClock, "nowMs" | "isOnTime">;
+  readonly observer: Pick<ObserverClock, "nowMs" | "isOnTime">;
   readonly uploads: Pick<UploadWatch, "isUploaded">;
   readonly nodeId: number;
 }
@@ -61,7 +61,7 @@ const PREPARE_MS = 2_000;
 
 export class TakeoverTasks {
   readonly #options: TakeoverTasksOptions;
-  /** Node id -> when its evacuator last wrote a slot, by the witness clock. */
+  /** Node id -> when its evacuator last wrote a slot, by the observer clock. */
   #progress = new Map<number, { readonly broker: BrokerState; readonly atMs: number }>();
   #reports: readonly PeerReport[] = [];
 
@@ -77,7 +77,7 @@ export class TakeoverTasks {
     for (const { broker } of reports.filter((report) => !isRunning(report.broker))) {
       const known = before.get(broker.nodeId);
       const isSame = known?.broker.brokerEpoch === broker.brokerEpoch && known.broker.lastSequence === broker.lastSequence;
-      this.#progress.set(broker.nodeId, isSame ? known : { broker, atMs: this.#options.witness.nowMs });
+      this.#progress.set(broker.nodeId, isSame ? known : { broker, atMs: this.#options.observer.nowMs });
     }
   }
 
@@ -133,9 +133,9 @@ export class TakeoverTasks {
   }
 
   #findSideTask(report: PeerReport, remoteWal: RemoteWal): TakeoverTask | undefined {
-    const { metadata, witness, nodeId } = this.#options;
+    const { metadata, observer, nodeId } = this.#options;
     // A recovering broker that is suspected may be the one that is cut off.
-    if (!witness.isOnTime || metadata.image.getSuspicion(nodeId) !== undefined) return undefined;
+    if (!observer.isOnTime || metadata.image.getSuspicion(nodeId) !== undefined) return undefined;
     const cause = this.#findCause(report, remoteWal);
     const rank = cause && this.#findSideRank(report.broker, remoteWal);
     if (cause === undefined || rank === undefined) return undefined;
@@ -162,12 +162,12 @@ export class TakeoverTasks {
 
   /** The task is not looked at while this broker's own evacuator runs. So its own attempt has failed, also without a sign-off. */
   #hasStalled(broker: BrokerState, attempt: TakeoverAttempt): boolean {
-    const { metadata, witness } = this.#options;
+    const { metadata, observer } = this.#options;
     const patienceMs = getPatienceMs(attempt, (id) => metadata.image.getBroker(id));
     // A starting broker pauses by itself between its attempts, and must not keep the turn.
     const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(patienceMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
     const hasFailed = this.#isOwn(attempt) || isGivenUp(attempt, broker);
-    return witness.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? witness.nowMs) >= (hasFailed ? pauseMs : patienceMs);
+    return observer.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? observer.nowMs) >= (hasFailed ? pauseMs : patienceMs);
   }
 
   #isOwn({ recoveringBroker }: TakeoverAttempt): boolean {

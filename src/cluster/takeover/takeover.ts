@@ -25,13 +25,13 @@ import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "../membership.ts";
 import { FailureDetector, LATE_MS, listOthers, type PeerReport } from "./failure-detector.ts";
+import { ObserverClock } from "./observer-clock.ts";
 import type { OfflinePartitions } from "./offline-partitions.ts";
 import { StandbyManager } from "./standby-manager.ts";
 import { Suspicions } from "./suspicions.ts";
 import { TakeoverMetrics } from "./takeover-metrics.ts";
 import { FAILURE_PAUSE, type SideReason, type TakeoverTask, TakeoverTasks } from "./takeover-tasks.ts";
 import type { UploadWatch } from "./upload-watch.ts";
-import { WitnessClock } from "./witness-clock.ts";
 
 /** Says that the sender is taking over the broker `nodeId`, whose WAL is a device only. */
 export const TAKEOVER = peerCall<{ readonly nodeId: number }, void>("takeover");
@@ -86,7 +86,7 @@ interface Case {
   /** It is infinite if the fencer has refused. The partitions then wait for the next start of their broker. */
   nextTryMs: number;
   running: TakeoverTask["kind"] | undefined;
-  /** Ends the evacuator of a remote side if it has reported nothing until then, by the witness clock. */
+  /** Ends the evacuator of a remote side if it has reported nothing until then, by the observer clock. */
   watchdog: { dueMs: number; readonly abort: AbortController } | undefined;
   failureCount: number;
   hasTriedLock: boolean;
@@ -112,7 +112,7 @@ export class Takeover {
   readonly #options: TakeoverOptions;
   readonly #tasks: PeriodicTasks;
   readonly #detector: FailureDetector;
-  readonly #witness: WitnessClock;
+  readonly #observer: ObserverClock;
   readonly #suspicions: Suspicions;
   readonly #takeoverTasks: TakeoverTasks;
   readonly #standby: StandbyManager;
@@ -129,12 +129,12 @@ export class Takeover {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
     this.#detector = new FailureDetector(options);
-    this.#witness = new WitnessClock(metadata, clock);
-    this.#suspicions = new Suspicions({ ...options, witness: this.#witness });
-    this.#takeoverTasks = new TakeoverTasks({ ...options, witness: this.#witness, suspicions: this.#suspicions });
+    this.#observer = new ObserverClock(metadata, clock);
+    this.#suspicions = new Suspicions({ ...options, observer: this.#observer });
+    this.#takeoverTasks = new TakeoverTasks({ ...options, observer: this.#observer, suspicions: this.#suspicions });
     this.#standby = new StandbyManager(options);
     this.#metrics = new TakeoverMetrics(options.metrics);
-    peers.reportCutOff(() => this.#witness.isCutOff || options.isYielding());
+    peers.reportCutOff(() => this.#observer.isCutOff || options.isYielding());
     peers.handle(TAKEOVER, async (_from, news) => {
       this.#leftUntilMs.set(news.nodeId, clock.monotonicMs() + TAKEOVER_NEWS_MS);
     });
@@ -159,7 +159,7 @@ export class Takeover {
     if (this.#tasks.isClosed) return;
     const { metadata, fencer, offline, clock } = this.#options;
     const { image } = metadata;
-    this.#witness.tick();
+    this.#observer.tick();
     const reports = this.#detector.checkPeers();
     this.#suspicions.update(reports);
     this.#takeoverTasks.update(reports);
@@ -197,7 +197,7 @@ export class Takeover {
   #pursue(report: PeerReport): void {
     const { clock, onBug } = this.#options;
     const open = this.#cases.get(report.broker.nodeId)!;
-    if (open.watchdog !== undefined && this.#witness.nowMs >= open.watchdog.dueMs) open.watchdog.abort.abort();
+    if (open.watchdog !== undefined && this.#observer.nowMs >= open.watchdog.dueMs) open.watchdog.abort.abort();
     if (open.running === "device") this.#announce(open.broker.nodeId);
     if (open.running !== undefined) return;
     const task = this.#takeoverTasks.find(report);
@@ -306,10 +306,10 @@ export class Takeover {
   #setWatchdog(open: Case): () => void {
     const attemptCount = this.#options.metadata.image.getRemoteWal(open.broker.walId)?.attempt?.count ?? 0;
     const patienceMs = getFullPatienceMs(attemptCount + open.failureCount + 1);
-    const watchdog = { dueMs: this.#witness.nowMs + patienceMs, abort: new AbortController() };
+    const watchdog = { dueMs: this.#observer.nowMs + patienceMs, abort: new AbortController() };
     open.watchdog = watchdog;
     return () => {
-      watchdog.dueMs = this.#witness.nowMs + patienceMs;
+      watchdog.dueMs = this.#observer.nowMs + patienceMs;
     };
   }
 

@@ -18,7 +18,7 @@ export const SUSPICION_RULES: readonly Mutant[] = [
     name: "outage-is-forgotten",
     harm: "the first broker that reaches the bucket after an outage of the network fences all others",
     file: SUSPICIONS,
-    find: "LONG_WAIT_MS - witness.sinceOutageMs",
+    find: "LONG_WAIT_MS - observer.sinceOutageMs",
     replace: "Number.NEGATIVE_INFINITY",
     tests: SUSPICION_TESTS,
   },
@@ -33,7 +33,7 @@ export const SUSPICION_RULES: readonly Mutant[] = [
   {
     name: "blind-time-counts",
     harm: "a recovering broker that cannot read the log counts that time against the suspect",
-    file: "src/cluster/takeover/witness-clock.ts",
+    file: "src/cluster/takeover/observer-clock.ts",
     find: "if (this.#isOnTime) this.#nowMs += stepMs;",
     replace: "this.#nowMs += stepMs;",
     tests: SUSPICION_TESTS,

@@ -37,7 +37,7 @@ function findTask(nodeId: number, { contact = "lost", condition, hasSignedOff = 
     },
     uploads: { isUploaded: () => false },
     suspicions: { findOpen: () => undefined },
-    witness: { nowMs: 0, isOnTime: true },
+    observer: { nowMs: 0, isOnTime: true },
     nodeId,
   });
   const reports = image
@@ -83,7 +83,7 @@ test.each([
     fencer: { canReach: () => true, isGone: () => verdict !== "alive", assess: () => verdict },
     uploads: { isUploaded: () => false },
     suspicions: { findOpen: () => undefined },
-    witness: { nowMs: 0, isOnTime: true },
+    observer: { nowMs: 0, isOnTime: true },
     nodeId: 1,
   });
   const report: PeerReport = { broker: image.getBroker(FAILED)!, contact: "none", silentMs: 0, heardSlot: 1 };

@@ -12,7 +12,7 @@ const MAX_POLL_AGE_MS = 1_000;
 /** A broker that has not read the log for so long is cut off from the bucket. */
 const CUT_OFF_MS = 5_000;
 
-export class WitnessClock {
+export class ObserverClock {
   readonly #clock: Pick<Clock, "monotonicMs">;
   #tickedAtMs: number;
   /** When the last successful poll began. */
