@@ -13,7 +13,7 @@ import type { TakeoverClaim } from "../controller/changes.ts";
 import { changedTrouble } from "../controller/registration.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import { allows } from "../metadata/cluster-format.ts";
-import { getPatienceMs, isGivenUp } from "../metadata/takeovers/remote-wals.ts";
+import { getAttemptTimeoutMs, isGivenUp } from "../metadata/takeovers/remote-wals.ts";
 import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
 import { describeSide } from "../storage/wal/sides/wal-side.ts";
 import { RemoteSources, type RemoteStep } from "./remote-sources.ts";
@@ -104,7 +104,7 @@ async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice:
   if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.recoveringBroker === undefined)) return;
   const mostMs = hasDevice ? DEVICE_PATIENCE_MS : Number.POSITIVE_INFINITY;
   const getBroker = (nodeId: number) => step.cluster.image.getBroker(nodeId);
-  await watchLog(step, () => Math.min(mostMs, getPatienceMs(attempt, getBroker)));
+  await watchLog(step, () => Math.min(mostMs, getAttemptTimeoutMs(attempt, getBroker)));
 }
 
 /** For a device-only WAL. An older cluster format has no suspicions, so only the broker's listeners can be asked there. */

@@ -18,12 +18,12 @@ import { ExileWatch } from "./exile-watch.ts";
 import { explainEmptyZone, explainExiles, explainGaps, explainObstacle, explainPatience, explainStandings, type Hold } from "./explain.ts";
 import { GapWatch } from "./gap-watch.ts";
 import { LocalTopics } from "./local-topics.ts";
-import { isWorthMoving, Patience } from "./patience.ts";
+import { isWorthMoving, MoveDelay } from "./move-delay.ts";
 import type { LoadPlan } from "./plan-load.ts";
 import { hasRoomForGaps } from "./plan-spread.ts";
 import { type Batch, GIVE, SHARE } from "./round.ts";
 import { type IsDue, type IsHomeDue, Situation } from "./situation.ts";
-import { Steadiness } from "./steadiness.ts";
+import { Stability } from "./stability.ts";
 import type { Surveyed } from "./survey.ts";
 import { FINE_TOLERANCE, isNewcomer, TOLERANCE, type Usage } from "./usage.ts";
 
@@ -39,7 +39,7 @@ export interface BalancerOptions {
 }
 
 /** Brokers that are restarted one after another mostly come back within it. */
-const STEADY_MS = 5_000;
+const STABLE_MS = 5_000;
 const BETWEEN_ROUNDS_MS = 4_000;
 /** The steps that fill a newcomer begin 5 s apart, so that slow hand-overs do not add up. */
 const FILL_STEP = { everyMs: 5_000, leastPauseMs: 1_000 };
@@ -53,11 +53,11 @@ const REPEAT_HOLD_MS = 600_000;
 
 export class Balancer {
   readonly #options: BalancerOptions;
-  readonly #patience = new Patience();
+  readonly #moveDelay = new MoveDelay();
   readonly #exiles = new ExileWatch();
   readonly #gaps = new GapWatch();
   readonly #localTopics: LocalTopics;
-  readonly #steadiness: Steadiness;
+  readonly #stability: Stability;
   /** By node id: when the broker last had nothing to give. */
   readonly #stuckMs = new Map<number, number>();
   /** By rule and broker. */
@@ -74,8 +74,8 @@ export class Balancer {
   constructor(options: BalancerOptions) {
     this.#options = options;
     this.#localTopics = new LocalTopics(options.brokers, options.clock);
-    this.#steadiness = new Steadiness(options.metadata, options.clock, () => {
-      this.#patience.reset();
+    this.#stability = new Stability(options.metadata, options.clock, () => {
+      this.#moveDelay.reset();
       this.#stuckMs.clear();
       this.#loggedMs.clear();
       this.#failed = { rounds: 0, untilMs: 0 };
@@ -84,17 +84,17 @@ export class Balancer {
 
   /** By the monotonic clock. */
   get notBeforeMs(): number {
-    return Math.max(this.#steadiness.changedMs + STEADY_MS, this.#pausedUntilMs, this.#failed.untilMs);
+    return Math.max(this.#stability.changedMs + STABLE_MS, this.#pausedUntilMs, this.#failed.untilMs);
   }
 
   get settings(): { readonly patienceMs: number } {
-    return { patienceMs: this.#patience.patienceMs };
+    return { patienceMs: this.#moveDelay.patienceMs };
   }
 
   /** This broker has become the planner. A round of the former one may still run. */
   begin(): void {
     this.#pausedUntilMs = this.#options.clock.monotonicMs() + BETWEEN_ROUNDS_MS;
-    this.#patience.reset();
+    this.#moveDelay.reset();
     this.#gaps.postpone();
   }
 
@@ -108,15 +108,15 @@ export class Balancer {
     if (this.#isInRound) return;
     const situation = this.#assess(surveyed);
     if (surveyed.some(({ isMoving }) => isMoving)) {
-      this.#patience.postpone();
+      this.#moveDelay.postpone();
       this.#gaps.postpone();
     } else if (situation.isByLoad) {
-      this.#patience.observe(situation.usages, situation.mean, clock.monotonicMs());
+      this.#moveDelay.observe(situation.usages, situation.mean, clock.monotonicMs());
       this.#gaps.observe(() => situation.listGaps().keys(), metadata.image.parts.topicsById.size, clock.monotonicMs());
     }
     if (clock.monotonicMs() < Math.max(this.notBeforeMs, this.#planAgainMs)) return;
     this.#warnOfEmptyZones(situation);
-    const waits = situation.isByLoad ? explainPatience(situation, this.#patience, clock.monotonicMs()) : [];
+    const waits = situation.isByLoad ? explainPatience(situation, this.#moveDelay, clock.monotonicMs()) : [];
     if (!situation.usages.some(isNewcomer)) this.#logHolds(waits);
     const isHomeDue: IsHomeDue = (zone) => this.#getHomeWaitMs(situation, zone) === 0;
     if (!situation.mayMove(this.#getIsDue(situation), isHomeDue) && this.#listDueGapZones(situation).length === 0) return;
@@ -143,7 +143,7 @@ export class Balancer {
     const gaps = explainGaps(situation, plan.batches, (zone) => this.#getGapWaitMs(situation, zone));
     const away = explainExiles(metadata.image, situation, plan.batches, (zone) => this.#getHomeWaitMs(situation, zone));
     const pause = this.#explainPause() ?? (await this.#findMoving(surveyed));
-    const waits = isByLoad && plan.batches.length > 0 ? explainPatience(situation, this.#patience, clock.monotonicMs()) : [];
+    const waits = isByLoad && plan.batches.length > 0 ? explainPatience(situation, this.#moveDelay, clock.monotonicMs()) : [];
     return {
       nextRound: plan.batches.map(({ fromNodeId: from, toNodeId: to, reason, why, partitions }) => ({ from, to, reason, why, partitions })),
       holds: [
@@ -181,13 +181,13 @@ export class Balancer {
     return listOpenZones(situation).filter((zone) => this.#getGapWaitMs(situation, zone) === 0);
   }
 
-  /** While a newcomer is being filled, the other brokers are evened out too, without the patience. */
+  /** While a newcomer is being filled, the other brokers are evened out too, without the delay. */
   #getIsDue({ isByLoad, usages, mean }: Situation): IsDue {
     const nowMs = this.#options.clock.monotonicMs();
     const isFilling = usages.some((usage) => isNewcomer(usage) && usage.share === "begun");
     return (giver, taker) => {
       if (!isByLoad || !giver.isBalanced || giver === taker) return false;
-      return this.#patience.getWaitMs(giver, taker, nowMs) === 0 || (isFilling && isWorthMoving(giver, taker, mean, FINE_TOLERANCE));
+      return this.#moveDelay.getWaitMs(giver, taker, nowMs) === 0 || (isFilling && isWorthMoving(giver, taker, mean, FINE_TOLERANCE));
     };
   }
 
@@ -203,7 +203,7 @@ export class Balancer {
 
   #explainPause(): Hold | undefined {
     const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs < this.#steadiness.changedMs + STEADY_MS)
+    if (nowMs < this.#stability.changedMs + STABLE_MS)
       return { rule: "members", message: "brokers or marks have changed within the last 5 s" };
     if (nowMs < this.#failed.untilMs)
       return { rule: "round", message: "the moves of the last round have failed, and the next one waits; the givers log the cause" };
@@ -247,7 +247,7 @@ export class Balancer {
     );
     const givers = situation.usages.filter(({ nodeId }) => movedFrom.includes(nodeId));
     if (isPatient && givers.length > 0 && batches.some(({ reason }) => reason === "load"))
-      this.#patience.noteMoves(givers, clock.monotonicMs());
+      this.#moveDelay.noteMoves(givers, clock.monotonicMs());
     if (obstacles.length > 0 || batches.length === 0) this.#planAgainMs = beganMs + BETWEEN_ROUNDS_MS;
     if (batches.length === 0) return;
     const rounds = givers.length > 0 ? 0 : this.#failed.rounds + 1;
@@ -259,7 +259,7 @@ export class Balancer {
 
   async #tellNewcomers(situation: Situation, batches: readonly Batch[]): Promise<void> {
     const { metadata, brokers, clock } = this.#options;
-    const isOver = batches.length === 0 || clock.monotonicMs() > this.#steadiness.changedMs + FILL_LIMIT_MS;
+    const isOver = batches.length === 0 || clock.monotonicMs() > this.#stability.changedMs + FILL_LIMIT_MS;
     const hasSilent = situation.usages.length < listServing(metadata.image).length;
     const tell = async ({ nodeId }: Usage): Promise<void> => {
       const asked = batches.reduce((sum, { toNodeId, partitions }) => sum + (toNodeId === nodeId ? partitions.length : 0), 0);

@@ -8,7 +8,7 @@ import type { Hold as AnyHold, BalanceReport, BrokerBalance } from "../../protoc
 import type { StreamId } from "../../storage/types.ts";
 import type { ClusterStats } from "../load/load-report.ts";
 import type { Exile } from "./home-zones.ts";
-import { isWorthMoving, type Patience } from "./patience.ts";
+import { isWorthMoving, type MoveDelay } from "./move-delay.ts";
 import type { Obstacle } from "./plan-load.ts";
 import { hasRoomForGaps, SPREAD_USE } from "./plan-spread.ts";
 import { type Batch, formatUse } from "./round.ts";
@@ -108,12 +108,12 @@ function toId({ topicId, partition }: StreamId): StreamId {
   return { topicId, partition };
 }
 
-/** For each giver whose difference has not lasted for the patience. */
-export function explainPatience({ usages, mean }: Situation, patience: Patience, nowMs: number): readonly Hold[] {
+/** For each giver whose difference has not lasted for the delay. */
+export function explainPatience({ usages, mean }: Situation, moveDelay: MoveDelay, nowMs: number): readonly Hold[] {
   const takers = usages.filter(mayTake);
   return usages.flatMap((giver) => {
     const uneven = takers.filter((taker) => giver.isBalanced && isWorthMoving(giver, taker, mean, TOLERANCE));
-    const waitMs = Math.min(...uneven.map((taker) => patience.getWaitMs(giver, taker, nowMs) ?? patience.patienceMs));
+    const waitMs = Math.min(...uneven.map((taker) => moveDelay.getWaitMs(giver, taker, nowMs) ?? moveDelay.patienceMs));
     if (uneven.length === 0 || waitMs === 0) return [];
     const uses = `broker ${giver.nodeId} has a use of ${formatUse(useOf(giver))}, and the mean is ${formatUse(mean.short)}`;
     return [

@@ -15,7 +15,7 @@ const LOCAL_SHARE = 0.7;
 const LEAST_ZONE_SHARE = 0.05;
 /** In bytes a second. A few records may be local by chance. */
 const LEAST_INFLOW = 1_000;
-/** Shorter than the shortest patience. */
+/** Shorter than the shortest moveDelay. */
 const FRESH_MS = 8_000;
 const ASK_WITHIN_MS = 1_000;
 

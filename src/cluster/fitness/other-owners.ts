@@ -25,7 +25,7 @@ export async function findResumed(options: OtherOwnersOptions, partitions: reado
   return measured.filter((work) => keys.has(streamKey(work)) && isActiveWithin((work.writes ?? 0) | (work.reads ?? 0), RECENT_SAMPLES));
 }
 
-/** Those of `own` whose topic has steady clients at half of its partitions on some other brokers. */
+/** Those of `own` whose topic has regular clients at half of its partitions on some other brokers. */
 export async function findBusyElsewhere(options: OtherOwnersOptions, own: readonly StreamId[]): Promise<readonly StreamId[]> {
   const byTopic = Map.groupBy(own, ({ topicId }) => topicId);
   const topics = [...options.metadata.image.topics()].filter(({ topicId }) => byTopic.has(topicId));

@@ -6,7 +6,7 @@ export const DIRECTIONS = ["writes", "reads"] as const;
 
 const ALL_SAMPLES = 2 ** 30 - 1;
 /** Less could be one burst. */
-const STEADY = { activeSamples: 3, spanSamples: 5 };
+const REGULAR = { activeSamples: 3, spanSamples: 5 };
 /** A slow hand-over holds clients back before their activity is passed on. */
 const HAND_OVER_SAMPLES = 2;
 
@@ -18,12 +18,12 @@ export function isActiveWithin(bits: number, samples: number): boolean {
   return bits % 2 ** samples !== 0;
 }
 
-/** The longest pause of steady clients, in samples. Undefined: they are not steady, or have been silent for clearly longer than that. */
+/** The longest pause of regular clients, in samples. Undefined: they are not regular, or have been silent for clearly longer than that. */
 export function findLongestPause(bits: number): number | undefined {
   const samples = bits.toString(2);
   const pauses = samples.split("1").map(({ length }) => length);
   const openPause = pauses.pop()!;
-  if (pauses.length < STEADY.activeSamples || samples.length - openPause < STEADY.spanSamples) return undefined;
+  if (pauses.length < REGULAR.activeSamples || samples.length - openPause < REGULAR.spanSamples) return undefined;
   const longest = Math.max(...pauses);
   return openPause > longest + HAND_OVER_SAMPLES ? undefined : longest;
 }

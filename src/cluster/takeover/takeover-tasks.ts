@@ -17,7 +17,7 @@ import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
 import type { MemberInfo } from "../../metadata/record-parts.ts";
-import { getPatienceMs, isGivenUp, isInUse } from "../../metadata/takeovers/remote-wals.ts";
+import { getAttemptTimeoutMs, isGivenUp, isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import type { RemoteWal, TakeoverAttempt } from "../../metadata/takeovers/takeover-state.ts";
 import { countReached, isHeard, isMajority, type PeerReport } from "./failure-detector.ts";
 import type { ObserverClock } from "./observer-clock.ts";
@@ -163,11 +163,11 @@ export class TakeoverTasks {
   /** The task is not looked at while this broker's own evacuator runs. So its own attempt has failed, also without a sign-off. */
   #hasStalled(broker: BrokerState, attempt: TakeoverAttempt): boolean {
     const { metadata, observer } = this.#options;
-    const patienceMs = getPatienceMs(attempt, (id) => metadata.image.getBroker(id));
+    const timeoutMs = getAttemptTimeoutMs(attempt, (id) => metadata.image.getBroker(id));
     // A starting broker pauses by itself between its attempts, and must not keep the turn.
-    const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(patienceMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
+    const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(timeoutMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
     const hasFailed = this.#isOwn(attempt) || isGivenUp(attempt, broker);
-    return observer.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? observer.nowMs) >= (hasFailed ? pauseMs : patienceMs);
+    return observer.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? observer.nowMs) >= (hasFailed ? pauseMs : timeoutMs);
   }
 
   #isOwn({ recoveringBroker }: TakeoverAttempt): boolean {

@@ -19,7 +19,7 @@ import { type EvacuationNews, type Evacuators, WAL_IN_USE_EXIT_CODE } from "../.
 import type { Fencer } from "../../machine/fencer.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { MemberInfo } from "../../metadata/record-parts.ts";
-import { getFullPatienceMs } from "../../metadata/takeovers/remote-wals.ts";
+import { getFullAttemptTimeoutMs } from "../../metadata/takeovers/remote-wals.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
@@ -305,11 +305,11 @@ export class Takeover {
   /** This broker may be the only recovering broker, so it has no more patience with its evacuator than another one would have. */
   #setWatchdog(open: Case): () => void {
     const attemptCount = this.#options.metadata.image.getRemoteWal(open.broker.walId)?.attempt?.count ?? 0;
-    const patienceMs = getFullPatienceMs(attemptCount + open.failureCount + 1);
-    const watchdog = { dueMs: this.#observer.nowMs + patienceMs, abort: new AbortController() };
+    const timeoutMs = getFullAttemptTimeoutMs(attemptCount + open.failureCount + 1);
+    const watchdog = { dueMs: this.#observer.nowMs + timeoutMs, abort: new AbortController() };
     open.watchdog = watchdog;
     return () => {
-      watchdog.dueMs = this.#observer.nowMs + patienceMs;
+      watchdog.dueMs = this.#observer.nowMs + timeoutMs;
     };
   }
 

@@ -4,8 +4,8 @@ import type { BrokerState } from "../entities.ts";
 import type { RemoteWal, TakeoverAttempt } from "./takeover-state.ts";
 
 /** How long the first attempt may go without a slot before another one begins. */
-const FIRST_PATIENCE_MS = 10_000;
-const MAX_PATIENCE_MS = 3_600_000;
+const FIRST_TIMEOUT_MS = 10_000;
+const MAX_TIMEOUT_MS = 3_600_000;
 
 /** The WAL has a remote side and is not retired, so it may hold records that are nowhere else. */
 export function isInUse(remoteWal: RemoteWal | undefined): remoteWal is RemoteWal & { readonly retiredSlot: undefined } {
@@ -28,16 +28,16 @@ export function isGivenUp({ brokerEpoch }: TakeoverAttempt, broker: Pick<BrokerS
  * For how long the attempt must have made no slot before the next one may begin. It is 0 once the recovering broker's epoch has ended. The
  * time doubles with each attempt, so recovering brokers do not replace each other for ever during a long scan.
  */
-export function getPatienceMs(
+export function getAttemptTimeoutMs(
   { count, recoveringBroker }: TakeoverAttempt,
   getBroker: (nodeId: number) => BrokerState | undefined,
 ): number {
   const broker = recoveringBroker && getBroker(recoveringBroker.nodeId);
   if (recoveringBroker !== undefined && (broker?.brokerEpoch !== recoveringBroker.brokerEpoch || !isRunning(broker))) return 0;
-  return getFullPatienceMs(count);
+  return getFullAttemptTimeoutMs(count);
 }
 
 /** For the attempt with that number, while its recovering broker runs. */
-export function getFullPatienceMs(count: number): number {
-  return Math.min(MAX_PATIENCE_MS, FIRST_PATIENCE_MS * 2 ** (count - 1));
+export function getFullAttemptTimeoutMs(count: number): number {
+  return Math.min(MAX_TIMEOUT_MS, FIRST_TIMEOUT_MS * 2 ** (count - 1));
 }

@@ -4,7 +4,7 @@ import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts"
 import type { TakeoverClaim } from "../../../src/controller/changes.ts";
 import type { RegisterOptions } from "../../../src/controller/open-cluster-metadata.ts";
 import { statusOf } from "../../../src/metadata/broker-status.ts";
-import { getPatienceMs } from "../../../src/metadata/takeovers/remote-wals.ts";
+import { getAttemptTimeoutMs } from "../../../src/metadata/takeovers/remote-wals.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { commitRange, createTopic, drive, LISTENERS, objectCommit, openCluster } from "./cluster-harness.ts";
@@ -121,7 +121,7 @@ test("the patience for an attempt doubles, and ends with its recovering broker's
   const recoveringBroker = { nodeId: 2, brokerEpoch: other.brokerEpoch };
   const readPatienceMs = async (): Promise<number> => {
     const image = await cluster.readImage();
-    return getPatienceMs(image.getRemoteWal("wal-1")!.attempt!, (nodeId) => image.getBroker(nodeId));
+    return getAttemptTimeoutMs(image.getRemoteWal("wal-1")!.attempt!, (nodeId) => image.getBroker(nodeId));
   };
   const first = await cluster.takeOver(owner.brokerEpoch, { recoveringBroker });
   expect(await readPatienceMs()).toBe(10_000);

@@ -5,7 +5,7 @@ import { listMarks } from "../../metadata/balance/marks.ts";
 import { isServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 
-export class Steadiness {
+export class Stability {
   /** Of the members, their marks, or the partitions that a takeover has left to do. */
   changedMs: number;
 

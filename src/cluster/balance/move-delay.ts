@@ -1,6 +1,6 @@
 /**
  * Decides when a difference has lasted long enough to move partitions for it. The moves that follow are an episode. It goes on while the
- * long averages catch up with the short ones. Each episode doubles the patience, so the balancer soon stops following periodic load.
+ * long averages catch up with the short ones. Each episode doubles the delay, so the balancer soon stops following periodic load.
  */
 import { getLittleWork } from "../../controller/placement/room.ts";
 import type { Averages } from "../load/load-report.ts";
@@ -12,8 +12,8 @@ const FORGET_AFTER_MS = 6 * 3_600_000;
 const URGENT = { use: 0.8, patienceMs: 10_000 };
 const EPISODE_LIMIT_MS = 150_000;
 
-export class Patience {
-  #patienceMs = FIRST_MS;
+export class MoveDelay {
+  #delayMs = FIRST_MS;
   /** By node id: since when the broker has been the giver of an uneven pair, and since when the taker. */
   #highSinceMs = new Map<number, number>();
   #lowSinceMs = new Map<number, number>();
@@ -23,12 +23,12 @@ export class Patience {
   #movedMs = Number.NEGATIVE_INFINITY;
 
   get patienceMs(): number {
-    return this.#patienceMs;
+    return this.#delayMs;
   }
 
   /** After a change of members or marks. */
   reset(): void {
-    this.#patienceMs = FIRST_MS;
+    this.#delayMs = FIRST_MS;
     this.#forgetPairs();
   }
 
@@ -39,7 +39,7 @@ export class Patience {
 
   /** Call it with each survey. */
   observe(usages: readonly Usage[], mean: Averages, nowMs: number): void {
-    if (nowMs - this.#movedMs > FORGET_AFTER_MS) this.#patienceMs = FIRST_MS;
+    if (nowMs - this.#movedMs > FORGET_AFTER_MS) this.#delayMs = FIRST_MS;
     const [highSinceMs, lowSinceMs] = [new Map<number, number>(), new Map<number, number>()];
     const takers = usages.filter(mayTake);
     let goesOn = false;
@@ -55,7 +55,7 @@ export class Patience {
     this.#highSinceMs = highSinceMs;
     this.#lowSinceMs = lowSinceMs;
     if (this.#episodeBeganMs === undefined || (goesOn && nowMs - this.#episodeBeganMs < EPISODE_LIMIT_MS)) return;
-    this.#patienceMs = Math.min(LONGEST_MS, 2 * this.#patienceMs);
+    this.#delayMs = Math.min(LONGEST_MS, 2 * this.#delayMs);
     this.#forgetPairs();
   }
 
@@ -64,10 +64,10 @@ export class Patience {
     const [highSinceMs, lowSinceMs] = [this.#highSinceMs.get(giver.nodeId), this.#lowSinceMs.get(taker.nodeId)];
     if (highSinceMs === undefined || lowSinceMs === undefined) return undefined;
     const isUrgent = useOf(giver) > URGENT.use || this.#urgentIds.has(giver.nodeId);
-    return Math.max(0, Math.max(highSinceMs, lowSinceMs) + (isUrgent ? URGENT.patienceMs : this.#patienceMs) - nowMs);
+    return Math.max(0, Math.max(highSinceMs, lowSinceMs) + (isUrgent ? URGENT.patienceMs : this.#delayMs) - nowMs);
   }
 
-  /** Partitions of these givers have moved because the patience had passed. */
+  /** Partitions of these givers have moved because the delay had passed. */
   noteMoves(givers: readonly Usage[], nowMs: number): void {
     this.#episodeBeganMs ??= nowMs;
     this.#movedMs = nowMs;
