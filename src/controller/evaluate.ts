@@ -17,7 +17,7 @@ import { endedEpochNote } from "../metadata/maps/ended-epochs.ts";
 import { topicIdOf } from "../metadata/maps/partition-key.ts";
 import { TABLE_HOLDS } from "../metadata/maps/table-holds.ts";
 import { findPartitionExcess, isTenantObstructed } from "../metadata/maps/tenant-rules.ts";
-import { forgetPasts, inheritPast, noteGrowth } from "../metadata/maps/topic-past.ts";
+import { forgetHistories, inheritHistory, noteGrowth } from "../metadata/maps/topic-history.ts";
 import { FORMER_WAL_PLACES } from "../metadata/maps/wal-places.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../metadata/record-parts.ts";
@@ -186,7 +186,7 @@ export class Evaluation implements DraftEditor {
       this.add({ type: isUncleaned ? "topic-restored" : "topic-forked", topicId, sourceTopicId, endOffsets });
       restoreLinkedTopic(this, topicId, name, fork);
       for (const record of ofTable) this.add(record);
-      for (const record of inheritPast(this.draft, this.draft.getTopicOrHidden(sourceTopicId)!, topicId)) this.add(record);
+      for (const record of inheritHistory(this.draft, this.draft.getTopicOrHidden(sourceTopicId)!, topicId)) this.add(record);
       if (fork.hiddenSource === "removed" && findKeptTable(this.draft, sourceTopicId) === undefined) removeHidden(this, [sourceTopicId]);
     }
     noteFirstRetention(this, topicId, retention);
@@ -213,7 +213,7 @@ export class Evaluation implements DraftEditor {
     const isOrphan = (resource: string): boolean => this.draft.getTopic(topicIdOf(resource)) === undefined;
     const lists = ASSIGNMENTS.listRemovals(this.draft, isOrphan);
     for (const record of [...pins, ...lists, ...TABLE_HOLDS.listRemovals(this.draft, isOrphan)]) this.add(record);
-    for (const record of forgetPasts(this.draft)) this.add(record);
+    for (const record of forgetHistories(this.draft)) this.add(record);
     forgetLinkedTopic(this, topicId, topic.name);
     return topicOutcome("done");
   }

@@ -3,7 +3,7 @@
  * never see them: the APIs about settings know Kafka's types only. Each is read and written through a `MetadataMap`.
  */
 export const OwnResourceType = {
-  /** By node id: notes of registrations (`tables/broker-notes.ts`). */
+  /** By node id: notes of registrations (`maps/broker-notes.ts`). */
   BROKER_NOTE: 200,
   /** By resource: its ACLs (`security/acl-store.ts`). */
   ACL: 201,
@@ -13,11 +13,11 @@ export const OwnResourceType = {
   CLIENT_QUOTA: 203,
   /** By token id (`security/token-store.ts`). */
   DELEGATION_TOKEN: 204,
-  /** One resource: broker epochs whose uncommitted objects are to be deleted (`tables/ended-epochs.ts`). */
+  /** One resource: broker epochs whose uncommitted objects are to be deleted (`maps/ended-epochs.ts`). */
   ENDED_EPOCHS: 205,
   /** By topic id and chunk of partitions: the replica lists that clients have assigned (`replica-assignments.ts`). */
   REPLICA_ASSIGNMENT: 206,
-  /** By WAL id: where a WAL was that its broker no longer uses (`tables/wal-places.ts`). */
+  /** By WAL id: where a WAL was that its broker no longer uses (`maps/wal-places.ts`). */
   FORMER_WAL: 207,
   /** By WAL id: how far its sides have been swept (`takeovers/sweep-notes.ts`). */
   WAL_SWEEP: 208,
@@ -27,13 +27,13 @@ export const OwnResourceType = {
   PIN: 210,
   /** One resource: the reserved schema ids, and a count of permanent deletions (`registry-notes.ts`). */
   SCHEMA_REGISTRY: 211,
-  /** One resource: which boots are those of one machine (`tables/reboots.ts`). */
+  /** One resource: which boots are those of one machine (`maps/reboots.ts`). */
   REBOOT: 214,
   /** One resource: the addresses whose next broker begins with the mark `unwritable` (`balance/quarantines.ts`). */
   QUARANTINE: 215,
-  /** One resource: below which count the object keys of each broker epoch are settled (`tables/settled-counts.ts`). */
+  /** One resource: below which count the object keys of each broker epoch are settled (`maps/settled-counts.ts`). */
   SETTLED_COUNT: 216,
-  /** By broker epoch: the zone's bucket that its parcels lie in (`tables/parcel-buckets.ts`). */
+  /** By broker epoch: the zone's bucket that its parcels lie in (`maps/parcel-buckets.ts`). */
   PARCEL_BUCKET: 217,
   /** By name: links to other clusters (`links/link-maps.ts`). */
   LINK: 218,
@@ -45,16 +45,16 @@ export const OwnResourceType = {
   LINKED_RIGHT: 225,
   /** By node id: recent events, and the last failure (`events/event-maps.ts`). */
   EVENT: 230,
-  /** By table name: the built-in Iceberg catalog (`tables/table-pointers.ts`). */
+  /** By table name: the built-in Iceberg catalog (`maps/table-pointers.ts`). */
   TABLE_POINTER: 231,
-  /** By topic id: the name and the catalog that its table began with (`tables/table-bindings.ts`). */
+  /** By topic id: the name and the catalog that its table began with (`maps/table-bindings.ts`). */
   TABLE_BINDING: 232,
   /** By location: the folders of dropped tables, until they are emptied (`table/catalog/dropped-tables.ts`). */
   DROPPED_TABLE: 233,
-  /** By topic id: the names of its sources, and its last growth (`tables/topic-past.ts`). */
-  TOPIC_PAST: 237,
-  /** By topic id and chunk of partitions: since when records are kept for its table (`tables/table-holds.ts`). */
+  /** By topic id: the names of its sources, and its last growth (`maps/topic-history.ts`). */
+  TOPIC_HISTORY: 237,
+  /** By topic id and chunk of partitions: since when records are kept for its table (`maps/table-holds.ts`). */
   TABLE_HOLD: 239,
-  /** By name: tenants (`tables/tenants.ts`). */
+  /** By name: tenants (`maps/tenants.ts`). */
   TENANT: 240,
 } as const;

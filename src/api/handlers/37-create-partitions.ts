@@ -130,7 +130,7 @@ export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest
     return { ...growth, owners, assignments: assignments.map(({ brokerIds }) => brokerIds) };
   }
 
-  /** Only uploaded records tell an upsert table that keys may have moved (`metadata/maps/topic-past.ts`). */
+  /** Only uploaded records tell an upsert table that keys may have moved (`metadata/maps/topic-history.ts`). */
   async #uploadKeyed(growths: readonly Growth[], deadlineMs: number): Promise<void> {
     const { admin, clock, metadata } = this.services;
     const isKeyed = (topicId: string) =>

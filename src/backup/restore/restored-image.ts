@@ -35,7 +35,7 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   CLIENT_QUOTA: false,
   DELEGATION_TOKEN: false,
   SCHEMA_REGISTRY: false,
-  TOPIC_PAST: false,
+  TOPIC_HISTORY: false,
   // Without them, the sweep of orphans would delete the members of pages.
   ENDED_EPOCHS: false,
   SETTLED_COUNT: false,

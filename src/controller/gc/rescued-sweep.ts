@@ -1,5 +1,5 @@
 import { PeriodicTasks } from "../../base/periodic.ts";
-import { SOURCE_NAMES } from "../../metadata/maps/topic-past.ts";
+import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";
 import { listWholeFolder } from "../../objectstore/object-store.ts";
 import { RESCUED_PREFIX, tryParseRescuedTopic } from "../../storage/wal/sides/rescued-keys.ts";
 import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";

@@ -7,7 +7,7 @@ import type { ResyncEdit, ResyncFinish } from "../../metadata/links/link-edits.t
 import { isCopy, LEADER_EPOCH_DISTANCE, LINKED_GROUPS, LINKED_TOPICS, type LinkStop } from "../../metadata/links/link-maps.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
 import { TABLE_POINTERS } from "../../metadata/maps/table-pointers.ts";
-import { GROWTHS } from "../../metadata/maps/topic-past.ts";
+import { GROWTHS } from "../../metadata/maps/topic-history.ts";
 import { isRegistryTopic, REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { type ChangeOutcome, refused } from "../changes.ts";
 import { findForkError } from "../fork-check.ts";

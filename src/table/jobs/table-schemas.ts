@@ -8,7 +8,7 @@ import { readSchemaChoice, toMessageSetting, toSchemaSetting } from "../../confi
 import { findSubjectStrategy, getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS } from "../../metadata/links/link-maps.ts";
-import { SOURCE_NAMES } from "../../metadata/maps/topic-past.ts";
+import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";
 import { getRegistryNote, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { RegistryErrorCodes } from "../../protocol/registry-request.ts";

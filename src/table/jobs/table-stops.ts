@@ -5,7 +5,7 @@
 import { toShellWord } from "../../base/text/shell-word.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
-import { GROWTHS } from "../../metadata/maps/topic-past.ts";
+import { GROWTHS } from "../../metadata/maps/topic-history.ts";
 import type { ResumableCode } from "../../protocol/tables/table-report.ts";
 import { type KeyForm, type KeyHistory, MAX_KEY_FORMS, mayShareKeys } from "../rows/key-history.ts";
 import type { Outcome } from "../worker/messages.ts";

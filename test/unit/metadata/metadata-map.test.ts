@@ -25,7 +25,7 @@ import { TABLE_BINDINGS } from "../../../src/metadata/maps/table-bindings.ts";
 import { TABLE_HOLDS } from "../../../src/metadata/maps/table-holds.ts";
 import { TABLE_POINTERS } from "../../../src/metadata/maps/table-pointers.ts";
 import { TENANTS } from "../../../src/metadata/maps/tenants.ts";
-import { GROWTHS, SOURCE_NAMES } from "../../../src/metadata/maps/topic-past.ts";
+import { GROWTHS, SOURCE_NAMES } from "../../../src/metadata/maps/topic-history.ts";
 import { FORMER_WAL_PLACES } from "../../../src/metadata/maps/wal-places.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import type { MetadataRecord, RecordBodies } from "../../../src/metadata/records.ts";

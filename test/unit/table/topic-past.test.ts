@@ -1,7 +1,7 @@
 /** Tables of topics that were forked, have grown or have lost records, in a whole broker. */
 import { expect, test } from "bun:test";
 import { FORK_AT, FORK_SOURCE, UNDELETE_SOURCE } from "../../../src/config/fork-settings.ts";
-import { GROWTHS } from "../../../src/metadata/maps/topic-past.ts";
+import { GROWTHS } from "../../../src/metadata/maps/topic-history.ts";
 import {
   createPartitionsApi,
   newCreatePartitionsRequest,

@@ -22,7 +22,7 @@ function declare<Value>(name: string, isValue: (value: unknown) => boolean): Met
   const parse = (text: string) => [tryParseJson(text)].find(isValue) as Value | undefined;
   const codec = { format: (value: Value) => JSON.stringify(value), parse };
   return new MetadataMap({
-    type: OwnResourceType.TOPIC_PAST,
+    type: OwnResourceType.TOPIC_HISTORY,
     resource: (topicId) => topicId,
     name: () => name,
     codec,
@@ -46,7 +46,7 @@ export function noteGrowth({ topicId, partitions }: TopicState, partitionCount: 
 }
 
 /** For a new fork of `source`. A hidden fork has no entries of its own, so the sources of the source count too. */
-export function inheritPast(image: ConfigSource, source: TopicState, topicId: string): MetadataRecord[] {
+export function inheritHistory(image: ConfigSource, source: TopicState, topicId: string): MetadataRecord[] {
   const ids = [source.topicId, ...(source.fork?.sources.map((each) => each.topicId).reverse() ?? [])];
   const names = [...new Set([source.name, ...ids.flatMap((id) => SOURCE_NAMES.get(image, id) ?? [])])];
   const growth = ids.flatMap((id) => GROWTHS.get(image, id) ?? []).find(({ partitionCount }) => partitionCount <= source.partitionCount);
@@ -57,6 +57,6 @@ export function inheritPast(image: ConfigSource, source: TopicState, topicId: st
 }
 
 /** Removes both entries of the topics that are neither there nor hidden. */
-export function forgetPasts(image: ResourceSource & { getTopicOrHidden(topicId: string): unknown }): MetadataRecord[] {
+export function forgetHistories(image: ResourceSource & { getTopicOrHidden(topicId: string): unknown }): MetadataRecord[] {
   return GROWTHS.listRemovals(image, (topicId) => image.getTopicOrHidden(topicId) === undefined);
 }
