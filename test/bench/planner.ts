@@ -15,7 +15,7 @@ const { plan } = Situation.prototype;
 /** The calls to the givers are left out, because other brokers answer them. */
 Situation.prototype.plan = async function timed(request) {
   const answers = new Map<number, Awaited<ReturnType<typeof request.askWork>>>();
-  for (const { nodeId } of this.standings) answers.set(nodeId, await request.askWork(nodeId));
+  for (const { nodeId } of this.usages) answers.set(nodeId, await request.askWork(nodeId));
   await Bun.sleep(0);
   const began = process.threadCpuUsage();
   const planned = await plan.call(this, { ...request, askWork: async (nodeId) => answers.get(nodeId) });

@@ -15,7 +15,7 @@ import type { AnyBroker } from "../load/any-broker.ts";
 import { WORK } from "../load/load-report.ts";
 import { knowsBalancer } from "./election.ts";
 import { ExileWatch } from "./exile-watch.ts";
-import { explainEmptyZone, explainExiles, explainGaps, explainObstacle, explainPatience, explainStandings, type Hold } from "./explain.ts";
+import { explainDelays, explainEmptyZone, explainExiles, explainGaps, explainObstacle, explainUsages, type Hold } from "./explain.ts";
 import { GapWatch } from "./gap-watch.ts";
 import { LocalTopics } from "./local-topics.ts";
 import { isWorthMoving, MoveDelay } from "./move-delay.ts";
@@ -116,7 +116,7 @@ export class Balancer {
     }
     if (clock.monotonicMs() < Math.max(this.notBeforeMs, this.#planAgainMs)) return;
     this.#warnOfEmptyZones(situation);
-    const waits = situation.isByLoad ? explainPatience(situation, this.#moveDelay, clock.monotonicMs()) : [];
+    const waits = situation.isByLoad ? explainDelays(situation, this.#moveDelay, clock.monotonicMs()) : [];
     if (!situation.usages.some(isNewcomer)) this.#logHolds(waits);
     const isHomeDue: IsHomeDue = (zone) => this.#getHomeWaitMs(situation, zone) === 0;
     if (!situation.mayMove(this.#getIsDue(situation), isHomeDue) && this.#listDueGapZones(situation).length === 0) return;
@@ -143,12 +143,12 @@ export class Balancer {
     const gaps = explainGaps(situation, plan.batches, (zone) => this.#getGapWaitMs(situation, zone));
     const away = explainExiles(metadata.image, situation, plan.batches, (zone) => this.#getHomeWaitMs(situation, zone));
     const pause = this.#explainPause() ?? (await this.#findMoving(surveyed));
-    const waits = isByLoad && plan.batches.length > 0 ? explainPatience(situation, this.#moveDelay, clock.monotonicMs()) : [];
+    const waits = isByLoad && plan.batches.length > 0 ? explainDelays(situation, this.#moveDelay, clock.monotonicMs()) : [];
     return {
       nextRound: plan.batches.map(({ fromNodeId: from, toNodeId: to, reason, why, partitions }) => ({ from, to, reason, why, partitions })),
       holds: [
         ...(pause ? [pause] : []),
-        ...explainStandings(metadata.image, surveyed),
+        ...explainUsages(metadata.image, surveyed),
         ...away,
         ...gaps,
         ...waits,

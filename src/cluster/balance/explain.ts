@@ -109,7 +109,7 @@ function toId({ topicId, partition }: StreamId): StreamId {
 }
 
 /** For each giver whose difference has not lasted for the delay. */
-export function explainPatience({ usages, mean }: Situation, moveDelay: MoveDelay, nowMs: number): readonly Hold[] {
+export function explainDelays({ usages, mean }: Situation, moveDelay: MoveDelay, nowMs: number): readonly Hold[] {
   const takers = usages.filter(mayTake);
   return usages.flatMap((giver) => {
     const uneven = takers.filter((taker) => giver.isBalanced && isWorthMoving(giver, taker, mean, TOLERANCE));
@@ -123,7 +123,7 @@ export function explainPatience({ usages, mean }: Situation, moveDelay: MoveDela
 }
 
 /** The rules that hold however long the load lasts. */
-export function explainStandings(image: ClusterImage, surveyed: readonly Usage[]): readonly Hold[] {
+export function explainUsages(image: ClusterImage, surveyed: readonly Usage[]): readonly Hold[] {
   if (!surveyed.some(({ isBalanced }) => isBalanced))
     return [{ rule: "off", message: "auto.leader.rebalance.enable is false on every broker" }];
   if (!allows(image, "balance")) {

@@ -302,7 +302,7 @@ export class Takeover {
     if (signOff !== undefined) await metadata.relay(signOff);
   }
 
-  /** This broker may be the only recovering broker, so it has no more patience with its evacuator than another one would have. */
+  /** This broker may be the only recovering broker, so it waits no longer for its evacuator than another one would have. */
   #setWatchdog(open: Case): () => void {
     const attemptCount = this.#options.metadata.image.getRemoteWal(open.broker.walId)?.attempt?.count ?? 0;
     const timeoutMs = getFullAttemptTimeoutMs(attemptCount + open.failureCount + 1);

@@ -176,8 +176,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     scenario: "cluster",
     harm: "a broker that comes back with a blank WAL serves partitions whose newest records lie in the lost one, and gives them away",
     file: "src/metadata/image.ts",
-    find: "    if (owner.walId === partition.ownerWalId) return undefined;",
-    replace: "    if (owner.walId.length > 0) return undefined;",
+    find: " || owner.walId !== ownerWalId",
+    replace: "",
     also: [
       {
         file: "src/controller/evaluate.ts",

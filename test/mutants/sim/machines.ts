@@ -14,7 +14,7 @@ const FETCH = "src/api/fetch/fetch-wait.ts";
 
 const SCAN_WITHOUT_SEAL = {
   file: HOLDER,
-  find: '    await copy?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");\n',
+  find: '    await replica?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");\n',
   replace: "",
 } satisfies Edit;
 
@@ -134,7 +134,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     scenario: "machines-peer-holder-takes-writer",
     harm: "a holder answers writes while its copy is scanned",
     also: [
-      { find: 'standing?.kind === "listed" && standing.isOwnerFenced', replace: "false" },
+      { find: 'status?.kind === "listed" && status.isOwnerFenced', replace: "false" },
       { file: "src/peer/network-peers.ts", find: "      this.streams.closeAll(nodeId);\n", replace: "" },
     ],
   },
