@@ -24,7 +24,7 @@ What Weir supports of Kafka. Where it behaves differently is in [differences.md]
 |---|---|
 | produce (acks 0, 1, all), idempotent and transactional producers, fetch with long polls and sessions, read_committed, offsets by time | |
 | consumer groups of both protocols, classic and KIP-848, with online upgrade and downgrade; committed offsets, also within transactions | |
-| share groups (KIP-932) with dead-letter topics and delayed delivery ([queues.md](queues.md)); streams groups (KIP-1071) with standby tasks and static members ([streams-groups.md](streams-groups.md)) | |
+| share groups (KIP-932) with dead-letter topics and delayed delivery ([queues.md](queues.md)); streams groups (KIP-1071) with standby tasks and static members ([clients.md](clients.md#streams-groups)) | |
 | topics: create, delete, add partitions, automatic creation; retention by time and size, DeleteRecords, log compaction, forks ([topics.md](topics.md)); settings of topics, brokers and groups that change at run time | |
 | a schema registry with Confluent's REST API for Avro, Protobuf and JSON Schema; topics that demand schemas ([schema-registry.md](schema-registry.md)) | exporters, the registry of encryption keys |
 | the produce routes of [Confluent's REST Proxy](http-api.md#confluents-rest-proxy), v2 and v3 | its consumer and administration routes |
@@ -46,7 +46,7 @@ const evidence = `## What the tests run against
 |---|---|
 | Java client and perf tools 4.4.0, kcat (librdkafka 2.0), confluent-kafka 2.16, KafkaJS 2.2, franz-go 1.22, Sarama 1.61 | against the executable: every codec that the client has, records made from real text, SHA-256 and offsets compared (\`test/conformance/\`) |
 | Consumer groups: Java client 4.4.0, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/nightly/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [clients.md](clients.md) |
-| Kafka's command-line tools 4.4.0 | about 240 invocations with and without a login; output beside that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [kafka-tools.md](kafka-tools.md) |
+| Kafka's command-line tools 4.4.0 | about 240 invocations with and without a login; output beside that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [differences.md](differences.md#kafkas-tools) |
 | MirrorMaker 2 4.3.2 | records, settings, ACLs, heartbeats, checkpoints and committed offsets, also after a restart, without an error in its log (\`test/nightly/applications/mirror-maker.test.ts\`) |
 | Kafka Streams 4.4.0, classic protocol | counts each input once while the broker and the application are killed (\`test/long/applications/streams.test.ts\`); restores a table in RocksDB from a compacted changelog, at-least-once and exactly-once (\`test/nightly/applications/streams-restore.test.ts\`) |
 | Kafka Streams 4.4.0, streams protocol | counts each input once on three brokers while the coordinator and an instance are killed, and standbys take over (\`test/long/applications/streams.test.ts\`) |

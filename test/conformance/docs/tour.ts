@@ -1,5 +1,5 @@
 /**
- * The README's five minutes, and after them docs/kafka-tools.md, as a new user would type them: every line of the `sh` blocks in one shell, every promised line of the
+ * The README's five minutes, and after them docs/differences.md, as a new user would type them: every line of the `sh` blocks in one shell, every promised line of the
  * `text` blocks looked for in what the block before it printed ("..." stands for anything), and at the end its last promise: killed with -9 and started again, everything is
  * there. Ports and addresses are the README's own, so the tour has a network (and a process tree) of its own.
  *
@@ -237,7 +237,7 @@ export function makeBuiltTree(folder: string): void {
 }
 
 export const readReadme = (folder = repositoryRoot): string => readFileSync(join(folder, "README.md"), "utf8");
-export const readToolsPage = (folder = repositoryRoot): string => readFileSync(join(folder, "docs", "kafka-tools.md"), "utf8");
+export const readToolsPage = (folder = repositoryRoot): string => readFileSync(join(folder, "docs", "differences.md"), "utf8");
 
 if (import.meta.main) {
   if (whyNoTour !== undefined) throw new Error(whyNoTour);

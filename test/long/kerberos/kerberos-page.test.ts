@@ -20,7 +20,7 @@ test("the page's rules give the names that it shows", () => {
 });
 
 test("the page's reasons are those of the log", () => {
-  const table = page.slice(page.indexOf("## Refused logins"));
+  const table = page.slice(page.indexOf("## Failed authentication"));
   const reasons = [...table.matchAll(/^\| ([a-z].+?) \|/gm)].map(([, reason]) => reason);
   const causes = read("src/security/sasl/kerberos-causes.ts");
   expect(reasons.filter((reason) => !causes.includes(`"${reason}"`)).map((reason) => ({ reason }))).toEqual([

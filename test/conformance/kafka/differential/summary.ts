@@ -51,7 +51,7 @@ export function summarize(counts: Counts): string {
 
 *\`test/conformance/kafka/differential.ts\` generates the rest of this page.*
 
-Both servers answered ${number.format(counts.compared)} random requests of ${Object.keys(counts.apis).length} APIs in ${versions.length} versions, without those of share groups and streams groups.
+Both servers received ${number.format(counts.compared)} random requests of ${Object.keys(counts.apis).length} APIs in ${versions.length} versions, without those of share groups and streams groups.
 ${counts.diverged === 0 ? "The responses differed only as follows." : `There were ${counts.diverged} kinds of differences beyond the following.`}
 
 ${rowsOf("noticeable")}

@@ -13,11 +13,11 @@ export const QUEUE_DIFFERENCES: readonly QueueDifference[] = [
   },
   {
     where: /^share offsets: (?:after|made by) a reset .*Epoch$/,
-    text: "AlterShareGroupOffsets raises the epoch of the group, so that no owner can undo the reset.",
+    text: "AlterShareGroupOffsets raises the epoch of the group, so that no leader can undo the reset.",
   },
   {
     where: /^share offsets: beyond the end .*\.lag$/,
-    text: "The lag of a share group is 0 if its start offset is beyond the end. Kafka answers a negative number.",
+    text: "The lag of a share group is 0 if its start offset is beyond the end. Kafka returns a negative number.",
   },
   {
     where: /\(Share(?:Fetch|Acknowledge) v\d\): .*\.currentLeader\.leader(?:Id|Epoch)$/,
