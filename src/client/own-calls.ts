@@ -14,7 +14,7 @@ export async function askBroker<Question, Answer>(
   failure?: string | Task,
   extraWaitMs = 0,
 ): Promise<Answer | undefined> {
-  const request = newDescribeClusterRequest({ unknownTaggedFields: call.question.write(question) });
+  const request = newDescribeClusterRequest({ unknownTaggedFields: call.request.write(question) });
   const response = await connection.request(describeClusterApi, request, {}, extraWaitMs);
   if (failure !== undefined) expectNone(response.errorCode, failure, response.errorMessage);
   return call.answer.read(response);

@@ -2,7 +2,7 @@
 
 import type { WalRemoteConfig } from "../config/config.ts";
 import type { SupportedFeature } from "../metadata/features.ts";
-import type { BalanceQuestion, BalanceReport } from "../protocol/balance-report.ts";
+import type { BalanceReport, BalanceRequest } from "../protocol/balance-report.ts";
 import type { BuildReport, WalReport } from "../protocol/broker-report.ts";
 import type { StreamId } from "../storage/types.ts";
 
@@ -67,7 +67,7 @@ export interface ClusterAdmin {
   /** By node id, for brokers as `describeBrokers` has found them. */
   describeWals(brokers: readonly BrokerReport[]): ReadonlyMap<number, WalReport>;
   /** Undefined: there is no balancer (`cluster.brokers=one`). Rejects with a Trouble if the planner does not answer. */
-  describeBalance(question: BalanceQuestion, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined>;
+  describeBalance(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined>;
   /** Every owner uploads the newest records of these topics. Rejects with a Trouble. */
   uploadTopics(topicIds: readonly string[], deadlineMs: number): Promise<void>;
   /** Sets or removes the operator's mark. Answers why not. Rejects with a Trouble when the metadata log cannot be written in time. */

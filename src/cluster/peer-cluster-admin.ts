@@ -14,7 +14,7 @@ import type { BrokerState } from "../metadata/entities.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
 import { type PeerCall, peerCall } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
-import type { BalanceQuestion, BalanceReport } from "../protocol/balance-report.ts";
+import type { BalanceReport, BalanceRequest } from "../protocol/balance-report.ts";
 import { SOME_EARLY_VERSION, type WalReport } from "../protocol/broker-report.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { AuthorizerMode } from "./access-watch.ts";
@@ -173,7 +173,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
     return new Map([...(await this.#askAll(deadlineMs))].map(([nodeId, { stance }]) => [nodeId, stance]));
   }
 
-  describeBalance(question: BalanceQuestion, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined> {
+  describeBalance(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined> {
     return this.#options.describeBalance(question, deadlineMs);
   }
 

@@ -1,6 +1,6 @@
 /**
  * KIP-890: a transaction's first batch in a partition is appended only after the coordinator has said that the transaction is open and contains the
- * partition. Between question and append a marker may end that transaction; so each question gets a guard, which a marker (or the
+ * partition. Between verification and append a marker may end that transaction; so each verification gets a guard, which a marker (or the
  * append) takes back, and an append whose guard is gone is refused. Pure state of one partition; not stored: after a restart it is asked again.
  *
  * Neighbours: `partition-log.ts` holds it; `api/handlers/00-produce.ts` and the group coordinator ask in between (`transaction-ports.ts`).
@@ -27,7 +27,7 @@ export class Verifications {
     return this.#byProducer.size === 0 ? undefined : this.#byProducer.get(producerId);
   }
 
-  /** Begins a question, or joins the one under way. (ProducerStateManager.maybeCreateVerificationStateEntry.) */
+  /** Begins a verification, or joins the one under way. (ProducerStateManager.maybeCreateVerificationStateEntry.) */
   start(producerId: number, epoch: number, sequence: number, supportsEpochBump: boolean, nowMs: number): Verification {
     const known = this.#byProducer.get(producerId);
     if (known !== undefined) {
@@ -45,7 +45,7 @@ export class Verifications {
   }
 
   /**
-   * A marker has been appended: the guard is gone. With an epoch per transaction a marker of the question's own epoch is an older transaction's, so that the
+   * A marker has been appended: the guard is gone. With an epoch per transaction a marker of the verification's own epoch is an older transaction's, so that the
    * lowest sequence stays. (UnifiedLog.updateProducers; Kafka leaves the guard as well.)
    */
   noteMarker(producerId: number, epoch: number): void {
@@ -62,7 +62,7 @@ export class Verifications {
     if (this.#byProducer.size > 0) this.#byProducer.delete(producerId);
   }
 
-  /** Forgets questions that nobody came back with. */
+  /** Forgets verifications that nobody came back with. */
   expire(nowMs: number, expirationMs: number): void {
     for (const [producerId, { startedMs }] of this.#byProducer) {
       if (nowMs - startedMs >= expirationMs) this.#byProducer.delete(producerId);

@@ -51,7 +51,7 @@ export interface BalanceReport<Partition = NamedPartition> {
   readonly holds?: readonly Hold<Partition>[] | undefined;
 }
 
-export interface BalanceQuestion {
+export interface BalanceRequest {
   readonly isExplained: boolean;
 }
 
@@ -60,7 +60,7 @@ export interface MarkOrder {
   readonly isKeptEmpty: boolean;
 }
 
-export const BALANCE_CALL = ownCall<BalanceQuestion, BalanceReport>(
+export const BALANCE_CALL = ownCall<BalanceRequest, BalanceReport>(
   10_103,
   { encode: ({ isExplained }) => Uint8Array.of(Number(isExplained)), decode: (data) => ({ isExplained: data[0] === 1 }) },
   json(),

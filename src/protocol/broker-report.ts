@@ -78,7 +78,7 @@ export const FORMAT_CALL = ownCall(10_170, EMPTY, json<FormatReport>());
 /** No cluster keeps more. */
 export const EVENTS_MAX = 1_000;
 
-export interface EventQuestion {
+export interface EventRequest {
   readonly limit: number;
   /** Only the events of this broker. */
   readonly broker?: number | undefined;
@@ -121,9 +121,9 @@ export interface EventsReport {
   readonly failures: readonly FailureReport[];
 }
 
-export const EVENTS_CALL = ownCall<EventQuestion, EventsReport>(10_150, { ...json(), decode: decodeEventQuestion }, json());
+export const EVENTS_CALL = ownCall<EventRequest, EventsReport>(10_150, { ...json(), decode: decodeEventRequest }, json());
 
-function decodeEventQuestion(data: Uint8Array): EventQuestion | undefined {
+function decodeEventRequest(data: Uint8Array): EventRequest | undefined {
   if (data.length > 1_024) return undefined;
   try {
     const { limit, broker } = json<Record<string, unknown>>().decode(data)!;

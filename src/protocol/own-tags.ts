@@ -24,8 +24,8 @@ export interface OwnField<Value> {
   read(message: Tagged): Value | undefined;
 }
 
-export interface OwnCall<Question, Answer> {
-  readonly question: OwnField<Question>;
+export interface OwnCall<Request, Answer> {
+  readonly request: OwnField<Request>;
   readonly answer: OwnField<Answer>;
 }
 
@@ -37,8 +37,8 @@ export function ownField<Value>(tag: number, codec: TagCodec<Value>): OwnField<V
   return makeField(tag, codec);
 }
 
-export function ownCall<Question, Answer>(tag: number, question: TagCodec<Question>, answer: TagCodec<Answer>): OwnCall<Question, Answer> {
-  return { question: ownField(tag, question), answer: makeField(tag, answer) };
+export function ownCall<Request, Answer>(tag: number, request: TagCodec<Request>, answer: TagCodec<Answer>): OwnCall<Request, Answer> {
+  return { request: ownField(tag, request), answer: makeField(tag, answer) };
 }
 
 function makeField<Value>(tag: number, { encode, decode }: TagCodec<Value>): OwnField<Value> {
@@ -63,10 +63,10 @@ export function pickStrings(list: unknown): string[] {
   return Array.isArray(list) ? [...new Set(list.filter((each) => typeof each === "string"))] : [];
 }
 
-/** For a question in JSON. `read` checks its fields. */
-export function checked<Question>(read: (fields: Record<string, unknown>) => Question): TagCodec<Question> {
+/** For a request in JSON. `read` checks its fields. */
+export function checked<Request>(read: (fields: Record<string, unknown>) => Request): TagCodec<Request> {
   return {
-    ...json<Question>(),
+    ...json<Request>(),
     decode(data) {
       try {
         return read(json<Record<string, unknown> | null>().decode(data) ?? {});

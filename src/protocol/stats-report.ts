@@ -2,7 +2,7 @@
 import type { NamedPartition } from "./balance-report.ts";
 import { json, ownCall } from "./own-tags.ts";
 
-const QUESTION_BYTES_MAX = 256 * 1024;
+const REQUEST_BYTES_MAX = 256 * 1024;
 
 /** A step of the history. Step N begins at wall time N times this, so the steps of all brokers can be added. */
 export const STEP_MS = 10_000;
@@ -140,10 +140,10 @@ export interface StatsReport {
   readonly lagHistory?: LagHistoryFields | undefined;
 }
 
-export const STATS_CALL = ownCall<StatsRequest, StatsReport>(10_110, { ...json(), decode: decodeQuestion }, json());
+export const STATS_CALL = ownCall<StatsRequest, StatsReport>(10_110, { ...json(), decode: decodeRequest }, json());
 
-function decodeQuestion(data: Uint8Array): StatsRequest | undefined {
-  if (data.length > QUESTION_BYTES_MAX) return undefined;
+function decodeRequest(data: Uint8Array): StatsRequest | undefined {
+  if (data.length > REQUEST_BYTES_MAX) return undefined;
   try {
     const { topics, isSurveyed, hasMoves, hasSummaries, history, group, span } = json<Record<string, unknown> | null>().decode(data) ?? {};
     const names = Array.isArray(topics) ? topics.filter((name) => typeof name === "string") : undefined;

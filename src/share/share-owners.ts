@@ -9,7 +9,7 @@ import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Shares } from "./shares.ts";
 
 /** With a group, the owner drops that group's window. Without one, it tells the high watermark. */
-interface Question {
+interface Query {
   readonly topicId: string;
   readonly partition: number;
   readonly groupId?: string;
@@ -18,7 +18,7 @@ interface Question {
 }
 
 /** The reply is in the order of the request: 0 for a window, or the high watermark. -1: the broker does not serve the partition. */
-export const SHARE_OWNER = peerCall<readonly Question[], readonly number[]>("share-owner");
+export const SHARE_OWNER = peerCall<readonly Query[], readonly number[]>("share-owner");
 const NOT_SERVED = -1;
 const ANSWER_WITHIN_MS = 5_000;
 
@@ -34,12 +34,12 @@ export interface ShareOwnersOptions {
 
 export class ShareOwners implements ShareOwnersPort {
   readonly #options: ShareOwnersOptions;
-  /** By owner. The questions of one step share a request. */
-  readonly #gathered = new Map<number, { readonly questions: Question[]; readonly reply: Promise<readonly number[]> }>();
+  /** By owner. The queries of one step share a request. */
+  readonly #gathered = new Map<number, { readonly queries: Query[]; readonly reply: Promise<readonly number[]> }>();
 
   constructor(options: ShareOwnersOptions) {
     this.#options = options;
-    options.peers.handle(SHARE_OWNER, (_from, questions) => Promise.all(questions.map((question) => this.#answer(question))));
+    options.peers.handle(SHARE_OWNER, (_from, queries) => Promise.all(queries.map((query) => this.#answer(query))));
   }
 
   async dropWindow({ groupId, topicId, partition }: SharePartitionKey): Promise<boolean> {
@@ -55,27 +55,27 @@ export class ShareOwners implements ShareOwnersPort {
     await this.#ask({ topicId, partition, watchedGroupId: groupId });
   }
 
-  async #ask(question: Question): Promise<number> {
+  async #ask(query: Query): Promise<number> {
     const { metadata, nodeId } = this.#options;
-    const owner = metadata.image.getPartition(question.topicId, question.partition)?.ownerNodeId ?? nodeId;
-    if (owner === nodeId || owner < 0) return this.#answer(question);
+    const owner = metadata.image.getPartition(query.topicId, query.partition)?.ownerNodeId ?? nodeId;
+    if (owner === nodeId || owner < 0) return this.#answer(query);
     const gathered = this.#gathered.get(owner) ?? this.#gather(owner);
-    const index = gathered.questions.push(question) - 1;
+    const index = gathered.queries.push(query) - 1;
     return (await gathered.reply)[index] ?? NOT_SERVED;
   }
 
   #gather(owner: number) {
-    const questions: Question[] = [];
+    const queries: Query[] = [];
     const send = () => {
       this.#gathered.delete(owner);
-      return this.#options.peers.request(owner, SHARE_OWNER, questions, ANSWER_WITHIN_MS);
+      return this.#options.peers.request(owner, SHARE_OWNER, queries, ANSWER_WITHIN_MS);
     };
-    const gathered = { questions, reply: Promise.resolve().then(send).catch(orElse([])) };
+    const gathered = { queries, reply: Promise.resolve().then(send).catch(orElse([])) };
     this.#gathered.set(owner, gathered);
     return gathered;
   }
 
-  async #answer({ groupId, watchedGroupId, topicId, partition }: Question): Promise<number> {
+  async #answer({ groupId, watchedGroupId, topicId, partition }: Query): Promise<number> {
     const { shares, partitions } = this.#options;
     if (groupId !== undefined) {
       shares.drop({ groupId, topicId, partition });

@@ -62,7 +62,7 @@ export class ClusterGate implements TransactionGate {
   /** Undefined: the coordinator cannot be reached. */
   async #ask(request: VerificationRequest): Promise<readonly number[] | undefined> {
     const { local, metadata, peers, nodeId } = this.options;
-    // Nothing is created for a question.
+    // Nothing is created for a verification.
     if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return local.verify(request);
     const coordinator = await local.findCoordinator(request.transactionalId);
     if (coordinator === nodeId || typeof coordinator !== "number") return local.verify(request);
@@ -85,7 +85,7 @@ export class ClusterGate implements TransactionGate {
 
   /**
    * An admission rests on a released record, so a successor of this coordinator ends the transaction with a marker in each admitted
-   * partition. That marker has a higher epoch. If none had arrived when the question was sent, it comes later, and then it voids the
+   * partition. That marker has a higher epoch. If none had arrived when the verification was sent, it comes later, and then it voids the
    * verification or ends the batch's transaction. Producers that send a request for each partition would otherwise wait for as many
    * confirmations, one after the other.
    */

@@ -2,7 +2,7 @@
  * The peer calls of transactions, as a broker that may have been taken over serves them. Each reply comes from state that this broker
  * owns, so it waits for a confirmation. A verification by a replaced coordinator could admit a batch that never gets a marker.
  *
- * A question of this broker to itself needs none, because the append that follows is released only if the WAL is not sealed.
+ * A verification of this broker to itself needs none, because the append that follows is released only if the WAL is not sealed.
  */
 import type { PeerCall, PeerHandler } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";

@@ -380,7 +380,7 @@ export class TransactionShard implements LogShard {
 
   // --- after a lost WAL ---
 
-  /** Undefined: the producer is not known here. Rejects with a Trouble if the question must be repeated. */
+  /** Undefined: the producer is not known here. Rejects with a Trouble if the request must be repeated. */
   async review(request: ReviewRequest): Promise<ProducerReview | undefined> {
     const { producerId, isAtGap, abortsOngoing } = request;
     const entry = this.#entries.values().find(({ fields }) => fields.producerId === producerId || fields.previousProducerId === producerId);

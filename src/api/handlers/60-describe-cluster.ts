@@ -38,11 +38,11 @@ export class DescribeClusterHandler extends BaseHandler<DescribeClusterRequest, 
     }
     for (const service of OWN_SERVICES) {
       const { call, permission, isBare } = service;
-      const question = call.question.read(request);
-      if (question === undefined) continue;
+      const ownRequest = call.request.read(request);
+      if (ownRequest === undefined) continue;
       if (permission !== "per-resource" && !isAllowedOnCluster(this.services, context, permission)) return refuse(refusalOf(permission));
       const response = isBare ? newDescribeClusterResponse({ clusterId: image.clusterId }) : this.#describe(request, context);
-      const answer = await service.answer(this.services, question, context);
+      const answer = await service.answer(this.services, ownRequest, context);
       if (answer === undefined) return response;
       return "code" in answer ? refuse(answer) : { ...response, unknownTaggedFields: call.answer.write(answer) };
     }

@@ -2,8 +2,8 @@
 import { Trouble } from "../../base/trouble.ts";
 import {
   BALANCE_CALL,
-  type BalanceQuestion,
   type BalanceReport,
+  type BalanceRequest,
   type MarkOrder,
   type NamedPartition,
 } from "../../protocol/balance-report.ts";
@@ -16,15 +16,15 @@ import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts"
 
 const REPORT_WITHIN_MS = 8_000;
 
-export const BALANCE_SERVICE: OwnService<BalanceQuestion, BalanceReport> = {
+export const BALANCE_SERVICE: OwnService<BalanceRequest, BalanceReport> = {
   call: BALANCE_CALL,
   permission: PERMISSIONS[60].reports,
-  answer: (services, question, context) => reportBalance(services, question, getVisibility(services, context)),
+  answer: (services, request, context) => reportBalance(services, request, getVisibility(services, context)),
 };
 
 export async function reportBalance(
   { admin, metadata }: ApiServices,
-  question: BalanceQuestion,
+  request: BalanceRequest,
   isVisible: (name: string) => boolean,
 ): Promise<BalanceReport | ApiError> {
   const name = ({ topicId, partition }: StreamId): NamedPartition => {
@@ -32,7 +32,7 @@ export async function reportBalance(
     return { topic: topic !== undefined && isVisible(topic) ? topic : HIDDEN_TOPICS, partition };
   };
   try {
-    const report = await admin.describeBalance(question, REPORT_WITHIN_MS);
+    const report = await admin.describeBalance(request, REPORT_WITHIN_MS);
     if (report === undefined) return { code: ErrorCodes.INVALID_REQUEST, message: "The cluster has one broker (cluster.brokers=one)." };
     return {
       ...report,

@@ -18,7 +18,7 @@ import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts"
 export const COSTS_SERVICE: OwnService<null, CostReportFields> = {
   call: COSTS_CALL,
   permission: PERMISSIONS[60].reports,
-  answer: (services, _question, context) => reportCosts(services, getVisibility(services, context)),
+  answer: (services, _request, context) => reportCosts(services, getVisibility(services, context)),
 };
 
 /** Topics that the client may not see are reported together, so that the totals are those of the whole broker. */

@@ -11,7 +11,7 @@ export const DELETED_TOPICS_SERVICE: OwnService<null, DeletedTopics> = {
   call: DELETED_TOPICS_CALL,
   permission: "per-resource",
   isBare: true,
-  async answer(services, _question, context) {
+  async answer(services, _request, context) {
     const { metadata, config } = services;
     await metadata.readOn();
     const isVisible = getVisibility(services, context);

@@ -1,14 +1,14 @@
-/** What has happened in the cluster, for `weir cluster events` and the console. `events/` is loaded for the first question. */
-import { EVENTS_CALL, type EventQuestion, type EventsReport } from "../../protocol/broker-report.ts";
+/** What has happened in the cluster, for `weir cluster events` and the console. `events/` is loaded for the first request. */
+import { EVENTS_CALL, type EventRequest, type EventsReport } from "../../protocol/broker-report.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { OwnService } from "./own-service.ts";
 
-export const EVENTS_SERVICE: OwnService<EventQuestion, EventsReport> = {
+export const EVENTS_SERVICE: OwnService<EventRequest, EventsReport> = {
   call: EVENTS_CALL,
   permission: PERMISSIONS[60].reports,
   isBare: true,
-  answer({ metadata, clock }, question) {
+  answer({ metadata, clock }, request) {
     const { reportEvents }: typeof import("./events/report-events.ts") = require("./events/report-events.ts");
-    return reportEvents(metadata.image, clock.earliestWallMs(), question);
+    return reportEvents(metadata.image, clock.earliestWallMs(), request);
   },
 };

@@ -7,7 +7,7 @@ import {
   groupTransactions,
   LAG_FINDINGS_CALL,
   type LagFindings,
-  type LagQuestion,
+  type LagRequest,
   OLD_TRANSACTION_MS,
   OPEN_TRANSACTIONS_CALL,
   type OpenTransactionFields,
@@ -23,7 +23,7 @@ import { getVisibility, type OwnService } from "./own-service.ts";
 /** Of each kind, in one answer. */
 const FINDINGS_MAX = 50;
 
-export const GROUP_LAG_SERVICE: OwnService<LagQuestion, { readonly groups: readonly GroupLagFields[] }> = {
+export const GROUP_LAG_SERVICE: OwnService<LagRequest, { readonly groups: readonly GroupLagFields[] }> = {
   call: GROUP_LAG_CALL,
   permission: "per-resource",
   isBare: true,

@@ -19,15 +19,15 @@ export const LINK_SERVICE: OwnService<unknown, LinkAnswer> = {
     if (commands === undefined) return undefined;
     const right = (unchecked as Partial<LinkQuestion> | null)?.verb === "status" ? PERMISSIONS[60].reports : CHANGE_LINKS;
     if (!isAllowedOnCluster(services, context, right)) return refusalOf(right);
-    let question: LinkQuestion;
+    let request: LinkQuestion;
     try {
-      question = checkQuestion(unchecked);
+      request = checkQuestion(unchecked);
     } catch (error) {
       return { kind: "refused", problem: toProblem(error) };
     }
-    const answer = await commands.answer(question);
+    const answer = await commands.answer(request);
     if (answer.kind !== "status") {
-      audit(services, context, question, answer);
+      audit(services, context, request, answer);
       return answer;
     }
     const showsGroup = (group: string) => isAllowed(services, context, PERMISSIONS[60].group, group, true);
@@ -72,15 +72,15 @@ function findRefusal(answer: LinkAnswer): LinkProblem | undefined {
 function audit(
   { logger, authorizer, config }: ApiServices,
   { connection }: RequestContext,
-  question: LinkQuestion,
+  request: LinkQuestion,
   answer: LinkAnswer,
 ): void {
   if (!authorizer.isEnabled && config.get("audit.log") === "") return;
-  if (("isDryRun" in question && question.isDryRun) || (question.verb === "failover" && !question.acceptsLoss)) return;
+  if (("isDryRun" in request && request.isDryRun) || (request.verb === "failover" && !request.acceptsLoss)) return;
   const refusal = findRefusal(answer);
-  const api = `link ${question.verb}`;
+  const api = `link ${request.verb}`;
   const topics =
-    "topics" in question ? ` (${question.topics.slice(0, 20).join(", ")})` : "group" in question ? ` (group ${question.group})` : "";
+    "topics" in request ? ` (${request.topics.slice(0, 20).join(", ")})` : "group" in request ? ` (group ${request.group})` : "";
   const count = answer.kind === "topics" ? answer.topics.length : 1;
-  logAction(logger, connection, question.name + topics, { api, count, result: refusal?.code ?? "NONE" });
+  logAction(logger, connection, request.name + topics, { api, count, result: refusal?.code ?? "NONE" });
 }

@@ -9,13 +9,13 @@ import type { ApiServices } from "../services.ts";
 type Outcome<Answer> = Answer | ApiError | undefined;
 
 /** Only an error has a `code`. */
-export interface OwnService<Question, Answer extends object & { readonly code?: never }> {
-  readonly call: OwnCall<Question, Answer>;
+export interface OwnService<Request, Answer extends object & { readonly code?: never }> {
+  readonly call: OwnCall<Request, Answer>;
   /** A permission on the cluster, or "per-resource" if `answer` asks for the permission to each thing that it shows or changes. */
   readonly permission: Right | "per-resource";
   /** True: the response does not describe the cluster. */
   readonly isBare?: boolean;
-  answer(services: ApiServices, question: Question, context: RequestContext): Outcome<Answer> | Promise<Outcome<Answer>>;
+  answer(services: ApiServices, request: Request, context: RequestContext): Outcome<Answer> | Promise<Outcome<Answer>>;
 }
 
 /** Stands for the topics that the client may not describe. No topic can have this name. */

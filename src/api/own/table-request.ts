@@ -10,12 +10,12 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   DROP_TABLE_CALL,
   type DropAnswer,
-  type DropQuestion,
+  type DropRequest,
   RESUME_TABLE_CALL,
   type ResumeAnswer,
   TABLES_CALL,
   type TablesAnswer,
-  type TablesQuestion,
+  type TablesRequest,
 } from "../../protocol/tables/table-calls.ts";
 import { RESUMABLE_CODES, type TableFields, type TableProblem } from "../../protocol/tables/table-report.ts";
 import { logAction } from "../audit.ts";
@@ -25,7 +25,7 @@ import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 import { describeReading } from "./table-reading.ts";
 
-export const TABLES_SERVICE: OwnService<TablesQuestion, TablesAnswer> = {
+export const TABLES_SERVICE: OwnService<TablesRequest, TablesAnswer> = {
   call: TABLES_CALL,
   permission: "per-resource",
   isBare: true,
@@ -58,7 +58,7 @@ function hideRecords(table: TableFields): TableFields {
   return { ...table, detail: table.detail && { ...table.detail, location: null, lastError: null, columns: [], warnings: [] } };
 }
 
-export const DROP_TABLE_SERVICE: OwnService<DropQuestion, DropAnswer> = {
+export const DROP_TABLE_SERVICE: OwnService<DropRequest, DropAnswer> = {
   call: DROP_TABLE_CALL,
   permission: "per-resource",
   isBare: true,

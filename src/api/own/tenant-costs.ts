@@ -14,7 +14,7 @@ export const TENANT_COSTS_SERVICE: OwnService<null, TenantCostReport> = {
   call: TENANT_COSTS_CALL,
   permission: "per-resource",
   isBare: true,
-  answer(services, _question, context) {
+  answer(services, _request, context) {
     const { authorizer, metadata } = services;
     const member = authorizer.findTenant(context.connection);
     const own = member?.isClosed === false ? [member] : authorizer.listAdministered(context.connection);

@@ -8,8 +8,8 @@ import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import {
   TENANT_CALL,
   type TenantAnswer,
-  type TenantQuestion,
   type TenantReport,
+  type TenantRequest,
   type TenantSettings,
 } from "../../protocol/tenants/tenant-call.ts";
 import type { ApiError } from "../answers.ts";
@@ -21,9 +21,9 @@ import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
 import { findTakenName } from "../tenants/taken-names.ts";
 import type { OwnService } from "./own-service.ts";
-import { findQuestionError, MAX_ADMINS, refuse } from "./tenant-question.ts";
+import { findRequestError, MAX_ADMINS, refuse } from "./tenant-checks.ts";
 
-type TenantChange = Exclude<TenantQuestion, { readonly verb: "list" }>;
+type TenantChange = Exclude<TenantRequest, { readonly verb: "list" }>;
 
 /** Tenants are never removed, so they could fill the image. */
 const MAX_TENANTS = 10_000;
@@ -34,26 +34,26 @@ const UNCONFIRMED: ApiError = {
   message: "The change is stored, but a broker has not confirmed it, and may still follow the former rules. See `weir cluster describe`.",
 };
 
-export const TENANT_SERVICE: OwnService<TenantQuestion, TenantAnswer> = {
+export const TENANT_SERVICE: OwnService<TenantRequest, TenantAnswer> = {
   call: TENANT_CALL,
   permission: "per-resource",
   isBare: true,
-  async answer(services, question, context) {
-    if (question.verb === "list") return report(services, listVisible(services, context));
+  async answer(services, request, context) {
+    if (request.verb === "list") return report(services, listVisible(services, context));
     if (!isAllowedOnCluster(services, context, CHANGE_TENANTS)) return refusalOf(CHANGE_TENANTS);
-    const error = findQuestionError(question);
+    const error = findRequestError(request);
     if (error !== undefined) return error;
-    const answer = await change(services, question, context.connection.principal);
+    const answer = await change(services, request, context.connection.principal);
     const result = "code" in answer ? errorInfo(answer.code)!.name : answer.kind === "refused" ? answer.reason : "NONE";
-    const subject = `${question.name} ${JSON.stringify(question.settings)}`;
-    logAction(services.logger, context.connection, subject, { api: `tenant ${question.verb}`, count: 1, result });
+    const subject = `${request.name} ${JSON.stringify(request.settings)}`;
+    logAction(services.logger, context.connection, subject, { api: `tenant ${request.verb}`, count: 1, result });
     return answer;
   },
 };
 
-function change(services: ApiServices, question: TenantChange, asker: string): Promise<TenantAnswer | ApiError> {
+function change(services: ApiServices, request: TenantChange, asker: string): Promise<TenantAnswer | ApiError> {
   const { metadata, logger } = services;
-  const { name, settings } = question;
+  const { name, settings } = request;
   const attempts = {
     subject: "tenant",
     failedEvent: "tenant.change-failed",
@@ -63,13 +63,13 @@ function change(services: ApiServices, question: TenantChange, asker: string): P
   return retryConflicts(services, attempts, async ({ deadlineMs, endMs }) => {
     const { image } = metadata;
     const before = TENANTS.get(image, name);
-    const isNew = question.verb === "create";
+    const isNew = request.verb === "create";
     if (isNew && before !== undefined) {
       const remedy = before.isClosed ? `Its name stays reserved. Run \`weir tenant reopen ${name}\`.` : "Change it with `weir tenant set`.";
       return refuse("tenant-exists", `The tenant ${name} exists already.`, remedy);
     }
     if (!isNew && before === undefined) return refuse("tenant-unknown", `There is no tenant ${name}.`, "See `weir tenant list`.");
-    const base = before ?? { name, admins: [], limits: {}, isClosed: false, adopts: isNew && question.adopts === true };
+    const base = before ?? { name, admins: [], limits: {}, isClosed: false, adopts: isNew && request.adopts === true };
     const tenant = applySettings(base, settings);
     const refusal = (isNew ? findCreationError(services, tenant, asker) : undefined) ?? findAdminError(image, base, tenant, settings);
     if (refusal !== undefined) return refusal;

@@ -2,8 +2,8 @@
  * What a transactional produce asks before its first batch of a transaction goes into a partition (KIP-890): with Produce 12 and above the partitions
  * become part of the transaction, below they must be part of it. Kafka's ReplicaManager.handleProduceAppend and AddPartitionsToTxnManager.
  *
- * Batches of transactions that are open in their partition need no question, so a transaction asks once a partition. Without a
- * transactional id every question is answered INVALID_TXN_STATE.
+ * Batches of transactions that are open in their partition need no verification, so a transaction asks once a partition. Without a
+ * transactional id every verification is answered INVALID_TXN_STATE.
  *
  * Neighbours: `handlers/00-produce.ts` calls it before it appends; `partition/verification.ts` hands out the guards; the gate is the transaction coordinator.
  */

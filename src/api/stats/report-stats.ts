@@ -1,4 +1,4 @@
-/** Answers the console's question for live stats. Permissions are asked for quietly, and before anything is added up. */
+/** Answers the console's request for live stats. Permissions are asked for quietly, and before anything is added up. */
 
 import { isRunning } from "../../metadata/broker-status.ts";
 import { formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
@@ -40,7 +40,7 @@ interface Asked {
   survey(): TopicSurvey;
 }
 
-export function reportStats(services: ApiServices, stats: StatsSources, context: RequestContext, question: StatsRequest): StatsReport {
+export function reportStats(services: ApiServices, stats: StatsSources, context: RequestContext, request: StatsRequest): StatsReport {
   const { image } = services.metadata;
   const isVisible = getVisibility(services, context);
   const ifVisible = (topic: TopicView | undefined) => (topic !== undefined && isVisible(topic.name) ? topic : undefined);
@@ -52,10 +52,10 @@ export function reportStats(services: ApiServices, stats: StatsSources, context:
     findByName: (name) => ifVisible(image.getTopic(name)),
     survey: () => surveyTopics(services, context.connection, isVisible),
   };
-  if (question.group !== undefined && question.span !== undefined) {
+  if (request.group !== undefined && request.span !== undefined) {
     const isShown = (topicId: string): boolean => asked.findById(topicId) !== undefined;
-    const mayDescribe = isAllowed(services, context, PERMISSIONS[15].group, question.group, true);
-    const lagHistory = mayDescribe ? stats.lagHistory.read(question.group, isShown, question.span) : undefined;
+    const mayDescribe = isAllowed(services, context, PERMISSIONS[15].group, request.group, true);
+    const lagHistory = mayDescribe ? stats.lagHistory.read(request.group, isShown, request.span) : undefined;
     return { rates: NO_RATES, tailBytes: 0, topics: [], lagHistory };
   }
   const { rates, latencies } = stats.sampler.readRecent();
@@ -77,20 +77,20 @@ export function reportStats(services: ApiServices, stats: StatsSources, context:
   return {
     rates: summed.reduce((sum, { topicId }) => addTo(sum, rates.get(topicId) ?? NO_RATES), [...NO_RATES] as number[]),
     tailBytes: summed.reduce((sum, { topicId }) => sum + (tails.get(topicId) ?? 0), 0),
-    topics: pickTopics(question)
+    topics: pickTopics(request)
       .map(toRow)
       .filter((row) => row.rates !== NO_RATES || row.uploadedBytes + row.tailBytes > 0),
-    summaries: question.hasSummaries ? summarizeTopics(services, context, pickTopics({ ...question, isSurveyed: true })) : undefined,
-    survey: question.isSurveyed && question.topics !== "all" ? reportSurvey(asked) : undefined,
+    summaries: request.hasSummaries ? summarizeTopics(services, context, pickTopics({ ...request, isSurveyed: true })) : undefined,
+    survey: request.isSurveyed && request.topics !== "all" ? reportSurvey(asked) : undefined,
     vitals: asked.mayDescribeCluster
       ? {
           ...stats.getVitals(),
           latencies,
-          moves: question.hasMoves ? listMoves(asked) : [],
-          oldFormat: question.isSurveyed ? findOldFormat(asked) : undefined,
+          moves: request.hasMoves ? listMoves(asked) : [],
+          oldFormat: request.isSurveyed ? findOldFormat(asked) : undefined,
         }
       : undefined,
-    history: question.history === undefined ? undefined : reportHistory(asked, question.history, question.span),
+    history: request.history === undefined ? undefined : reportHistory(asked, request.history, request.span),
   };
 }
 

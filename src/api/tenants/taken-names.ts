@@ -3,7 +3,7 @@
 import { findTableInTheWay } from "../../metadata/maps/tenant-tables.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
-import { refuse } from "../own/tenant-question.ts";
+import { refuse } from "../own/tenant-checks.ts";
 import type { ApiServices } from "../services.ts";
 
 /** With `adopts`, the tenant gets the subjects. It cannot get a table without its topic. */

@@ -88,7 +88,7 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
   const { cluster, topics, failures } = await client.retrying(async () => {
     const connection = await client.any();
     const request = (version: number) =>
-      newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: BROKERS_CALL.question.write(null) });
+      newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: BROKERS_CALL.request.write(null) });
     const answer = await connection.request(describeClusterApi, request);
     expectNone(answer.errorCode, "the cluster cannot be described", answer.errorMessage);
     const history = BROKERS_CALL.answer.read(answer) && (await readClusterEvents(client, { limit: 0 }));

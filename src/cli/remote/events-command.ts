@@ -3,7 +3,7 @@ import { escapeControls } from "../../base/trouble.ts";
 import type { Attention } from "../../client/admin/attention.ts";
 import { unsupported } from "../../client/admin/brokers.ts";
 import { forgetBroker, readClusterEvents } from "../../client/admin/cluster-events.ts";
-import type { EventQuestion } from "../../protocol/broker-report.ts";
+import type { EventRequest } from "../../protocol/broker-report.ts";
 import { renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
@@ -12,7 +12,7 @@ const LABEL_WIDTH = 9;
 
 const renderTime = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+Z$/, "Z");
 
-export async function listEvents({ client, output, print, warn }: BrokerSession, question: EventQuestion): Promise<number> {
+export async function listEvents({ client, output, print, warn }: BrokerSession, question: EventRequest): Promise<number> {
   const report = await client.retrying(() => readClusterEvents(client, question));
   if (report === undefined) throw unsupported("report its events");
   // The newest is the last line, which stays on the screen.

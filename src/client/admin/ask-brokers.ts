@@ -36,7 +36,7 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
   const ask = async (connection: ClientConnection, asked: StatsRequest) => {
     const answer = await connection.request(
       describeClusterApi,
-      newDescribeClusterRequest({ unknownTaggedFields: STATS_CALL.question.write(asked) }),
+      newDescribeClusterRequest({ unknownTaggedFields: STATS_CALL.request.write(asked) }),
     );
     expectNone(answer.errorCode, "the stats cannot be read", answer.errorMessage);
     return answer;

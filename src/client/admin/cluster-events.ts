@@ -4,7 +4,7 @@ import { Trouble } from "../../base/trouble.ts";
 import {
   type BrokerReportFields,
   EVENTS_CALL,
-  type EventQuestion,
+  type EventRequest,
   type EventsReport,
   type FailureReport,
 } from "../../protocol/broker-report.ts";
@@ -20,7 +20,7 @@ export interface ListedBroker extends BrokerReportFields {
 }
 
 /** Undefined: the server keeps no events. Needs DESCRIBE on the cluster. */
-export async function readClusterEvents(client: KafkaClient, question: EventQuestion): Promise<EventsReport | undefined> {
+export async function readClusterEvents(client: KafkaClient, question: EventRequest): Promise<EventsReport | undefined> {
   return askBroker(await client.any(), EVENTS_CALL, question, "the events cannot be read");
 }
 

@@ -8,7 +8,7 @@ import {
   RESUME_TABLE_CALL,
   TABLES_CALL,
   type TablesAnswer,
-  type TablesQuestion,
+  type TablesRequest,
 } from "../../protocol/tables/table-calls.ts";
 import type { TableProblem } from "../../protocol/tables/table-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
@@ -21,7 +21,7 @@ const SCHEMA_LOSS =
 const UNSUPPORTED = "This server has no tables. It is not Weir, or it runs an earlier release.";
 
 /** A server that does not know tables has none, and `obstacle` says so. Without READ on a topic, its detail has no location, columns or error. */
-export async function listTables(client: KafkaClient, question: Partial<TablesQuestion> = {}): Promise<TablesAnswer> {
+export async function listTables(client: KafkaClient, question: Partial<TablesRequest> = {}): Promise<TablesAnswer> {
   const answer = await askBroker(
     await client.any(),
     TABLES_CALL,

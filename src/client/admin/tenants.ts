@@ -1,12 +1,12 @@
 /** Lists and changes tenants. */
 import { mistake } from "../../base/trouble.ts";
-import { TENANT_CALL, type TenantQuestion, type TenantReport } from "../../protocol/tenants/tenant-call.ts";
+import { TENANT_CALL, type TenantReport, type TenantRequest } from "../../protocol/tenants/tenant-call.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { readListings } from "./groups/group-listing.ts";
 
 /** Rejects with a Trouble, whose code is the reason of a refusal. */
-export async function askTenants(client: KafkaClient, question: TenantQuestion): Promise<readonly TenantReport[]> {
+export async function askTenants(client: KafkaClient, question: TenantRequest): Promise<readonly TenantReport[]> {
   if (question.verb === "create" && !question.adopts) await refuseUsedGroups(client, question.name);
   const failure = question.verb === "list" ? "the tenants cannot be listed" : `the request for the tenant ${question.name} failed`;
   const answer = await askBroker(await client.any(), TENANT_CALL, question, failure);

@@ -7,7 +7,7 @@ import { readMarkEnd } from "../../metadata/balance/marks.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
-import type { BalanceQuestion, BalanceReport } from "../../protocol/balance-report.ts";
+import type { BalanceReport, BalanceRequest } from "../../protocol/balance-report.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { AnyBroker } from "../load/any-broker.ts";
@@ -35,7 +35,7 @@ export interface PlannerOptions {
 }
 
 /** Any broker asks the planner. Null: the receiver is not the planner. */
-export const BALANCE = peerCall<BalanceQuestion, BalanceReport<StreamId> | null>("balance");
+export const BALANCE = peerCall<BalanceRequest, BalanceReport<StreamId> | null>("balance");
 
 const MARK_WITHIN_MS = 2_000;
 
@@ -77,7 +77,7 @@ export class Planner {
   }
 
   /** Rejects with Trouble "planner-unreachable". */
-  async describe(question: BalanceQuestion, deadlineMs: number): Promise<BalanceReport<StreamId>> {
+  async describe(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId>> {
     const { metadata, peers, brokers, nodeId } = this.#options;
     const plannerId = findPlanner(metadata.image, peers, nodeId) ?? nodeId;
     const report = await brokers.ask(plannerId, BALANCE, question, deadlineMs);

@@ -24,10 +24,10 @@ export type Place = readonly [topicId: string, partition: number];
 export type Bounds = readonly [start: number, stableEnd: number, end: number, gaps?: readonly Gap[]];
 export type Search = readonly [topicId: string, partition: number, from: number, end: number, isExact: boolean];
 
-/** One for each question. */
+/** One for each query. */
 type Owners = readonly { readonly owner: number }[];
 
-/** Answers are in the order of the questions. Null: not known now. */
+/** Answers are in the order of the queries. Null: not known now. */
 export const LAG_BOUNDS = peerCall<readonly Place[], readonly (Bounds | null)[]>("lag-bounds");
 export const LAG_RECORDS = peerCall<readonly Search[], readonly (Unread | null)[]>("lag-records");
 
@@ -42,7 +42,7 @@ export interface PartitionProbesOptions {
 }
 
 /** Of one request. It is answered in about a millisecond. */
-const QUESTIONS_MAX = 2_000;
+const QUERIES_MAX = 2_000;
 const PEER_DEADLINE_MS = 3_000;
 /** Of one request: logs that are opened and reads of the object store, how many searches run at once, and for how long. */
 const COLD_READS_MAX = 32;
@@ -76,21 +76,21 @@ export class PartitionProbes {
     );
   }
 
-  async #askOwners<Question extends Place | Search, Answer>(
-    questions: readonly Question[],
+  async #askOwners<Query extends Place | Search, Answer>(
+    queries: readonly Query[],
     owners: Owners,
-    ask: (owner: number, part: readonly Question[]) => Promise<readonly (Answer | null)[]>,
+    ask: (owner: number, part: readonly Query[]) => Promise<readonly (Answer | null)[]>,
   ): Promise<(Answer | null)[]> {
     const { clock } = this.#options;
-    const answers = new Array<Answer | null>(questions.length).fill(null);
+    const answers = new Array<Answer | null>(queries.length).fill(null);
     const byOwner = new Map<number, number[]>();
     for (let at = 0; at < owners.length; at++) (byOwner.get(owners[at]!.owner) ?? byOwner.getOrInsert(owners[at]!.owner, [])).push(at);
     byOwner.delete(-1);
     const work = Array.from(byOwner, async ([owner, indexes]) => {
-      for (let from = 0; from < indexes.length; from += QUESTIONS_MAX) {
+      for (let from = 0; from < indexes.length; from += QUERIES_MAX) {
         if (from > 0) await clock.sleep(0);
-        const part = indexes.slice(from, from + QUESTIONS_MAX);
-        const asked = part.map((at) => questions[at]!);
+        const part = indexes.slice(from, from + QUERIES_MAX);
+        const asked = part.map((at) => queries[at]!);
         const replies = await ask(owner, asked).catch(ignoreTrouble);
         if (replies === undefined) return;
         for (let at = 0; at < part.length; at++) answers[part[at]!] = replies[at] ?? null;

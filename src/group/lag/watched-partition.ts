@@ -20,7 +20,7 @@ export class WatchedPartition {
   gaps: Bounds[3];
   /** The last measurement that has asked for it. */
   askedIn = 0;
-  /** The owner has not answered the last question, so the partition may have grown, or be offline. */
+  /** The owner has not answered the last query, so the partition may have grown, or be offline. */
   isSilent = false;
   #answeredIn = 0;
   readonly #marks = new Array<number>((MARKS_MAX + 1) * MARK_LENGTH).fill(Number.NEGATIVE_INFINITY);

@@ -49,7 +49,7 @@ export interface GroupLagFields {
   readonly partitions: readonly PartitionLagFields[];
 }
 
-export interface LagQuestion {
+export interface LagRequest {
   /** Groups of another coordinator are left out of the answer. */
   readonly groups: readonly string[];
   readonly hasPartitions: boolean;
@@ -118,7 +118,7 @@ export interface LagFindings {
   readonly omitted: Readonly<Partial<Record<FindingKind, number>>>;
 }
 
-export const GROUP_LAG_CALL = ownCall<LagQuestion, { readonly groups: readonly GroupLagFields[] }>(
+export const GROUP_LAG_CALL = ownCall<LagRequest, { readonly groups: readonly GroupLagFields[] }>(
   10_140,
   checked(({ groups, hasPartitions }) => ({ groups: pickStrings(groups), hasPartitions: hasPartitions === true })),
   json(),

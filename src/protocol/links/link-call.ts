@@ -59,7 +59,7 @@ export type LinkAnswer =
   | { readonly kind: "status"; readonly links: readonly LinkStatus[] }
   | { readonly kind: "topics"; readonly topics: readonly TopicResult[] };
 
-/** Any client can send any bytes. The broker checks the question, so that it can say what is wrong. */
+/** Any client can send any bytes. The broker checks the request, so that it can say what is wrong. */
 const UNCHECKED: TagCodec<unknown> = {
   encode: json<unknown>().encode,
   decode(data) {
@@ -71,5 +71,5 @@ const UNCHECKED: TagCodec<unknown> = {
   },
 };
 
-/** The question is a `LinkQuestion`. */
+/** The request is a `LinkQuestion`. */
 export const LINK_CALL = ownCall(10_130, UNCHECKED, json<LinkAnswer>());

@@ -2,7 +2,7 @@
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { TableFields, TableProblem } from "./table-report.ts";
 
-export interface TablesQuestion {
+export interface TablesRequest {
   /** Null: all that the client may describe. */
   readonly topics: readonly string[] | null;
   readonly hasDetail: boolean;
@@ -47,7 +47,7 @@ export interface TablesAnswer {
   readonly reading: TableReading | null;
 }
 
-export interface DropQuestion {
+export interface DropRequest {
   readonly topic: string;
   readonly isDryRun: boolean;
 }
@@ -74,7 +74,7 @@ export type DropAnswer = { readonly dropped: DroppedTable } | { readonly problem
 /** `passed`: what had stopped the table, or still does after a dry run. */
 export type ResumeAnswer = { readonly passed: TableProblem } | { readonly problem: TableProblem };
 
-export const TABLES_CALL = ownCall<TablesQuestion, TablesAnswer>(
+export const TABLES_CALL = ownCall<TablesRequest, TablesAnswer>(
   10_160,
   checked(({ topics, hasDetail, isForHealth }) => ({
     topics: topics === null ? null : pickStrings(topics),
@@ -90,7 +90,7 @@ export const RESUME_TABLE_CALL = ownCall<{ readonly topic: string; readonly isDr
   json(),
 );
 
-export const DROP_TABLE_CALL = ownCall<DropQuestion, DropAnswer>(
+export const DROP_TABLE_CALL = ownCall<DropRequest, DropAnswer>(
   10_161,
   checked(({ topic, isDryRun }) => ({ topic: typeof topic === "string" ? topic : "", isDryRun: isDryRun !== false })),
   json(),

@@ -28,7 +28,7 @@ export interface TenantSettings {
   readonly isClosed?: boolean;
 }
 
-export type TenantQuestion =
+export type TenantRequest =
   | { readonly verb: "list" }
   /** `adopts`: topics and groups that have the prefix already become the tenant's. */
   | { readonly verb: "create"; readonly name: string; readonly settings: TenantSettings; readonly adopts: boolean }
@@ -40,9 +40,9 @@ export type TenantAnswer =
   /** Nothing was changed. `reason` is a stable code in kebab case. */
   | { readonly kind: "refused"; readonly reason: string; readonly message: string; readonly remedy: string };
 
-/** The broker checks the fields of a question. */
+/** The broker checks the fields of a request. */
 export const TENANT_CALL = ownCall(
   10_180,
-  checked((fields) => fields as unknown as TenantQuestion),
+  checked((fields) => fields as unknown as TenantRequest),
   json<TenantAnswer>(),
 );

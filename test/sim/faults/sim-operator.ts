@@ -172,7 +172,7 @@ export class SimOperator {
 
   /** They outlast their cause by minutes. Meanwhile a broker accepts no move, and Metadata may leave it out. */
   async #endFaultMarks(connection: SimConnection): Promise<void> {
-    const request = newDescribeClusterRequest({ unknownTaggedFields: BROKERS_CALL.question.write(null) });
+    const request = newDescribeClusterRequest({ unknownTaggedFields: BROKERS_CALL.request.write(null) });
     for (const { id: nodeId, marks = [] } of BROKERS_CALL.answer.read(await connection.request(describeClusterApi, 2, request)) ?? [])
       if (FAULT_MARKS.some((mark) => marks.includes(mark))) await this.#orderMark(connection, { nodeId, isKeptEmpty: false });
   }

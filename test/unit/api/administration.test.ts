@@ -158,7 +158,7 @@ test("DescribeCluster says more of the brokers to who asks for it, and to nobody
   const asked = await api.callOverWire(
     describeClusterApi,
     2,
-    newDescribeClusterRequest({ unknownTaggedFields: BROKERS_CALL.question.write(null) }),
+    newDescribeClusterRequest({ unknownTaggedFields: BROKERS_CALL.request.write(null) }),
   );
   expect(BROKERS_CALL.answer.read(asked)?.map(({ id, state }) => [id, state])).toContainEqual([3, "left"]);
   const plain = await api.callOverWire(describeClusterApi, 2, newDescribeClusterRequest());

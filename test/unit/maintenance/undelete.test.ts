@@ -37,7 +37,7 @@ async function write(broker: AgingBroker, topic: string, ...labels: string[]): P
 }
 
 async function listDeleted({ connection }: AgingBroker) {
-  const request = { ...newDescribeClusterRequest(), unknownTaggedFields: DELETED_TOPICS_CALL.question.write(null) };
+  const request = { ...newDescribeClusterRequest(), unknownTaggedFields: DELETED_TOPICS_CALL.request.write(null) };
   return DELETED_TOPICS_CALL.answer.read(await connection.request(describeClusterApi, 1, request))!;
 }
 

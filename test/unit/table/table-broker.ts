@@ -40,7 +40,7 @@ export class TableBroker extends AgingBroker {
   }
 
   async ask<Question, Answer>(call: OwnCall<Question, Answer>, question: Question): Promise<Answer> {
-    const unknownTaggedFields = call.question.write(question);
+    const unknownTaggedFields = call.request.write(question);
     return call.answer.read(await this.running.client.request(describeClusterApi, 2, newDescribeClusterRequest({ unknownTaggedFields })))!;
   }
 

@@ -15,8 +15,8 @@ const CALLS: readonly OwnCall<unknown, unknown>[] = [OPEN_TRANSACTIONS_CALL, TRA
 async function abortFirst(world: LagWorld, race?: () => Promise<unknown>): Promise<string> {
   let pending = race;
   const request = async (api: ApiDefinition<unknown, unknown>, message: Tagged) => {
-    const call = CALLS.find(({ question }) => question.read(message) !== undefined);
-    if (call !== undefined) return { unknownTaggedFields: call.answer.write(await world.ask(call, call.question.read(message))) };
+    const call = CALLS.find(({ request }) => request.read(message) !== undefined);
+    if (call !== undefined) return { unknownTaggedFields: call.answer.write(await world.ask(call, call.request.read(message))) };
     await pending?.();
     pending = undefined;
     return world.h.callOverWire(api, 2, message);

@@ -1,7 +1,7 @@
 /** Reads events and failures from the image. They name no topic and no group, so DESCRIBE on the cluster shows all of them. */
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/events/event-maps.ts";
-import type { EventQuestion, EventReport, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
+import type { EventReport, EventRequest, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
 import { wordEvent, wordFailure } from "./event-texts.ts";
 
 /** An open console asks every two seconds. */
@@ -16,7 +16,7 @@ const listEvents = EVENTS.derive((source) =>
 );
 
 /** `nowMs`: the earliest that it can be. */
-export function reportEvents(image: ImageView, nowMs: number, { limit, broker }: EventQuestion): EventsReport {
+export function reportEvents(image: ImageView, nowMs: number, { limit, broker }: EventRequest): EventsReport {
   const events = listEvents(image).filter((event) => nowMs - event.atMs <= EVENT_AGE_MAX_MS && (broker ?? event.broker) === event.broker);
   return { events: events.slice(0, limit), total: events.length, failures: reportFailures(image, nowMs) };
 }

@@ -4,7 +4,7 @@ import { invalidValue } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import { askTenants } from "../../../client/admin/tenants.ts";
 import { toTenantPrefix, tryReadUserName } from "../../../metadata/maps/tenants.ts";
-import type { TenantQuestion, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
+import type { TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { toPrincipal } from "../../../security/acl.ts";
 import { renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
@@ -36,7 +36,7 @@ export function listTenants(session: BrokerSession): Promise<number> {
   return show(session, { verb: "list" });
 }
 
-async function show({ client, output, print, warn }: BrokerSession, question: TenantQuestion): Promise<number> {
+async function show({ client, output, print, warn }: BrokerSession, question: TenantRequest): Promise<number> {
   const tenants = await askTenants(client, question);
   if (question.verb !== "list") for (const note of explainAdmins(question.name, question.settings)) warn(note);
   const rate = (bytes: number | null) => (bytes === null ? null : `${renderBytes(bytes)}/s`);

@@ -5,7 +5,7 @@ import { Trouble } from "../../../base/trouble.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { readTenantCosts } from "../../../client/admin/tenant-costs.ts";
 import { askTenants } from "../../../client/admin/tenants.ts";
-import type { TenantQuestion, TenantReport, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
+import type { TenantReport, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
@@ -108,7 +108,7 @@ const STATUSES: Statuses = [
 ];
 
 /** It is not retried, because a creation without an answer may have taken effect. */
-async function change({ kafka }: Scope, question: TenantQuestion): Promise<Tenant> {
+async function change({ kafka }: Scope, question: TenantRequest): Promise<Tenant> {
   try {
     return show((await askTenants(kafka, question))[0]!);
   } catch (error) {

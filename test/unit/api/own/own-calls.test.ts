@@ -19,16 +19,16 @@ function expectBytes<Value>(field: OwnField<Value>, value: Value, tag: number, b
 
 test("the tags and their bytes are those of earlier releases", () => {
   const body = Buffer.from("{}");
-  expectBytes(BROKERS_CALL.question, null, 10_100, "");
+  expectBytes(BROKERS_CALL.request, null, 10_100, "");
   expectBytes(BROKERS_CALL.answer, [], 10_100, "[]");
-  expectBytes(COSTS_CALL.question, null, 10_101, "");
+  expectBytes(COSTS_CALL.request, null, 10_101, "");
   expectBytes(OWNER_MOVE, { isDrain: false }, 10_102, "");
   expectBytes(OWNER_MOVE, { isDrain: true }, 10_102, "\x01");
-  expectBytes(BALANCE_CALL.question, { isExplained: true }, 10_103, "\x01");
+  expectBytes(BALANCE_CALL.request, { isExplained: true }, 10_103, "\x01");
   expectBytes(MARK_ORDER, { nodeId: 258, isKeptEmpty: true }, 10_104, "\x00\x00\x01\x02\x01");
   expectBytes(OWNER_LISTING, null, 10_105, "");
-  expectBytes(STATS_CALL.question, { isSurveyed: true, hasMoves: false }, 10_110, '{"isSurveyed":true,"hasMoves":false}');
-  expectBytes(SCHEMAS_CALL.question, { method: "PUT", target: "/mode", body }, 10_111, "PUT /mode\n{}");
+  expectBytes(STATS_CALL.request, { isSurveyed: true, hasMoves: false }, 10_110, '{"isSurveyed":true,"hasMoves":false}');
+  expectBytes(SCHEMAS_CALL.request, { method: "PUT", target: "/mode", body }, 10_111, "PUT /mode\n{}");
   expectBytes(SCHEMAS_CALL.answer, { status: 200, body }, 10_111, "200{}");
 });
 
@@ -41,7 +41,7 @@ test("the calls about the whole cluster are refused without DESCRIBE on it", asy
   const guarded = OWN_SERVICES.filter(({ permission }) => permission !== "per-resource").map(({ call }) => call);
   expect(guarded).toEqual([BROKERS_CALL, COSTS_CALL, BALANCE_CALL, EVENTS_CALL]);
   api.connection.principal = "User:alice";
-  for (const { question, answer } of guarded) {
+  for (const { request, answer } of guarded) {
     const request = newDescribeClusterRequest({ unknownTaggedFields: question.write({}) });
     const response = await api.callOverWire(describeClusterApi, 2, request);
     expect([response.errorCode, answer.read(response)]).toEqual([ErrorCodes.CLUSTER_AUTHORIZATION_FAILED, undefined]);

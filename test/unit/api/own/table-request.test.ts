@@ -31,7 +31,7 @@ async function setUp() {
   for (const name of ["described", "hidden"]) api.metadata.addTopic(name);
   await api.addAcls(topicAcl("eve", Operation.READ, "read"), topicAcl("eve", Operation.DESCRIBE, "described"));
   const ask = async <Question, Answer>(call: OwnCall<Question, Answer>, question: Question) => {
-    const request = newDescribeClusterRequest({ unknownTaggedFields: call.question.write(question) });
+    const request = newDescribeClusterRequest({ unknownTaggedFields: call.request.write(question) });
     const response = await api.callOverWire(describeClusterApi, 2, request);
     return { errorCode: response.errorCode, answer: call.answer.read(response) };
   };

@@ -37,7 +37,7 @@ async function startBroker(gigabytesByTopic: Readonly<Record<string, number>>) {
   await api.clock.advance(1_000);
   const ask = async (user: string) => {
     api.connection.principal = `User:${user}`;
-    const request = newDescribeClusterRequest({ unknownTaggedFields: TENANT_COSTS_CALL.question.write(null) });
+    const request = newDescribeClusterRequest({ unknownTaggedFields: TENANT_COSTS_CALL.request.write(null) });
     const response = await api.callOverWire(describeClusterApi, 2, request);
     return { errorCode: response.errorCode, report: TENANT_COSTS_CALL.answer.read(response) };
   };

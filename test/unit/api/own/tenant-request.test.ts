@@ -6,7 +6,7 @@ import { listTenants } from "../../../../src/metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../../src/protocol/messages/create-topics.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
-import { TENANT_CALL, type TenantQuestion, type TenantSettings } from "../../../../src/protocol/tenants/tenant-call.ts";
+import { TENANT_CALL, type TenantRequest, type TenantSettings } from "../../../../src/protocol/tenants/tenant-call.ts";
 import { PatternType, Permission } from "../../../../src/security/acl.ts";
 import { ACLS, storedResourceName } from "../../../../src/security/acl-store.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
@@ -18,7 +18,7 @@ const SECURED = { "authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "
 function start(settings: Record<string, string> = SECURED) {
   const api = new ApiHarness(settings);
   const send = (question: unknown) => {
-    const request = newDescribeClusterRequest({ unknownTaggedFields: TENANT_CALL.question.write(question as TenantQuestion) });
+    const request = newDescribeClusterRequest({ unknownTaggedFields: TENANT_CALL.request.write(question as TenantRequest) });
     return api.callOverWire(describeClusterApi, 2, request);
   };
   /** "REASON: MESSAGE REMEDY", or the names of the tenants. */

@@ -67,8 +67,8 @@ test("the histories and the moves tell nothing of a hidden topic, even with DESC
 });
 
 test("a malformed question is ignored", () => {
-  const { tag } = STATS_CALL.question.write({})[0]!;
-  const read = (text: string) => STATS_CALL.question.read({ unknownTaggedFields: [{ tag, data: Buffer.from(text) }] });
+  const { tag } = STATS_CALL.request.write({})[0]!;
+  const read = (text: string) => STATS_CALL.request.read({ unknownTaggedFields: [{ tag, data: Buffer.from(text) }] });
   expect(read("{")).toBeUndefined();
   expect(read("null")).toEqual({ isSurveyed: false, hasMoves: false });
   expect(read('{"topics":[1,"a",{}],"history":5,"span":{"endStep":1,"steps":1e9}}')).toEqual({

@@ -44,7 +44,7 @@ export const API_RULES: ReadonlyMap<string, Rule> = new Map(
 
 /** `ask` gets the names of a topic and of a group. */
 function ofCall<Question>(name: string, call: OwnCall<Question, unknown>, rule: Rule, ask: (topic: string, group: string) => Question[]) {
-  return { name, call, rule, write: (topic: string, group: string) => ask(topic, group).map(call.question.write) };
+  return { name, call, rule, write: (topic: string, group: string) => ask(topic, group).map(call.request.write) };
 }
 
 const get = (target: string) => ({ method: "GET", target, body: new Uint8Array() });

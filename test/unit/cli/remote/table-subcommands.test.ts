@@ -30,12 +30,12 @@ const STOP = { code: "table-changes-lost", message: "offsets were deleted", reme
 function script(tables?: TablesAnswer, dropped?: DroppedTable) {
   const seen = { output: "", warnings: [] as string[], drops: 0, resumes: 0 };
   const request = async (_: unknown, message: Tagged) => {
-    const resume = RESUME_TABLE_CALL.question.read(message);
+    const resume = RESUME_TABLE_CALL.request.read(message);
     if (resume?.isDryRun === false) seen.resumes++;
     if (resume !== undefined) return { errorCode: 0, unknownTaggedFields: RESUME_TABLE_CALL.answer.write({ passed: STOP }) };
-    const drop = DROP_TABLE_CALL.question.read(message);
+    const drop = DROP_TABLE_CALL.request.read(message);
     if (drop?.isDryRun === false) seen.drops++;
-    const asked = TABLES_CALL.question.read(message)?.topics;
+    const asked = TABLES_CALL.request.read(message)?.topics;
     const listed = tables && { ...tables, tables: tables.tables.filter(({ topic }) => asked?.includes(topic) ?? true) };
     const fields = drop === undefined ? listed && TABLES_CALL.answer.write(listed) : dropped && DROP_TABLE_CALL.answer.write({ dropped });
     return { errorCode: 0, unknownTaggedFields: fields };

@@ -12,7 +12,7 @@ const KEPT: DeletedTopics = { undeleteMs: 1000, obstacle: null, topics: [] };
 /** Without `kept`, the server does not know the call. */
 async function remove(name: string, kept: DeletedTopics | undefined, purge = false) {
   const request = async (_: unknown, message: Tagged) => {
-    const isListing = DELETED_TOPICS_CALL.question.read(message) !== undefined;
+    const isListing = DELETED_TOPICS_CALL.request.read(message) !== undefined;
     const unknownTaggedFields = isListing && kept ? DELETED_TOPICS_CALL.answer.write(kept) : [];
     return { errorCode: 0, responses: [{ name, errorCode: 0 }], unknownTaggedFields };
   };

@@ -41,7 +41,7 @@ test("a request has the permissions of its connection", async () => {
 
 test("a malformed tagged field gets an answer of 4xx", async () => {
   const { harness } = new TestRegistry();
-  const { tag } = SCHEMAS_CALL.question.write({ method: "GET", target: "/", body: new Uint8Array() })[0]!;
+  const { tag } = SCHEMAS_CALL.request.write({ method: "GET", target: "/", body: new Uint8Array() })[0]!;
   const texts = [
     "",
     "\n",

@@ -17,7 +17,7 @@ export class TestRegistry {
 
   readonly ask: AskRegistry = async (request) => {
     this.requests.push(`${request.method} ${request.target}`);
-    const tagged = newDescribeClusterRequest({ unknownTaggedFields: SCHEMAS_CALL.question.write(request) });
+    const tagged = newDescribeClusterRequest({ unknownTaggedFields: SCHEMAS_CALL.request.write(request) });
     const asked = this.harness.callOverWire(describeClusterApi, 2, tagged);
     // The first change waits for its topic.
     while (Bun.peek.status(asked) === "pending") await this.harness.clock.advance(1);

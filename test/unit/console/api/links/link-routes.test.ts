@@ -34,7 +34,7 @@ function makeStatus(more: Partial<LinkStatus>): LinkAnswer {
 function serve(answer: LinkAnswer | Error) {
   const asked: unknown[] = [];
   const request = async (_: unknown, sent: never) => {
-    asked.push(LINK_CALL.question.read(sent));
+    asked.push(LINK_CALL.request.read(sent));
     if (answer instanceof Error) throw answer;
     return { errorCode: 0, unknownTaggedFields: LINK_CALL.answer.write(answer) };
   };

@@ -1,4 +1,4 @@
-/** Checks the question of `weir tenant`, for which any client can send any bytes. A field that is not known is refused, not ignored. */
+/** Checks the request of `weir tenant`, for which any client can send any bytes. A field that is not known is refused, not ignored. */
 import { TENANT_NAME } from "../../metadata/maps/tenants.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 
@@ -11,11 +11,11 @@ export function refuse(reason: string, message: string, remedy: string): TenantA
   return { kind: "refused", reason, message, remedy };
 }
 
-/** For a question that changes a tenant. Undefined: it has the type that it claims. */
-export function findQuestionError(question: unknown): TenantAnswer | undefined {
+/** For a request that changes a tenant. Undefined: it has the type that it claims. */
+export function findRequestError(request: unknown): TenantAnswer | undefined {
   const invalid = (what: string) => refuse("tenant-question-invalid", `The request has ${what}.`, "Use a client of the broker's release.");
-  if (!hasOnly(question, ["verb", "name", "settings", "adopts"])) return invalid("an unknown field");
-  const { verb, name, settings, adopts = false } = question;
+  if (!hasOnly(request, ["verb", "name", "settings", "adopts"])) return invalid("an unknown field");
+  const { verb, name, settings, adopts = false } = request;
   if (verb !== "create" && verb !== "set") return invalid("an unknown subcommand");
   if (typeof name !== "string" || !TENANT_NAME.test(name))
     return refuse("tenant-name-invalid", "The tenant's name is not valid.", "Use 1 to 32 lower-case letters and digits.");
