@@ -62,7 +62,7 @@ const KAFKA_REPLICAS = 3;
 const KAFKA_VOLUME_FILL = 0.8;
 
 export interface WalKind {
-  /** These three are from "Many machines" in docs/performance.md. */
+  /** These three are from "Beside Kafka with three replicas" in docs/performance.md. */
   readonly cpuSecondsPerGb: number;
   readonly putsPerGb: number;
   readonly getsPerGb: number;
