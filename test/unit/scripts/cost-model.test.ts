@@ -184,6 +184,12 @@ describe("the program", () => {
     expect(readPage("../scripts/README.md")).toContain(`\n\n${renderCostModel(["--inputs"])}\n\n`);
   });
 
+  test("gives the totals of the README", () => {
+    const totals = renderCostModel(["--rates", "100", "--short"]).match(/[\d,]+(?= \| (?:ordinary|optimized) \|)/g) ?? [];
+    expect(totals).toHaveLength(4);
+    for (const total of totals) expect(readPage("../README.md")).toContain(`| ${total} |`);
+  });
+
   test("takes rates and prices", () => {
     const table = renderCostModel(["--rates", "3", "--machine-price", "1", "--volume-price", "0", "--traffic-price", "1"]);
     expect(table).toContain("|  | Kafka | 3 | 2,190 | 0 | 0 | 0 | 21,024 | 23,214 |");
