@@ -41,8 +41,8 @@ test("the calls about the whole cluster are refused without DESCRIBE on it", asy
   const guarded = OWN_SERVICES.filter(({ permission }) => permission !== "per-resource").map(({ call }) => call);
   expect(guarded).toEqual([BROKERS_CALL, COSTS_CALL, BALANCE_CALL, EVENTS_CALL]);
   api.connection.principal = "User:alice";
-  for (const { request, answer } of guarded) {
-    const request = newDescribeClusterRequest({ unknownTaggedFields: question.write({}) });
+  for (const { request: field, answer } of guarded) {
+    const request = newDescribeClusterRequest({ unknownTaggedFields: field.write({}) });
     const response = await api.callOverWire(describeClusterApi, 2, request);
     expect([response.errorCode, answer.read(response)]).toEqual([ErrorCodes.CLUSTER_AUTHORIZATION_FAILED, undefined]);
   }
