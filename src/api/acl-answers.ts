@@ -1,4 +1,4 @@
-/** What the three ACL APIs share: filters as clients write them, and changes of the ACLs in the metadata log. */
+/** Shared by the three ACL APIs: parses ACL filters, and writes ACL changes to the metadata log. */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { type Acl, type AclFilter, PatternType, Permission } from "../security/acl.ts";
 import { ACLS, readAcls } from "../security/acl-store.ts";

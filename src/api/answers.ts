@@ -1,4 +1,4 @@
-/** Small pieces that several handlers answer with. */
+/** Helpers that several Kafka handlers build their responses with. */
 
 import { Trouble } from "../base/trouble.ts";
 import { MIN_DEADLINE_MS } from "../config/limits.ts";

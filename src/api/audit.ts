@@ -1,6 +1,6 @@
 /**
- * The administrative half of the audit log: a line for each request that changes topics, groups, settings, users, permissions or the cluster, with its result. Refusals by ACLs
- * are the other half (`security/acl-authorizer.ts`), and are left out here.
+ * Writes an audit log line, with the result, for each request that changes topics, groups, configs, users, ACLs or the cluster. Requests
+ * that ACLs deny are logged by `security/acl-authorizer.ts` instead.
  *
  * Names and keys are logged, and never values: settings, passwords and tokens are secrets.
  */
@@ -42,7 +42,7 @@ import { AclResource, nameOf, Operation } from "../security/authorizer.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { type ApiHandler, factsOf, type RequestContext } from "./handler.ts";
 
-/** Of one request with the same result; more are counted. */
+/** The most names in one audit line. Further ones are only counted. */
 const MAX_NAMED = 20;
 
 interface Change {

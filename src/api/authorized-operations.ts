@@ -26,7 +26,7 @@ export function listAuthorized(
   return toBitField(authorizer.isEnabled ? all.filter((operation) => authorizer.isAllowed(connection, operation, type, name, true)) : all);
 }
 
-/** None without `right`, as in Kafka. */
+/** None without the permission `right`, as in Kafka. */
 export function listClusterOperations(services: Pick<ApiServices, "authorizer">, context: RequestContext, right: Right): number {
   return isAllowedOnCluster(services, context, right) ? listAuthorized(services, context, AclResource.CLUSTER, CLUSTER_NAME) : 0;
 }

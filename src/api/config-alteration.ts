@@ -1,6 +1,6 @@
 /**
- * The common part of AlterConfigs and IncrementalAlterConfigs: what a client asks of one resource becomes a change of the metadata log, or Kafka's error. The checks
- * and their words are those of ConfigAdminManager (brokers), ConfigurationControlManager and ControllerConfigurationValidator.
+ * Shared by AlterConfigs and IncrementalAlterConfigs: turns the request for one resource into a change of the metadata log, or an error.
+ * Checks and messages follow Kafka's ConfigAdminManager, ConfigurationControlManager and ControllerConfigurationValidator.
  *
  * A resource is changed as a whole or not at all. Each key is changed from the value that was seen; when somebody else was quicker, the request is planned again.
  */

@@ -1,4 +1,4 @@
-/** Effective configurations as CreateTopics and DescribeConfigs answer them: value, where it comes from, and the values it hides (ConfigHelper of Kafka). */
+/** Effective configs as CreateTopics and DescribeConfigs return them: value, source and synonyms (Kafka's ConfigHelper). */
 import { hasCredentials } from "../base/hide-secrets.ts";
 import { getListenerSetting } from "../config/accept-limits.ts";
 import { rewriteSetting } from "../config/checks/setting-checks.ts";

@@ -1,4 +1,4 @@
-/** Kafka's codes for what the group room answers, and small pieces that its handlers share. */
+/** Maps the group coordinator's errors to Kafka's error codes, with other helpers of the group handlers. */
 import { toJavaAddress } from "../base/ip-address.ts";
 import type { GroupError } from "../group/group-types.ts";
 import type { Refusal } from "../group/members/member-types.ts";

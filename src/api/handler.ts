@@ -1,4 +1,4 @@
-/** What the server's dispatcher asks of an API's handler. One file per API key implements it. */
+/** The interface between the server's dispatcher and the handler of a Kafka API. One file per API key implements it. */
 
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import type { Who } from "../security/authorizer.ts";

@@ -1,4 +1,4 @@
-/** Users of the HTTP API reach brokers by node id, not through a listener. These are the addresses that their answers contain. */
+/** The broker addresses in Kafka responses to users of the HTTP API, who reach brokers by node id and not by a listener. */
 
 /** The names of configured listeners are in upper case. */
 export const HTTP_USER_LISTENER = "http";

@@ -1,4 +1,4 @@
-/** What OffsetCommit and TxnOffsetCommit share. Their topics and partitions have the same fields, in requests and in answers. */
+/** Shared by OffsetCommit and TxnOffsetCommit, whose topics and partitions have the same fields. */
 import type { OffsetToCommit } from "../group/group-types.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type {

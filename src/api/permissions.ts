@@ -1,8 +1,9 @@
 /**
- * What a client must be allowed to do for each API: the one table of checks. They are those of Apache Kafka 4.4 (KafkaApis, ControllerApis);
- * `test/unit/api/permissions.test.ts` compares the answers.
+ * The ACL checks that each Kafka API requires, in one list. They are those of Apache Kafka 4.4 (KafkaApis, ControllerApis), and
+ * `test/unit/api/permissions.test.ts` compares the responses.
  *
- * - `all` is asked before a request is looked at. Any one of its permissions is enough; without them the handler's `refuse` makes the answer.
+ * - `all` is asked before a request is looked at. Any one of its permissions is enough; without them the handler's `refuse` makes the
+ *   response.
  * - Handlers ask for the others with `isAllowed`, for everything that would be served: also for topics that a fetch session, an id or a pattern stands for. They ask
  *   before they look whether the resource exists.
  * - `upTo` is the newest version that the checks were made for. A handler of a newer one, or without an entry, stops the start.
@@ -54,7 +55,7 @@ export const CHANGE_TENANTS = cluster(ALTER);
 /** For the zone, the relays and the replicas of a tenant's topic, besides the permission on that topic. */
 export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);
 
-/** A table shows the topic's records. So its settings need this besides their own right, and so do its columns and errors. */
+/** A table shows the topic's records. So its settings need this besides their own permission, and so do its columns and errors. */
 export const READ_TABLE = topic(READ);
 
 /** By API key. */
@@ -113,7 +114,7 @@ export const PERMISSIONS = {
     idempotent: cluster(IDEMPOTENT_WRITE),
     anyTopic: topic(WRITE),
   },
-  /** OffsetForLeaderEpoch. CLUSTER_ACTION, which Kafka takes for a follower's right, gives nothing: there are no followers. */
+  /** OffsetForLeaderEpoch. CLUSTER_ACTION, which Kafka takes for a follower's permission, gives nothing: there are no followers. */
   23: { upTo: 4, topic: topic(DESCRIBE) },
   /** AddPartitionsToTxn. Brokers send it from version 4 on. */
   24: { upTo: 5, all: [cluster(CLUSTER_ACTION)], allFrom: 4, transaction: transaction(WRITE), topic: topic(WRITE) },
@@ -244,7 +245,7 @@ interface Asker {
   readonly apiName: string;
 }
 
-/** Costs nothing without an authorizer. `isQuiet`: the answer shows less without the right, and refuses nothing. */
+/** Costs nothing without an authorizer. `isQuiet`: the answer shows less without the permission, and refuses nothing. */
 export function isAllowed(
   { authorizer }: Asked,
   { connection, apiName }: Asker,

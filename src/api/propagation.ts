@@ -1,6 +1,6 @@
 /**
- * Delays the answer to a change of permissions or logins until the other brokers have applied it.
- * A revocation waits for every running broker. A grant waits only for the brokers that respond.
+ * Delays the response to a change of ACLs or credentials until the other brokers have applied it. A revocation waits for every running
+ * broker. A grant waits only for the brokers that respond.
  */
 import type { ApiServices } from "./services.ts";
 

@@ -1,10 +1,10 @@
 /**
- * The quota `request_percentage`: handlers as they are served, timed while a client has such a quota.
+ * Measures the time of request handlers for clients that have the quota `request_percentage`.
  *
  * What counts is the time in which a handler keeps the event loop from everybody else, from its call to its return. Decoding, encoding, sending, and what a handler does after
  * it has waited are not counted. So this is an approximation: 100 is about the whole event loop, where Kafka means one of its threads.
  *
- * Logins are outside, as in Kafka.
+ * SASL requests are not counted, as in Kafka.
  */
 import type { Clock } from "../base/clock.ts";
 import { saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";

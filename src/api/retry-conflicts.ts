@@ -1,4 +1,4 @@
-/** Changes of the metadata log that depend on what it says now: they are planned again when somebody else was quicker. */
+/** Retries a read-modify-write of the metadata log when a concurrent change came first. */
 
 import { Trouble } from "../base/trouble.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -15,7 +15,7 @@ export interface Attempts {
   /** Name of the log line that says why the metadata log could not be written. */
   readonly failedEvent: EventName;
   readonly fields?: LogFields;
-  /** Of the request; else request.timeout.ms. */
+  /** The request's timeout. The default is request.timeout.ms. */
   readonly timeoutMs?: number;
 }
 

@@ -1,4 +1,4 @@
-/** The table of what is served: one handler per API key. What is not in it is not advertised, and closes the connection. */
+/** The list of supported Kafka APIs, with one handler for each. Any other API is not advertised, and closes the connection. */
 
 import { auditHandlers } from "./audit.ts";
 import { fenceHandlers } from "./fencing/answer-rules.ts";

@@ -1,4 +1,4 @@
-/** From a topic to the open log of one of its partitions, or the code that says why there is none here. Opens it when needed. */
+/** Finds or opens the log of a partition that this broker leads, or returns the Kafka error code that says why it cannot. */
 import { messageOf } from "../base/trouble.ts";
 import type { ClusterMetadata, ImageView, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../partition/partition-log.ts";

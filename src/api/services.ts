@@ -1,4 +1,4 @@
-/** What every handler is given: the modules below, as interfaces or small classes, made once by the wire-up. */
+/** The dependencies of every Kafka request handler, which are constructed once when the broker starts. */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Bandwidth } from "../base/network/bandwidth.ts";

@@ -1,4 +1,4 @@
-/** What the handlers of streams groups share. */
+/** Helpers of the request handlers for Kafka Streams groups (KIP-1071). */
 import { TOPOLOGY_PLUGIN } from "../config/checks/group-checks.ts";
 import { getStreamsLevel } from "../metadata/features.ts";
 import { describeUnserved, type ErrorFields, withMessage } from "./group-answers.ts";

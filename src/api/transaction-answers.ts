@@ -1,4 +1,4 @@
-/** Small pieces that the handlers of transactions share. */
+/** Helpers of the request handlers for transactions. */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { transactionErrorCode } from "../transaction/transaction-errors.ts";
 import type { TransactionError } from "../transaction/transaction-types.ts";

@@ -1,4 +1,4 @@
-/** Why no voter is added to the quorum, or removed from it; KafkaRaftClient's words. */
+/** The error with which AddRaftVoter and RemoveRaftVoter are rejected, in the words of Kafka's KafkaRaftClient. */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { ApiServices } from "./services.ts";
 

@@ -1,4 +1,4 @@
-/** What every coordinator is given, whichever internal topic it keeps its state in. */
+/** The dependencies that the group, transaction and share coordinators have in common. */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Config } from "../config/config.ts";

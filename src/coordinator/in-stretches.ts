@@ -1,4 +1,4 @@
-/** Long walks through a shard's state in short turns, so that others are answered in between. */
+/** Runs a long loop over a coordinator's state in short slices, so that requests are served in between. */
 import type { Clock } from "../base/clock.ts";
 
 /** How long one turn of a walk, or of a load, lasts. */

@@ -1,7 +1,7 @@
 /**
- * Keeps a coordinator's log about as long as what it says: when it has grown to a multiple of the state in memory, the records of the whole state are appended
- * once more, and then the log begins where that began. Replay is "the last one wins", so a crash at any step finds the same state. In place of Kafka's log
- * cleaner; docs/decisions/0008 says why.
+ * Compacts a coordinator's internal topic, in place of Kafka's log cleaner (decision 0008). When a log has grown to a multiple of its
+ * state, the whole state is appended again, and the log start moves there. The last record wins, so a crash at any step leaves the same
+ * state.
  *
  * Invariants
  * - A slice of records is made from memory in the synchronous step in which it is given to the log: log order stays the order of memory.
@@ -110,7 +110,7 @@ interface Progress {
   bytes: number;
 }
 
-/** Of one shard. */
+/** Rewrites the log of one shard. */
 export class LogRewrite<Item extends StateRecord> {
   readonly #shared: LogRewrites;
   readonly #log: ShardLog;

@@ -1,6 +1,6 @@
 /**
- * How many bytes of a log lie below an offset, about: a step is noted each so many bytes. The estimate is never more than there is, and exact at the log's
- * end. In memory: 16 bytes for each step of the log.
+ * Estimates how many bytes of a coordinator's log lie below an offset, from samples of 16 bytes each. The estimate is never too high, and
+ * is exact at the log's end.
  */
 
 interface Step {

@@ -1,6 +1,7 @@
 /**
- * Writes the ends of transactions into the partitions that they touched. The coordinator asks through this interface, so that a cluster can implement
- * it over the network (WriteTxnMarkers) where the partition has another owner; `transaction/local-marker-writer.ts` is for partitions of this broker.
+ * The interface that writes a transaction's commit or abort markers to its partitions. The coordinator asks through this interface, so that
+ * a cluster can implement it over the network (WriteTxnMarkers) where the partition has another owner; `transaction/local-marker-writer.ts`
+ * is for partitions of this broker.
  */
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
 import type { TopicPartition } from "./topic-partition.ts";

@@ -1,6 +1,6 @@
 /**
- * The largest batch that an internal topic takes now. Asked for each batch: its setting may change, and whoever kept the topic as it was at first would
- * keep all that the image knew of it then.
+ * The current `max.message.bytes` of an internal topic. It is looked up for each batch, because it may change, and a cached topic would
+ * keep old metadata in memory.
  */
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";

@@ -1,6 +1,6 @@
 /**
- * Answers that wait until something is durable. Each ends with its value, with "not-available" when the log has no room for too long (the client asks
- * again, and finds what became durable meanwhile), or with "not-coordinator" when the shard ends.
+ * A coordinator's responses that wait until a write is durable. Each ends with its value, with "not-coordinator" when the partition is
+ * unloaded, or with "not-available" when the log is full for too long. The client then retries, and finds what became durable.
  */
 import type { TimerQueue } from "./timer-queue.ts";
 

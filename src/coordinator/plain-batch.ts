@@ -1,4 +1,4 @@
-/** Batches that a broker writes itself: uncompressed, without a producer, with one timestamp. */
+/** Builds the record batches that a broker writes itself: uncompressed, without a producer, with one timestamp. */
 import { groupBySize } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";

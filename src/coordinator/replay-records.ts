@@ -1,6 +1,6 @@
 /**
- * The records of one stored batch, for a coordinator that builds its state from them. One that cannot be read is set aside, and the others count: whoever may write to an
- * internal topic could otherwise stop the coordinator of a partition for good.
+ * Replays the records of one stored batch while a coordinator loads. An unreadable record is skipped. Otherwise anyone who may write to an
+ * internal topic could stop its coordinator for good.
  */
 import { CODEC_NONE, type StoredBatch } from "../partition/batch/batch-layout.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";

@@ -1,6 +1,6 @@
 /**
- * A coordinator's partition of __consumer_offsets as it uses it: batches go in, in order, and each append tells when it is durable; everything is read
- * once, at the load. The only file of the module that knows storage.
+ * A coordinator's access to one partition of its internal topic: ordered appends that report when they are durable, and one read at load
+ * time. It is the only file of the module that knows storage.
  *
  * Invariants
  * - Batches are appended in the order given, also when some had to wait for room.
@@ -36,7 +36,7 @@ const SIZE_STEP_BYTES = 64 * 1024;
 
 export class ShardLog {
   readonly log: PartitionLog;
-  /** Of what was read at the load and appended since. */
+  /** The sizes of what was read at the load and appended since. */
   readonly sizes: LogSizes;
   readonly #options: ShardLogOptions;
   readonly #waiting: WaitingBatch[] = [];

@@ -1,6 +1,6 @@
 /**
- * The shards of a coordinator: one per partition of its internal topic that this broker owns and that anybody uses, opened on first need and at
- * the start where there is data. Partitions nobody uses are never opened. Groups and transactions both live this way.
+ * The shards of a coordinator: one for each partition of its internal topic that this broker leads and that is in use. A shard is opened on
+ * first use, or at startup if it has data.
  *
  * Invariants
  * - At most one shard per partition; one that has ended, or whose partition log was closed, is never answered from again.
@@ -61,7 +61,7 @@ export interface ShardSetOptions<Shard extends LogShard> {
 
 /** Partitions that are read at the same time: each holds a load buffer. */
 const MAX_PARALLEL_LOADS = 4;
-/** Of a log that is just long enough to be rewritten. */
+/** The number of size samples in a log that is just long enough to be rewritten. */
 const SIZE_STEPS = 16;
 
 export class ShardSet<Shard extends LogShard> {

@@ -1,6 +1,6 @@
 /**
- * The stored state of share-partitions, as their owners and the group coordinator use it. The state of each lies in one partition of
- * `__share_group_state`, which may be on another broker. `share/state/` has both bodies. Calls of one turn share a request to each broker.
+ * The interface to the stored delivery state of share-partitions, for partition leaders and the group coordinator. Each state is in one
+ * partition of `__share_group_state`, maybe on another broker. `share/state/` implements it. Concurrent calls share a request.
  *
  * No call rejects. "done" and every state that is answered are durable.
  */

@@ -1,4 +1,4 @@
-/** What is said of records that a coordinator has set aside (`replay-records.ts`). */
+/** Logs and counts the records of an internal topic that its coordinator cannot read and skips (`replay-records.ts`). */
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { SetAside } from "./replay-records.ts";
 

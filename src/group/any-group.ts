@@ -1,4 +1,4 @@
-/** A group of any protocol that is served: told apart by `kind`. */
+/** The union of all group types: classic, consumer, share and streams. `kind` tells them apart. */
 import type { ClassicGroup } from "./classic/classic-group.ts";
 import type { ConsumerGroup } from "./consumer/consumer-group.ts";
 import type { ShareGroup } from "./share/share-group.ts";

@@ -1,9 +1,9 @@
 /**
- * The coordinator of the groups in one partition of __consumer_offsets: their state in memory, rebuilt from the log at the load, and every change of it
- * on the log before it is answered.
+ * Coordinates the groups of one partition of __consumer_offsets. Their state is in memory and is rebuilt from the log. Every change is
+ * written to the log before its response.
  *
  * Invariants
- * - State = what the records in the log say, up to what is pending; an answer leaves only when all that it tells is durable.
+ * - State = what the records in the log say, up to what is pending; a response leaves only when all that it tells is durable.
  * - A load ends at the log end as it was when it began (case M18): a short read is tried again, never taken for the end.
  * - When an append fails, or the partition goes away, the whole shard ends: waiting requests receive "not-coordinator", and the next coordinator reads the log.
  *
@@ -89,7 +89,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
   readonly #rewrite: LogRewrite<GroupRecord>;
   #state: ShardState = "loading";
   readonly #answers: PendingAnswers;
-  /** Of groups' states on their way to the log. */
+  /** The deadlines of group states that are being written. */
   readonly #storeDeadlines = new Set<Timer>();
 
   constructor(options: ShardOptions, log: ShardLog) {
@@ -345,7 +345,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     ).then((failure) => failure ?? results);
   }
 
-  /** Of the whole request: by who commits, and by what is not refused on its own. */
+  /** An error for the whole request, from the committer and the offsets that are not rejected singly. */
   #findCommitError(group: AnyGroup, request: CommitRequest | TransactionalCommitRequest, kind: CommitKind): GroupError | undefined {
     if (group.kind === "classic") return group.findCommitError(request, request.generation, kind.isTransactional);
     const { offsetMetadataMaxBytes } = this.#options.settings;

@@ -1,4 +1,4 @@
-/** A group as DescribeGroups shows it: what members know of each other only while the group is Stable. */
+/** Describes a group for DescribeGroups. Member metadata and assignments are shown only while the group is Stable. */
 import type { GroupView } from "./classic/group-host.ts";
 import { metadataOf } from "./classic/group-roster.ts";
 import { type GroupDescription, NO_BYTES } from "./group-types.ts";

@@ -1,8 +1,9 @@
 /**
- * The group coordinator of this broker: which groups are its own (by their partition of __consumer_offsets), a shard for each partition in use, opened on
- * first need and at the start where there is data. Partitions nobody uses are never opened.
+ * The group coordinator of this broker. It has a shard for each partition of __consumer_offsets that it leads and that is in use. A shard
+ * is opened on first use, or at startup if it has data.
  *
- * Neighbours: `coordinator-shard.ts` (the groups), the api room (Kafka's requests), the metadata room (who owns a partition; the topic is created there).
+ * Neighbours: `coordinator-shard.ts` (the groups), the api module (Kafka's requests), the metadata module (who owns a partition; the topic
+ * is created there).
  */
 
 import { PeriodicTasks } from "../base/periodic.ts";
@@ -418,7 +419,7 @@ export class GroupCoordinator {
     return group.kind === "classic" ? describeGroup(group) : "other-type";
   }
 
-  /** Of any share group, wherever its coordinator is. Results are in the order of `partitions`. */
+  /** Works for any share group, wherever its coordinator is. Results are in the order of `partitions`. */
   async readShareOffsets(groupId: string, partitions: readonly SharePartition[]): Promise<(ShareOffset | "no-start" | "not-now")[]> {
     const calls = new StateCalls({ ...this.#options, patienceMs: this.#settings.commitTimeoutMs, isClosed: () => this.#shards.isClosed });
     return (await calls.readOffsets(groupId, partitions)).map((each, index) => {

@@ -1,4 +1,4 @@
-/** What the coordinator asks before it lets a client use a group that another cluster may still have. `link/groups/` answers. */
+/** The check before a client may use a group that may still be active on the source of a cluster link. `link/groups/` implements it. */
 import type { GroupError } from "./group-types.ts";
 
 /** A held join is answered after this time, so that its client does not ask more often. */

@@ -1,4 +1,7 @@
-/** The types of groups whose coordinator makes the assignment. A new type is a folder and a line here. Classic groups are the shard's own. */
+/**
+ * The group types with server-side assignment: consumer, share and streams. A new type is a folder and a line here. Classic groups are the
+ * shard's own.
+ */
 import { ConsumerGroups, type ConsumerGroupsOptions } from "./consumer/shard-consumer-groups.ts";
 import type { ShardOptions } from "./shard-options.ts";
 import { ShareGroups } from "./share/shard-share-groups.ts";

@@ -1,4 +1,4 @@
-/** The group room's metrics: declared once, whatever the number of groups. */
+/** The metrics of the group coordinator. They are declared once, whatever the number of groups. */
 
 import { countUnreadable } from "../coordinator/unreadable-records.ts";
 import type { Counter, Metrics, Series } from "../telemetry/telemetry.ts";

@@ -1,7 +1,7 @@
 /**
- * What the group room writes to __consumer_offsets and reads back, in Kafka's formats: OffsetCommit (key type 1, value version 4, or 1 with an
- * expiry) and GroupMetadata (key type 2, value version 3), as Kafka 4.4 writes them; a null value is a tombstone. Older versions are read. Records of
- * the other types of groups are in their folders.
+ * Encodes and decodes the records of __consumer_offsets as Kafka 4.4 does: OffsetCommit (key type 1, value version 4, or 1 with an expiry)
+ * and GroupMetadata (key type 2, value version 3). A null value is a tombstone. Older versions are read. Records of the other types of
+ * groups are in their folders.
  */
 import { copyBytes } from "../base/copy-bytes.ts";
 import type { Crc32c } from "../base/crc32c.ts";
@@ -103,7 +103,7 @@ export function encodeStoredGroup(groupId: string, value: Uint8Array): GroupReco
   return { key: groupKey(groupId), value };
 }
 
-/** Of the record of a classic group; undefined for another record. Asked of every record that is written, so it looks at the type's bytes alone. */
+/** The group id in a classic group's record, or undefined. It runs for every written record, so it checks only the type's bytes. */
 export function readGroupKey(key: Uint8Array): string | undefined {
   const isGroup = key[0] === 0 && key[1] === groupMetadataRecord.type;
   return isGroup ? decodeRecordKey(groupMetadataRecord, key).group : undefined;

@@ -1,6 +1,6 @@
 /**
- * The state of a shard's groups as records again, for a rewrite of its log: every group of any type, and every committed offset with the times that it was
- * committed with.
+ * Turns all groups and committed offsets of a __consumer_offsets partition back into records, to compact its log. Offsets keep their commit
+ * times.
  *
  * Read from memory record by record, while the groups go on: what changes after its record was made is said by a later record of its own, and what is gone
  * by then had its tombstone. So each record is made from what is there in that moment, never from what was kept since an earlier one.
@@ -26,9 +26,9 @@ export interface GroupState {
 
 /** For estimates: records that are made to see how large they are. */
 const SAMPLES = 64;
-/** Of a classic group's record besides its value. */
+/** The size of a classic group's record besides its value. */
 const GROUP_OVERHEAD_BYTES = 48;
-/** Of any record besides key and value. */
+/** The size of any record besides key and value. */
 const RECORD_OVERHEAD_BYTES = 10;
 
 export class GroupStateRecords implements StateRecords<GroupRecord> {

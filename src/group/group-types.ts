@@ -1,4 +1,4 @@
-/** Words of the group room: what the api room asks and receives. Refusals are values; `api/group-answers.ts` gives them their Kafka codes. */
+/** The requests and results of the group coordinator. Errors are values, which `api/group-answers.ts` maps to Kafka's codes. */
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 
 /** Why a request to a group is not done. */
@@ -43,7 +43,7 @@ export interface TransactionRefusal {
   readonly gateCode: number;
 }
 
-/** Of a classic group. */
+/** The states of a classic group. */
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable" | "Dead";
 
 export interface MemberProtocol {

@@ -1,4 +1,4 @@
-/** What a shard of the group coordinator is given. */
+/** The dependencies and settings of a group coordinator shard, which serves one partition of __consumer_offsets. */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Random } from "../base/random.ts";

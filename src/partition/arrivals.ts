@@ -1,6 +1,6 @@
 /**
- * Until when a partition that came to this broker expects the first batches of new producers (`PartitionLog.expectsFirstBatches`). A log is
- * opened by its first request, which may come hours after the move, so the time counts from the move.
+ * How long a partition that has moved to this broker guards the order of new producers' first batches (`PartitionLog.expectsFirstBatches`).
+ * A log is opened by its first request, which may come hours after the move, so the time counts from the move.
  *
  * The longer time after a takeover applies to every partition that arrives within it. A partition may be moved again before the client has
  * given up on the lost machine, and its third owner cannot see where it came from.

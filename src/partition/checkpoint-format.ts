@@ -17,8 +17,9 @@
  *    +    32A  (2) per aborted transaction, by last offset: producer id (8), first offset (8), last offset (8), last stable offset (8)
  *   end     4  CRC32C of everything before
  *
- * Version 1 has no fields marked (2): it is what a partition without transactions still writes, so that a broker that knows no transactions can
- * read it. A reader refuses another magic, a version that it does not know, and a wrong checksum. No field is a 32-bit delta of an offset (case M5).
+ * Version 1 has no fields marked (2): it is what a partition without transactions still writes, so that a broker that knows no transactions
+ * can read it. A reader rejects another magic, a version that it does not know, and a wrong checksum. No field is a 32-bit delta of an
+ * offset (case M5).
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import { Trouble } from "../base/trouble.ts";

@@ -1,4 +1,4 @@
-/** Decides which uploads of a partition take a checkpoint. */
+/** Decides which uploads of a partition include a checkpoint: a snapshot of its producer state and leader epochs. */
 
 /**
  * A checkpoint is due when it is small against what was appended since the last one, so that a new owner reads a checkpoint and almost nothing else. One that

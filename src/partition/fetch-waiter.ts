@@ -1,4 +1,6 @@
-/** What a `PartitionLog` knows of a fetch that waits for its records. `fetch-waiters.ts` and the partitions of fetch sessions implement it. */
+/**
+ * The interface through which a `PartitionLog` wakes a waiting fetch. `fetch-waiters.ts` and the partitions of fetch sessions implement it.
+ */
 
 export interface FetchWaiter {
   /** It waits for what lies below the last stable offset. */

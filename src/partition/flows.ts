@@ -1,4 +1,4 @@
-/** Bytes and records that were produced and fetched, for the console. Whoever takes them visits only the partitions that had some. */
+/** Counts each partition's produced and fetched bytes and records, for the console. Collecting them visits only partitions with traffic. */
 
 /** Produced bytes, produced records, fetched bytes and fetched records. */
 export const FLOW_COUNTS = 4;
@@ -40,7 +40,7 @@ export class Flows {
   }
 }
 
-/** Of one partition. */
+/** The counts of one partition. */
 export class Flow {
   readonly topicId: string;
   /** Whoever takes the counts notes here where it keeps them, and since when. That saves a look-up for each sample. */

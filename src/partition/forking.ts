@@ -1,5 +1,5 @@
 /**
- * What becomes of a partition's state where it was forked from another topic. Pure.
+ * Derives the producer and transaction state of a forked topic's partition from that of its source. Pure.
  *
  * Sequences mean nothing in the fork: a producer starts over there, with the id that it has. Aborted transactions stay aborted. One that was open at the fork's beginning has
  * no coordinator in the fork, so that whoever opens the fork first aborts it there.

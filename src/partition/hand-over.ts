@@ -1,6 +1,6 @@
 /**
- * Gives partitions of this broker to other brokers. The tail goes to the object store first, then one slot of the metadata log names the new owners, so a
- * partition changes hands only when nothing of it lies in a WAL alone.
+ * Transfers the leadership of partitions to other brokers. Records that are only in the WAL (the tail) are uploaded first. Then one entry
+ * of the metadata log names the new leaders.
  *
  * 1. Upload what there is while producers go on, until little is left, or uploads do not halve the rest any more.
  * 2. Freeze: appends wait, readers go on. Before that, batches that were forwarded to the source of a link may finish.
@@ -73,7 +73,7 @@ const SMALL_REST_BYTES = 1024 * 1024;
 const FAIR_REST_BYTES = 8 * 1024 * 1024;
 /** Producers may write faster than uploads catch up. */
 const MAX_ROUNDS = 12;
-/** Of one round before the freeze. */
+/** The limit for one round of uploads before the freeze. */
 const UPLOAD_LIMIT_MS = 60_000;
 /** The object store is too slow for a pause: appends go on here. */
 const FREEZE_LIMIT_MS = 2_000;

@@ -38,7 +38,7 @@ export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }:
   return Number.isInteger(batchCount) && (maxTimestampMs === NO_TIMESTAMP || sizeBytes === batchCount * BATCH_HEADER_BYTES);
 }
 
-/** Of a leader epoch. A failed-over topic skips several times as far. Markers follow. */
+/** `length` is that of a leader epoch. A failed-over topic skips several times as far. Markers follow. */
 function isGapLength(length: number): boolean {
   return length >= SKIPPED_OFFSETS && length % SKIPPED_OFFSETS <= MAX_PRODUCERS_PER_PARTITION;
 }

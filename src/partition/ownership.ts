@@ -1,6 +1,6 @@
 /**
- * Which partitions this broker owns, and under which leader epoch: one question, and one event when the answer changes. A broker loses a
- * partition when its topic is deleted, when it is handed over, or when its WAL is not the one that the partition depends on.
+ * Tracks which partitions this broker leads and under which leader epoch, and emits an event when that changes. A broker loses a partition
+ * when its topic is deleted, when it is handed over, or when its WAL is not the one that the partition depends on.
  *
  * Invariant: the event comes in the turn in which the image changed, before anything else that listens to the image and was made later.
  */

@@ -84,7 +84,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #isServing = false;
   #isFrozen = false;
   #isHandedOver = false;
-  /** Of a partition that came from another broker: until when it expects first batches, in boot time. */
+  /** For a partition that came from another broker: until when it expects first batches, in boot time. */
   #guardEndMs: number | undefined;
   readonly #unreleased = new UnreleasedBatches();
   /** The last stable offset of the last release, and whether it was below the high watermark then. */

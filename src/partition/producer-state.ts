@@ -5,8 +5,9 @@
  * Invariants: `check` changes nothing; `record`, `touch` and `endTransaction` are called in the same synchronous section, right after the append. The
  * state after batches b1..bn is a function of these batches, so that checkpoint + later batches rebuild it (cases R1, R2).
  *
- * An unknown producer may begin with any sequence: its state may have been dropped by expiry, and UNKNOWN_PRODUCER_ID is never the answer
- * (KIP-360). Expiry goes by the broker's wall clock at the append, not by the client's timestamps as in Kafka; who has a transaction open never expires.
+ * An unknown producer may begin with any sequence: its state may have been dropped by expiry, and UNKNOWN_PRODUCER_ID is never the response
+ * (KIP-360). Expiry goes by the broker's wall clock at the append, not by the client's timestamps as in Kafka; who has a transaction open
+ * never expires.
  */
 import { addToSequence } from "./batch/batch-layout.ts";
 import { NO_GUARD, type Verification } from "./verification.ts";
@@ -16,7 +17,7 @@ export const DUPLICATE_WINDOW = 5;
 /** Beyond it the producers that were idle longest are forgotten, whatever the expiration. */
 export const MAX_PRODUCERS_PER_PARTITION = 50_000;
 export const NO_SEQUENCE = -1;
-/** Of batches that name a producer and no epoch. Kafka takes them while it knows no other epoch, and then in any order. */
+/** For batches that name a producer and no epoch. Kafka takes them while it knows no other epoch, and then in any order. */
 const NO_EPOCH = -1;
 /** No transaction is open. */
 export const NO_OFFSET = -1;
@@ -33,7 +34,7 @@ const TIMESTAMP = 3;
 export interface ProducerEntry {
   readonly producerId: number;
   epoch: number;
-  /** Of the newest marker; -1 before the first. */
+  /** From the newest marker; -1 before the first. */
   coordinatorEpoch: number;
   /** First offset of the open transaction; NO_OFFSET when none is open. */
   transactionFirstOffset: number;

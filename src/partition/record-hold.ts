@@ -1,4 +1,7 @@
-/** The port through which a table keeps the records that it lacks. `table/hold/` has the body. DeleteRecords and the deletion of a topic do not ask. */
+/**
+ * The interface through which an Iceberg table holds back retention and compaction for records that it does not have yet. `table/hold/`
+ * implements it. DeleteRecords and the deletion of a topic ignore it.
+ */
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 
 /** "retention" moves the log start. These values are stored. */

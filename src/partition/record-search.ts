@@ -1,6 +1,6 @@
 /**
- * From a batch to the exact record: by timestamp (ListOffsets) or by greatest timestamp, inside compressed batches too. Works on private
- * copies of stored batches.
+ * Finds the exact record for a ListOffsets by timestamp or by max timestamp, also inside compressed batches. Works on private copies of
+ * stored batches.
  */
 import { BATCH_HEADER_BYTES, COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from "../protocol/record-batch.ts";
 import { CODEC_NONE, type StoredBatch, viewOf } from "./batch/batch-layout.ts";
@@ -15,7 +15,7 @@ export interface FoundRecord {
   readonly leaderEpoch: number;
 }
 
-/** Of looks into a batch. Log compaction may remove its greatest record before each of them. */
+/** The most searches of a batch. Log compaction may remove its greatest record before each of them. */
 const MAX_TIMESTAMP_ATTEMPTS = 3;
 
 /** First record of one batch at or above `fromOffset` whose timestamp reaches `timestampMs`. Throws what `decompress` throws. */
@@ -91,7 +91,7 @@ export async function findByTimestamp(
 /** The first record with the greatest timestamp below the high watermark. Rejects with a Trouble. */
 export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress): Promise<FoundRecord | undefined> {
   let fromOffset = log.logStartOffset;
-  /** Of a batch whose greatest timestamp is that of a deleted record. */
+  /** The best record of a batch whose greatest timestamp is that of a deleted record. */
   let rest: FoundRecord | undefined;
   for (let attempt = 0; attempt < MAX_TIMESTAMP_ATTEMPTS; attempt++) {
     const batch = await log.stream.findMaxTimestampBatch(fromOffset, log.highWatermark);

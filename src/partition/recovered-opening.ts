@@ -1,7 +1,6 @@
 /**
- * Opens in the background what recovery found data of, while clients are served: a request for one that is not open yet waits for the same opening. Internal
- * topics first, a few at a time. What cannot be opened is tried again, ever more slowly: until it is open, or its topic gone, the WAL keeps
- * its place.
+ * Opens the partitions that WAL recovery found data of, in the background: internal topics first, a few at a time. A request waits for the
+ * same opening. Failures are retried with backoff. The WAL keeps a partition's data until it is open or its topic is deleted.
  *
  * Neighbours: `partition-registry.ts` opens; the broker's readiness shows what is left.
  */

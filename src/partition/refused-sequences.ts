@@ -1,5 +1,6 @@
 /**
- * The lowest refused sequence of each new producer, until its batch is retried. `api/produce/first-batch-guard.ts` has the rule that needs it.
+ * Remembers the lowest rejected sequence of each new idempotent producer, until its batch is retried. `api/produce/first-batch-guard.ts`
+ * has the rule that needs it.
  *
  * It is not stored, because the batches in flight end with the connections of the process. It does not travel with a partition: see
  * `PartitionLog.expectsFirstBatches`.

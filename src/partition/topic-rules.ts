@@ -1,4 +1,4 @@
-/** A topic's settings as appends and reads need them: parsed once per topic view and revision of the broker's own settings. */
+/** A topic's configs as appends and reads need them, parsed once for each change of the topic or of the broker's configs. */
 import type { Config } from "../config/config.ts";
 import {
   findSubjectStrategy,
@@ -18,7 +18,7 @@ export interface TopicRules extends BatchRules {
   readonly retentionMs: number;
   readonly retentionBytes: number;
   readonly compaction: CompactionRules;
-  /** What the settings ask for. Whether the cluster can relay is another question. Internal topics are never relayed. */
+  /** What the configs request, even if the cluster cannot relay. Internal topics are never relayed. */
   readonly relay: RelayMode;
   /** Undefined: records need no schema. Empty: only `valueCheck` applies. */
   readonly schemas: readonly SchemaDemand[] | undefined;

@@ -1,4 +1,7 @@
-/** What an open partition costs its owner, as one number in bytes. `cluster/load/work-meter.ts` turns it into averages. */
+/**
+ * The load that a partition puts on its leader, as one number in bytes, for the balancer. `cluster/load/work-meter.ts` turns it into
+ * averages.
+ */
 
 /** A batch or a fetch answer costs as much CPU time as so many bytes, by the figures in docs/performance.md. */
 export const FIXED_BYTES = 12 * 1024;
@@ -29,7 +32,7 @@ export class Traffic {
     this.#work += FIXED_BYTES + bytes;
   }
 
-  /** Of an answer with records. */
+  /** Counts a response with records. */
   countFetch(bytes: number): void {
     this.#work += FIXED_BYTES + bytes * READ_WEIGHT;
     this.#uses |= Use.READ;

@@ -1,6 +1,6 @@
 /**
- * What partitions and the transaction coordinator ask of each other (KIP-98, KIP-890). A partition knows which transactions are open in it; only the
- * coordinator knows whether a producer's transaction may touch it. Types only.
+ * The interfaces between partitions and the transaction coordinator (KIP-98, KIP-890). A partition knows which transactions are open in it;
+ * only the coordinator knows whether a producer's transaction may touch it. Types only.
  *
  * Neighbours: `partition-log.ts` appends markers and asks for verification before a producer's first transactional batch; `transaction/` implements
  * `TransactionGate` and writes markers; `api/handlers/00-produce.ts` stands between the two.
@@ -31,7 +31,7 @@ export interface TransactionMarker {
 export interface OpenTransaction {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** Of the producer's last marker in the partition; -1 before the first. */
+  /** From the producer's last marker in the partition; -1 before the first. */
   readonly coordinatorEpoch: number;
   readonly firstOffset: number;
   /** It began before a gap (`offset-gap.ts`), so its marker and some of its records may be lost. */

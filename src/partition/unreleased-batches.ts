@@ -1,6 +1,6 @@
 /**
- * The batches of a partition that are appended and not durable yet, so that waiting fetches learn how many bytes a release brings.
- * The array is never shortened to zero, because the runtime would give it new memory at each append.
+ * Tracks the batches that are appended and not durable yet, so that waiting fetches learn how many bytes each WAL commit brings. The array
+ * is never shortened to zero, because the runtime would give it new memory at each append.
  */
 const COMPACT_AT = 2048;
 

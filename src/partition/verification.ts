@@ -1,7 +1,8 @@
 /**
- * KIP-890: a transaction's first batch in a partition is appended only after the coordinator has said that the transaction is open and contains the
- * partition. Between verification and append a marker may end that transaction; so each verification gets a guard, which a marker (or the
- * append) takes back, and an append whose guard is gone is refused. Pure state of one partition; not stored: after a restart it is asked again.
+ * KIP-890: a transaction's first batch in a partition is appended only after the coordinator has said that the transaction is open and
+ * contains the partition. Between verification and append a marker may end that transaction; so each verification gets a guard, which a
+ * marker (or the append) takes back, and an append whose guard is gone is rejected. Pure state of one partition; not stored: after a
+ * restart it is asked again.
  *
  * Neighbours: `partition-log.ts` holds it; `api/handlers/00-produce.ts` and the group coordinator ask in between (`transaction-ports.ts`).
  */

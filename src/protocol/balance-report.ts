@@ -1,4 +1,4 @@
-/** What `weir cluster balance` shows, and how `weir cluster drain --keep-empty` and `undrain` set a mark. */
+/** The messages of `weir cluster balance`, and those with which `weir cluster drain --keep-empty` and `undrain` cordon a broker. */
 import { json, ownCall, ownField } from "./own-tags.ts";
 
 export interface NamedPartition {
@@ -66,7 +66,7 @@ export const BALANCE_CALL = ownCall<BalanceRequest, BalanceReport>(
   json(),
 );
 
-/** Of AlterPartitionReassignments: a node id of 4 bytes, and a flag. A server that has carried the order out repeats the field in its answer. */
+/** In AlterPartitionReassignments: a node id of 4 bytes, and a flag. A server that has obeyed it repeats the field in its response. */
 export const MARK_ORDER = ownField<MarkOrder>(10_104, {
   encode({ nodeId, isKeptEmpty }) {
     const data = Buffer.alloc(5);

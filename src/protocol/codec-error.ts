@@ -1,6 +1,6 @@
 /**
- * What reader and writer throw. A `DecodeError` is the sender's fault: the connection is closed. An `EncodeError` is ours: the
- * message cannot be expressed in the version asked for (Kafka: UnsupportedVersionException, NullPointerException).
+ * The errors of the Kafka protocol's reader and writer. A `DecodeError` is the sender's fault: the connection is closed. An `EncodeError`
+ * is ours: the message cannot be expressed in the version asked for (Kafka: UnsupportedVersionException, NullPointerException).
  */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";

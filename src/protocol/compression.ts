@@ -1,5 +1,5 @@
 /**
- * Kafka's compression codecs for batch payloads, always bounded: a small frame that would expand beyond `maxBytes` is refused before the
+ * Kafka's compression codecs for batch payloads, always bounded: a small frame that would expand beyond `maxBytes` is rejected before the
  * memory is taken. gzip and zstd are the runtime's; raw snappy blocks and lz4 frames come from the native addon (`BlockCodecs`).
  *
  * Snappy payloads use snappy-java's framing: an 8-byte magic, two int32 versions, then blocks of int32 length and raw snappy. A payload

@@ -23,7 +23,7 @@ export interface EmbeddedSubscription {
 export interface EmbeddedAssignment {
   /** By topic name. */
   readonly partitions: ReadonlyMap<string, readonly number[]>;
-  /** Of an assignor of the clients' own: nobody else understands it. */
+  /** User data belongs to a client-side assignor. Nobody else understands it. */
   readonly hasUserData: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** What `weir cluster cost` asks each broker. */
+/** The request and response with which `weir cluster cost` collects each broker's costs. */
 import { EMPTY, json, ownCall } from "./own-tags.ts";
 
 export interface TopicCostFields {
@@ -51,7 +51,7 @@ export interface TopicZoneFields {
 /** As in `objectstore/store-usage.ts`. */
 export type ZoneBucketPriceFields = Readonly<Record<"writes" | "reads" | "writtenGb" | "readGb" | "crossedGb", number>>;
 
-/** Of all buckets of `zone.buckets`. */
+/** The sums over all buckets of `zone.buckets`. */
 export interface ZoneBucketFields {
   readonly writes: number;
   /** The part of `writes` that stores the WAL. */
@@ -88,7 +88,7 @@ export interface ZoneCostFields {
   readonly expressWal?: ExpressWalFields;
 }
 
-/** Of one broker, since it started. */
+/** The costs of one broker since it started. */
 export interface CostReportFields {
   readonly elapsedMs: number;
   /** Whose prices apply unless settings say otherwise, such as "S3". Absent: the broker is of an earlier release. */
@@ -97,10 +97,10 @@ export interface CostReportFields {
   /** The part of `requests.writes` that stores the WAL in a bucket. Absent: none. */
   readonly walWrites?: number;
   readonly sentBytes: number;
-  /** Of its uploads: objects' bytes for each byte of record batches. */
+  /** In its uploads: objects' bytes for each byte of record batches. */
   readonly objectShare: number;
   readonly prices: { readonly writes: number; readonly reads: number; readonly storage: number };
-  /** Of the partitions that it owns. */
+  /** Only the partitions that it leads. */
   readonly topics: readonly TopicCostFields[];
   /** Absent: the broker has no zone, or is of an earlier release. */
   readonly zones?: ZoneCostFields;

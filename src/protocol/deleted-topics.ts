@@ -3,7 +3,7 @@ import { EMPTY, json, ownCall, ownField } from "./own-tags.ts";
 
 export interface DeletedTopic {
   readonly name: string;
-  /** Of a deleted topic, the id that it had. */
+  /** The id that the topic had before its deletion. */
   readonly topicId: string;
   /** "deletion", or "retention" for a copy from before a shorter retention. */
   readonly cause: string;
@@ -28,7 +28,7 @@ export interface DeletedTopics {
 export const DELETED_TOPICS_CALL = ownCall(10_120, EMPTY, json<DeletedTopics>());
 
 /**
- * Of DeleteTopics: nothing is kept for an undeletion. A name also stands for the deleted topics of that name, and an id may be that of a deleted
+ * In DeleteTopics: nothing is kept for an undeletion. A name also stands for the deleted topics of that name, and an id may be that of a deleted
  * topic. A server that passes over the tag keeps nothing anyway.
  */
 export const PURGE = ownField(10_121, EMPTY);

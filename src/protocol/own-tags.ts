@@ -2,7 +2,8 @@
  * The tagged fields that Weir adds to Kafka's messages. Servers and clients that do not know a tag pass over it. The tags begin at 10,100, far
  * above those that Kafka assigns one by one. A tag that is declared twice stops the start.
  *
- * A call is a field of DescribeCluster, whose answer has the same tag. It is declared beside its types, and `api/own/own-calls.ts` serves it.
+ * A call is a field of DescribeCluster, whose response has the same tag. It is declared beside its types, and `api/own/own-calls.ts` serves
+ * it.
  */
 import { assert } from "../base/assert.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
@@ -78,7 +79,7 @@ export function checked<Request>(read: (fields: Record<string, unknown>) => Requ
 }
 
 /**
- * Of AlterPartitionReassignments. `weir cluster move` and `drain` name one broker for each partition, which becomes the owner. The replication
+ * In AlterPartitionReassignments. `weir cluster move` and `drain` name one broker for each partition, which becomes the owner. The replication
  * factor stays. The moves of a drain pin no partition. Earlier releases pass over the tag, and do the same.
  */
 export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
@@ -86,5 +87,5 @@ export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
   decode: (data) => ({ isDrain: data[0] === 1 }),
 });
 
-/** Of Metadata, which names the relay of the client's zone as the leader of a relayed topic. With this field it names the owner. */
+/** In Metadata, which names the relay of the client's zone as the leader of a relayed topic. With this field it names the owner. */
 export const OWNER_LISTING = ownField(10_105, EMPTY);

@@ -27,7 +27,7 @@ export class Reader {
   pos: number;
   /** One past the last byte that may be read. */
   limit: number;
-  /** Of a tenant. The codecs of requests put it before the names of topics, groups, transactions and users. */
+  /** A tenant's prefix. The codecs of requests put it before the names of topics, groups, transactions and users. */
   namePrefix = "";
 
   constructor(bytes: Uint8Array, pos = 0, limit = bytes.length) {

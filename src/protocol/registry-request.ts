@@ -1,4 +1,6 @@
-/** A request of Confluent's REST API for schema registries, and its answer. HTTP, Kafka's protocol and the peer network all carry these. */
+/**
+ * A request of Confluent's REST API for schema registries, and its response. HTTP, Kafka's protocol and the peer network all carry these.
+ */
 import { ownCall, type TagCodec } from "./own-tags.ts";
 
 export const REGISTRY_CONTENT_TYPE = "application/vnd.schemaregistry.v1+json";

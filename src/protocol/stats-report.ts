@@ -1,4 +1,4 @@
-/** What the console asks each broker for its live stats. */
+/** The request and response with which the web console collects each broker's live stats. */
 import type { NamedPartition } from "./balance-report.ts";
 import { json, ownCall } from "./own-tags.ts";
 
@@ -24,7 +24,7 @@ export interface StatsRequest {
   readonly hasMoves?: boolean | undefined;
   /** Also the summaries of `topics`. */
   readonly hasSummaries?: boolean | undefined;
-  /** Of a topic, or with null of all that the client may describe. */
+  /** A topic, or null for all that the client may describe. */
   readonly history?: string | null | undefined;
   /** Asks only for the past lag of this group. It needs `span`. */
   readonly group?: string | undefined;
@@ -53,7 +53,7 @@ export interface TopicSummaryFields {
   readonly cleanupPolicy: string | null;
 }
 
-/** Of the topics that the client may describe. Internal topics are left out. */
+/** Covers the topics that the client may describe. Internal topics are left out. */
 export interface SurveyFields {
   readonly clusterId: string;
   readonly topics: number;

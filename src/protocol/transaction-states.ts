@@ -1,4 +1,4 @@
-/** By id, as in __transaction_state. */
+/** The names of Kafka's transaction states, by their id in __transaction_state. */
 export const TRANSACTION_STATES = [
   "Empty",
   "Ongoing",

@@ -1,8 +1,8 @@
 /**
- * Writes Kafka's wire types. Small things go into one growing buffer; records that the answer only refers to (a ByteSource, or a large
+ * Writes Kafka's wire types. Small things go into one growing buffer; records that the response only refers to (a ByteSource, or a large
  * private Uint8Array) stay external pieces, so that `finish` gives the exact size before any of them is resolved.
  *
- * Invariant: a Uint8Array kept as a piece must not change until the answer is sent.
+ * Invariant: a Uint8Array kept as a piece must not change until the response is sent.
  */
 
 import type { ByteSource } from "../base/byte-source.ts";
@@ -35,7 +35,7 @@ export class Writer {
   #cuts: { readonly at: number; readonly piece: OutputPiece; readonly sizeBytes: number }[] | undefined;
   #externalBytes = 0;
   #framed = false;
-  /** Of a tenant. The codecs of answers remove it from the names of topics, groups, transactions and users. */
+  /** A tenant's prefix. The codecs of responses remove it from the names of topics, groups, transactions and users. */
   namePrefix = "";
 
   /** `initial`: the size to begin with, or memory to write into. The output then refers to that memory. */

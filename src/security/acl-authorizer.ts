@@ -1,10 +1,10 @@
 /**
- * Kafka's StandardAuthorizer: super users may do everything, for all others `acl-index.ts` decides. With `authorizer.log.only` the answer is always yes, and what it
- * would have been is in the log.
+ * The equivalent of Kafka's StandardAuthorizer. Super users may do everything, and `acl-index.ts` decides for all others. With
+ * `authorizer.log.only` everything is allowed, and denials are only logged.
  *
  * Tenants come before all of that (`tenants/tenant-boundary.ts`). What was read and decided counts until ACLs change.
  *
- * The groups of a login count only in a cluster format that no earlier release can serve. Such a broker would ignore their DENY.
+ * The groups of a principal count only in a cluster format that no earlier release can serve. Such a broker would ignore their DENY.
  */
 import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { allows, type FormatSource } from "../metadata/cluster-format.ts";

@@ -1,6 +1,6 @@
 /**
- * ACLs arranged for questions: by resource type, pattern and principal. An answer costs a few look-ups, however many ACLs there are: one for the name, one for
- * all resources, and one for each length that a prefix has. After a change only the resources that it concerns are read again.
+ * An index of ACLs by resource type, pattern and principal. A check costs a few look-ups, however many ACLs there are: one for the name,
+ * one for the wildcard, and one for each prefix length. After a change only the affected resources are read again.
  *
  * The rules are those of Kafka's StandardAuthorizerData:
  * - A DENY that applies wins over every ALLOW.
@@ -246,7 +246,7 @@ function judgeList(acls: Iterable<IndexedAcl> | undefined, who: Asker, operation
   return verdict;
 }
 
-/** Of two parts of the ACLs that apply to a resource. */
+/** Combines the verdicts of two parts of the ACLs that apply to a resource. */
 function join(left: PatternVerdict, right: PatternVerdict): PatternVerdict {
   if (left === "denied" || right === "denied") return "denied";
   if (left === "allowed" || right === "allowed") return "allowed";

@@ -1,7 +1,4 @@
-/**
- * What a client may do, in Kafka's terms: an operation on a resource. Handlers ask; `api/permissions.ts` says what each of them has to ask
- * for.
- */
+/** The authorizer interface: may a client do an operation on a resource? `api/permissions.ts` lists the checks of each API. */
 import type { Tenant } from "../metadata/maps/tenants.ts";
 
 /** AclOperation, as on the wire. */
@@ -63,7 +60,7 @@ export interface Authorizer {
    * counts only if it has exactly this name.
    */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral?: boolean): StatedVerdict;
-  /** The tenant whose member `who` is. It may be closed. A member is refused everything outside it, and every right on the cluster. */
+  /** The tenant whose member `who` is. It may be closed. A member is refused everything outside it, and every permission on the cluster. */
   findTenant(who: Pick<Who, "principal">): Tenant | undefined;
   /** The tenants in which `who` may do everything, and manages users and ACLs. */
   listAdministered(who: Who): readonly Tenant[];

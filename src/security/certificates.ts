@@ -1,6 +1,6 @@
 /**
- * What the key store and the trust store of a listener or a client mean, as the PEM texts that TLS needs. They mean what they mean in Java.
- * `stores/` reads the formats. Everything here throws Trouble "tls-bad-certificate", which names the setting.
+ * Turns the key store and trust store of a listener or client into the PEM texts that TLS needs, with Java's semantics. `stores/` reads the
+ * formats. Everything here throws Trouble "tls-bad-certificate", which names the setting.
  */
 import { type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";

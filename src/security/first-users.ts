@@ -1,6 +1,7 @@
 /**
- * `weir start --add-scram 'SCRAM-SHA-512=[name=alice,password-file=/path]'`: users that a cluster is to have before anybody can log in. Also Kafka's form, with a salted
- * password instead of the file. A user that exists is never changed, so that the same command line can start a broker for years.
+ * Creates the first SCRAM users of a cluster, from `weir start --add-scram 'SCRAM-SHA-512=[name=alice,password-file=/path]'`. Also Kafka's
+ * form, with a salted password instead of the file. A user that exists is never changed, so that the same command line can start a broker
+ * for years.
  */
 import { readFileSync } from "node:fs";
 import { assert } from "../base/assert.ts";

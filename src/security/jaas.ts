@@ -1,4 +1,6 @@
-/** What logins take from an entry of JAAS, as in Kafka's `sasl.jaas.config`. `config/security/jaas-syntax.ts` has the syntax. */
+/**
+ * Reads the authentication options from a JAAS entry, as in Kafka's `sasl.jaas.config`. `config/security/jaas-syntax.ts` has the syntax.
+ */
 
 import { type JaasEntry, parseJaasEntry } from "../config/security/jaas-syntax.ts";
 import { loadTrusted, type ReadFile } from "./certificates.ts";

@@ -6,8 +6,9 @@
  * | `DEFAULT` | principals of the default realm | the first component |
  * | `RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L` | principals of N components, if MATCH matches all of the filled FORMAT | that text, with TO for FROM |
  *
- * In FORMAT, `$0` is the realm, and `$1` and `$2` are the components. All that follows it is optional. As in Kafka, every comma ends a rule, and a wrong `$` in
- * FORMAT or TO refuses only the logins that reach it. Patterns have RE2's syntax (`base/linear-pattern.ts`), because other realms choose their principals.
+ * In FORMAT, `$0` is the realm, and `$1` and `$2` are the components. All that follows it is optional. As in Kafka, every comma ends a
+ * rule, and a wrong `$` in FORMAT or TO rejects only the authentications that reach it. Patterns have RE2's syntax
+ * (`base/linear-pattern.ts`), because other realms choose their principals.
  */
 import { compilePattern, type LinearPattern } from "../base/linear-pattern.ts";
 import { mistake, type Trouble } from "../base/trouble.ts";

@@ -1,4 +1,4 @@
-/** What clients have used of their quotas lately, by whose use counts together. */
+/** Measures the recent usage of client quotas, for each set of clients that share a quota. */
 import { RateMeter } from "../base/rates/rate-meter.ts";
 
 /** Clients choose their ids, so unused meters must go. They are looked for each time that the number of meters has doubled. */

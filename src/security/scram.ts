@@ -15,7 +15,7 @@ export const SCRAM_MECHANISMS = Object.keys(DIGESTS) as readonly ScramMechanism[
 
 export const MIN_ITERATIONS = 4096;
 export const MAX_ITERATIONS = 16_384;
-/** Of a salt or a nonce, as in Kafka. */
+/** The size of a salt or a nonce, as in Kafka. */
 const RANDOM_BITS = 130;
 
 export interface ScramCredential {
@@ -58,7 +58,7 @@ export function hash(mechanism: ScramMechanism, bytes: Uint8Array): Uint8Array {
   return createHash(DIGESTS[mechanism].digest).update(bytes).digest();
 }
 
-/** Of equal length, as keys and signatures of one mechanism are. */
+/** Both must have the same length, as keys and signatures of one mechanism do. */
 export function xor(left: Uint8Array, right: Uint8Array): Uint8Array {
   return left.map((byte, index) => byte ^ (right[index] ?? 0));
 }

@@ -1,5 +1,5 @@
 /**
- * What becomes of delegation tokens that have expired. Their connections end at once. The tokens are removed from the metadata log every
+ * Handles expired delegation tokens. Their connections end at once. The tokens are removed from the metadata log every
  * `delegation.token.expiry.check.interval.ms`, by whichever broker looks first.
  */
 

@@ -1,7 +1,8 @@
 /**
  * Delegation tokens (KIP-48), as the metadata log keeps them.
  *
- * A token logs in with the HMAC of its id. Each broker computes it from `delegation.token.secret.key`, and it is never stored: who can read the bucket cannot log in.
+ * A token authenticates with the HMAC of its id. Each broker computes it from `delegation.token.secret.key`, and it is never stored: who
+ * can read the bucket cannot authenticate.
  */
 import { createHmac } from "node:crypto";
 import type { Clock } from "../base/clock.ts";

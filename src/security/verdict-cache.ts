@@ -1,4 +1,4 @@
-/** What was decided, by who asks and for what. Clients ask for the same few topics with each request. */
+/** Caches ACL decisions by client and resource. Clients use the same few topics in each request. */
 import type { AclResource, Operation, Who } from "./authorizer.ts";
 
 /** Clients choose names: above it the cache starts over. */

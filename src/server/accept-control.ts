@@ -1,7 +1,6 @@
 /**
- * Decides whether the next connection may be accepted: counts connections, of each listener and each address, measures how fast they come,
- * and holds listeners back while a bound is reached, so that who comes then waits in the backlog. Only what is above the bound of its
- * address is turned away.
+ * Enforces the limits on the number and the rate of connections, in total, per listener and per address. At a limit the listener pauses,
+ * and new clients wait in the backlog. Only a connection above the limit of its address is rejected.
  *
  * A rate is kept as Kafka keeps it, on average over a window: after a quiet time so many may come at once, and later ones as fast as the
  * rate.

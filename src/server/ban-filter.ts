@@ -1,7 +1,7 @@
 /**
- * Has the kernel ignore banned addresses, because accepting a connection and closing it takes the event loop longer than many a request. A
- * change costs about 0.2 ms for each listener. So the number of addresses is bounded, and bans that end at about the same time end
- * together. Connections of further addresses are accepted and closed.
+ * Makes the kernel drop connection attempts of banned addresses, because accepting and closing one costs more than many a request. A change
+ * costs about 0.2 ms for each listener. So the number of addresses is bounded, and bans that end at about the same time end together.
+ * Connections of further addresses are accepted and closed.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { TransportListener } from "../base/transport.ts";

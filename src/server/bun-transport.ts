@@ -1,6 +1,6 @@
 /**
- * Transport on the runtime's TCP sockets. What was measured of them: each `data` event brings a fresh chunk that is safe to keep;
- * `write` returns the bytes taken and keeps nothing.
+ * The `Transport` interface on Bun's TCP sockets. As measured, each `data` event brings a fresh chunk that is safe to keep, and `write`
+ * returns the bytes taken and keeps nothing.
  *
  * Running out of descriptors: the runtime, when accept(2) fails with EMFILE, tries again without pause and burns a core. So accepting
  * pauses before that: the kernel gives the lowest free number, hence a new socket's number tells how many descriptors are open. While

@@ -1,6 +1,6 @@
 /**
- * Certificates of the open listeners: their files are read every few seconds, and when the content has changed, new connections see the new certificate. Open ones go on.
- * Files that cannot be used leave the old certificate in force, with one error line for each content and a metric.
+ * Reloads the TLS certificates of listeners. The files are read every few seconds, and a change applies to new connections. Invalid files
+ * leave the old certificate in use, with a metric and one error line for each content.
  */
 
 import { X509Certificate } from "node:crypto";
@@ -35,7 +35,7 @@ interface Watched {
   readonly listenerName: string;
   readonly config: TlsConfig;
   readonly listener: Renewable;
-  /** Of the last look, whether they could be used or not. */
+  /** The files at the last check, valid or not. */
   content: string;
   expiresMs: number;
   hasFailed: boolean;

@@ -49,7 +49,7 @@ export interface ListenerIdentity {
   readonly login?: ListenerLogin;
   readonly toName?: PrincipalMapping;
   readonly isTls?: boolean;
-  /** Of a user of the HTTP API, whose bytes do not cross the network here. */
+  /** Set for a user of the HTTP API, whose bytes do not cross the network here. */
   readonly principal?: string;
   readonly groups?: readonly string[] | undefined;
 }
@@ -76,7 +76,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly isHttpUser: boolean;
   private readonly meter: ConnectionMeter | undefined;
   private readonly shared: ServerShared<Connection>;
-  /** Of strangers until the login. */
+  /** Until the client has authenticated, it is the gate for unauthenticated clients. */
   private gate: MemoryGate;
   /** Names clients by their certificates. Undefined where they log in otherwise. */
   private readonly toName: PrincipalMapping | undefined;
@@ -89,7 +89,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private chunkLease: MemoryLease | undefined;
   /** A frame of the first chunk may be referred to after its answer. */
   private isChunkKept = false;
-  /** Of the pool, if the first chunk is a copy. */
+  /** Pooled memory, if the first chunk is a copy. */
   private chunkMemory: Uint8Array | undefined;
   /** The last request has left nothing, so the next chunk will probably come back to the pool. */
   private isProducing = false;

@@ -1,4 +1,4 @@
-/** What a frame's size says about a client that does not speak Kafka's protocol in the clear: its first four bytes are something else. */
+/** Recognizes a client that speaks TLS or HTTP to a plaintext Kafka listener, by its first four bytes. */
 const TLS_HANDSHAKE = 0x1603;
 const HTTP_METHODS: ReadonlySet<string> = new Set(["GET ", "HEAD", "POST", "PUT ", "OPTI", "PRI "]);
 

@@ -30,7 +30,7 @@ export class FrameCutter {
   readonly #buffers: BufferPool;
   #headerBytes = 0;
   #header = 0;
-  /** Of the frame that has begun; -1 when its length is not known yet. */
+  /** The size of the current frame; -1 when its length is not known yet. */
   #frameBytes = -1;
   #gathered: Uint8Array | undefined;
   #gatheredBytes = 0;
@@ -45,7 +45,7 @@ export class FrameCutter {
     return this.#headerBytes > 0 || this.#frameBytes >= 0;
   }
 
-  /** Of the frame that has begun; 0 when its length is not known yet. */
+  /** The size of the current frame; 0 when its length is not known yet. */
   get expectedBytes(): number {
     return Math.max(this.#frameBytes, 0);
   }

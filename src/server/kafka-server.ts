@@ -1,5 +1,6 @@
 /**
- * The Kafka listeners of one broker: opens them, owns their connections, closes idle and stalled ones, drains. Construction opens nothing.
+ * The Kafka listeners of a broker: opens them, owns their connections, closes idle and stalled ones, and drains them. Construction opens
+ * nothing.
  */
 
 import type { ApiHandler } from "../api/handler.ts";
@@ -56,7 +57,7 @@ export interface KafkaServerOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** Of a client that has not named itself: it has sent no request. */
+/** Reasons for closing a client that has sent no valid request. */
 const NO_REQUEST: ReadonlySet<CloseReason> = new Set(["frame-size", "malformed"]);
 /** Connections are looked at this often for idleness and stalled frames. */
 const SWEEP_MS = 1000;
@@ -76,7 +77,7 @@ export class KafkaServer {
   private readonly connections = new Set<Connection>();
   private readonly listeners = new Map<string, TransportListener>();
   private readonly accepting: AcceptControl;
-  /** Of all TLS listeners; the HTTP listener's may be added. */
+  /** The certificates of all TLS listeners; the HTTP listener's may be added. */
   readonly certificates: CertificateWatch;
   /** Also of logins by HTTP. */
   readonly failures: LoginFailures;

@@ -1,14 +1,14 @@
 /**
- * Failed logins and TLS handshakes of all connections: a log line (the logger writes one a minute for each address and reason), and a short
- * ban for an address that fails often, because each try costs the work of a handshake.
+ * Logs failed authentications and TLS handshakes, once a minute for each address and reason. An address that fails often is banned for a
+ * short time, because each attempt costs a handshake.
  *
  * A client that opens a thousand connections a second would have hundreds of handshakes and password checks begun before twenty of them
- * have failed. So logins that are under way count too, once more of the address have failed than succeeded. All clients of an address can
- * come back at once, also with a broken one among them.
+ * have failed. So authentications that are under way count too, once more of the address have failed than succeeded. All clients of an
+ * address can come back at once, also with a broken one among them.
  *
- * After a ban the address is a suspect for a while: a few failures are enough for the next ban, and only a few of its clients log in at the
- * same time. Each that succeeds makes room for another one. Bans never grow. Behind one address (NAT, a proxy) may be many clients with one
- * that is broken. They share the few attempts of each second with it, and would wait for half a minute if a ban did.
+ * After a ban the address is a suspect for a while: a few failures are enough for the next ban, and only a few of its clients authenticate
+ * at the same time. Each that succeeds makes room for another one. Bans never grow. Behind one address (NAT, a proxy) may be many clients
+ * with one that is broken. They share the few attempts of each second with it, and would wait for half a minute if a ban did.
  */
 import type { Clock } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
@@ -19,7 +19,7 @@ const BAN_MS = 1000;
 const MAX_FAILURES = 20;
 /** For so long after a ban, an address has fewer attempts. */
 const SUSPECT_MS = 10_000;
-/** Of a suspect: failures within a second until the next ban, and logins at the same time. */
+/** After a ban: the failures in a second that cause the next one, and the limit on concurrent authentications. */
 const SUSPECT_ATTEMPTS = 3;
 /** Clients of a suspect that come while others of it log in wait for so long. */
 const QUEUE_MS = 100;

@@ -1,7 +1,6 @@
 /**
- * The login of one connection by SASL: which requests it may make, and what its principal is. Before the login it may only ask for versions
- * and log in, with small requests, and all of it takes at most `LOGIN_MS`. After it the client may log in again, as the same user and with
- * the same mechanism (KIP-368).
+ * The SASL authentication state of one connection. Until it has authenticated, a client may send only small ApiVersions and SASL requests,
+ * within `LOGIN_MS`. It may then re-authenticate as the same user and with the same mechanism (KIP-368).
  *
  * Neighbours: `security/sasl` knows the mechanisms, `api/handlers/17-sasl-handshake.ts` and `api/handlers/36-sasl-authenticate.ts` the
  * answers.

@@ -1,6 +1,6 @@
 /**
- * Request memory of all connections: the budget that frames are charged to before they are decoded, and the chunks that connections hold
- * while they wait for it. When those chunks alone grow large, no socket is read any more except for frames that are charged already.
+ * Limits the request memory of all connections. A frame is charged to the budget before it is decoded. If the chunks that wait for the
+ * budget grow large, sockets are read only for frames that are charged already.
  */
 import { ByteBudget } from "../base/byte-budget.ts";
 import { LARGE_BATCH_BYTES } from "../config/limits.ts";

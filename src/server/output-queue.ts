@@ -1,7 +1,6 @@
 /**
- * What a connection has yet to send. Byte sources (views into ring, cache or object store by reference) are resolved only when the socket
- * has room: what lies in large pieces of memory is written from there, the rest by copying into one staging buffer that all
- * connections share; nothing is kept in it between calls.
+ * The send queue of a connection. References to records in the WAL buffer, cache or object store are resolved only when the socket is
+ * writable. Large pieces are written in place. The rest is copied through one shared staging buffer, which keeps nothing between calls.
  *
  * Invariant: every ByteSource pushed is released exactly once: when its last byte was taken by the socket, or at `dispose`.
  */

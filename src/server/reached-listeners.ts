@@ -1,4 +1,7 @@
-/** Which listeners clients reach. Only requests for a leader or a coordinator count, because a bootstrap address leads to any broker. */
+/**
+ * Tracks which listeners clients actually reach. Only requests for a leader or a coordinator count, because a bootstrap address leads to
+ * any broker.
+ */
 import type { Clock } from "../base/clock.ts";
 
 /** Produce, Fetch, OffsetCommit, Heartbeat, ConsumerGroupHeartbeat, ShareGroupHeartbeat, ShareFetch and StreamsGroupHeartbeat. */

@@ -1,6 +1,6 @@
 /**
- * The requests of one connection, in order of arrival. A serial request begins when all before it have been answered; a pipelined one as
- * soon as the one before it has been admitted. Answers leave in request order whatever order they come in.
+ * Keeps the requests of one connection in order. A serial request begins when all earlier ones are complete, and a pipelined one as soon as
+ * the previous one is admitted. Responses are sent in request order.
  *
  * Invariant: at most one serial request runs, and then nothing else does.
  */

@@ -1,4 +1,4 @@
-/** What all connections of a server share. */
+/** The state that all Kafka connections of a broker share. */
 import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import type { TenantQuotas } from "../security/tenants/tenant-quotas.ts";

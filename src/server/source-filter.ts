@@ -1,7 +1,6 @@
 /**
- * A program for the kernel (classic BPF) that drops what some addresses send to open a connection. A listening socket runs it for each
- * packet that it gets, and this process never hears of those that are dropped. The client's kernel tries again after a second. Accepted
- * connections inherit the program, which lets all their packets through.
+ * A classic BPF socket filter that drops the SYN packets of banned addresses, so this process never sees them. The client's kernel retries
+ * after a second. Accepted connections inherit the filter, which lets all their packets through.
  *
  * | instructions      | what they do                                                              |
  * |-------------------|---------------------------------------------------------------------------|

@@ -1,7 +1,6 @@
 /**
- * Notices that this process stood still: it was stopped (SIGSTOP, a frozen container), its machine slept, or it was too busy to take its
- * turns. Others may have changed the cluster meanwhile, and clients may know of it. So a request that is read after that waits until this
- * broker has caught up.
+ * Detects that this process was paused: by SIGSTOP, a frozen container, a suspended machine or overload. The cluster may have changed
+ * meanwhile, and clients may know of it. So later requests wait until this broker has caught up with the metadata log.
  *
  * Both clocks are looked at, because a machine that sleeps may stop one of them. A paused virtual machine may stop both, and is not
  * noticed.

@@ -1,7 +1,6 @@
 /**
- * Addresses that send an open listener no Kafka requests, a hundred times a second: a client that speaks TLS there, for instance. Each of
- * these connections costs the event loop more than a request, so the address is ignored for a second. Listeners with TLS or logins are
- * stricter (`login-failures.ts`).
+ * Bans an address for a second if it connects a hundred times a second without sending a Kafka request, as a TLS client does at a plaintext
+ * listener. Each such connection costs more than a request. Listeners with TLS or SASL are stricter (`login-failures.ts`).
  */
 import type { Clock } from "../base/clock.ts";
 

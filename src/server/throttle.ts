@@ -1,4 +1,4 @@
-/** Whether a connection may begin to receive a request: it may be paused by a client quota, or wait for its turn in its tenant. */
+/** Decides whether a connection may read its next request, or is throttled by a client quota or by its tenant's limits. */
 import type { TimerHandle } from "../base/clock.ts";
 import { fetchApi } from "../protocol/messages/fetch.ts";
 import { produceApi } from "../protocol/messages/produce.ts";

@@ -1,9 +1,9 @@
 /**
- * TLS on the runtime's sockets: an accepted connection during its handshake, and why a handshake has failed.
+ * TLS on Bun's sockets: the handshake of an accepted connection, and the reasons why one fails.
  *
  * What was measured of these sockets: `open` runs when the connection is accepted, `handshake` when it is secured. A handshake has no time
  * limit of its own. An invalid certificate of a client is reported as an error of a handshake that went well. After `end()` the data of a
- * refused client would still arrive, after `terminate()` it does not. A paused socket does not shake hands.
+ * rejected client would still arrive, after `terminate()` it does not. A paused socket does not shake hands.
  */
 import { SocketConnection } from "../base/socket-connection.ts";
 import { codeOf, messageOf } from "../base/trouble.ts";

@@ -1,4 +1,4 @@
-/** Lets the answers of one event-loop turn leave together: one write for each connection, and one deferred call for all of them. */
+/** Batches the responses of one event loop turn: one write for each connection, and one deferred call for all of them. */
 
 import type { Clock } from "../base/clock.ts";
 import { noteWork } from "../base/work/loop-work.ts";

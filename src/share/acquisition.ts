@@ -1,4 +1,4 @@
-/** Gives one member records of one window, in one synchronous step. Limits apply before anything is acquired, so all that is acquired is sent. */
+/** Acquires records of a share-partition for one member, in one synchronous step. Limits apply first, so all that is acquired is sent. */
 import type { Batch, BatchReader } from "./batch-reader.ts";
 import { Delivery } from "./delivery.ts";
 import type { Deliverable, Lock, Window } from "./window.ts";

@@ -1,6 +1,6 @@
 /**
- * The batches of one share-partition, without waiting: from the ring, or from what was loaded before. So reading and acquiring are one
- * synchronous step, and a bucket that fails uses up no delivery count.
+ * Reads the batches of a share-partition without waiting: from the WAL's memory buffer, or from what was loaded before. So reading and
+ * acquiring are one synchronous step, and a bucket that fails uses up no delivery count.
  *
  * What is loaded is copied and its slice released at once, so a full window holds nothing of storage's memory.
  */

@@ -1,4 +1,4 @@
-/** How a window has records written to its group's dead-letter topic. It stores ARCHIVING before, and ARCHIVED afterwards. */
+/** The interface through which a share-partition writes to its dead-letter topic. It stores ARCHIVING before, and ARCHIVED after. */
 import type { SharePartitionKey, StateRange } from "../coordinator/share-state-port.ts";
 
 /** "unknown": the state ARCHIVING was loaded, and does not say why. */

@@ -1,4 +1,7 @@
-/** The records of one share-partition that are not due yet, by time and by offset. Nothing of them is stored: the next owner reads them again. */
+/**
+ * The records of a share-partition whose delayed delivery is not due yet, by time and by offset. Nothing of them is stored: the next owner
+ * reads them again.
+ */
 
 /** Keeps a snapshot of the stored state, which has a range between any two of them, near 2 MB. */
 export const MAX_DEFERRED = 100_000;

@@ -1,6 +1,6 @@
 /**
- * Delayed delivery for one window: reads ahead, defers the records that are not due, and makes them available on time. At a limit it stops
- * reading, so records are late and never early.
+ * Delayed delivery in a share-partition: reads ahead, defers the records that are not due, and makes them available on time. At a limit it
+ * stops reading, so records are late and never early.
  */
 import { messageOf } from "../base/trouble.ts";
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";

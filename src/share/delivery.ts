@@ -1,4 +1,4 @@
-/** What one answer has of one partition: the acquired offsets, and every batch that they touch, whole. */
+/** One partition's part of a ShareFetch response: the acquired offsets, and every batch that they touch, whole. */
 import type { ByteSource } from "../base/byte-source.ts";
 
 export interface AcquiredRange {

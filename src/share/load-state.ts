@@ -1,4 +1,7 @@
-/** Reads the stored state for a new window. If it has no start offset, `share.auto.offset.reset` is applied and stored before any delivery. */
+/**
+ * Loads the stored delivery state of a share-partition. If it has no start offset, `share.auto.offset.reset` is applied and stored before
+ * any delivery.
+ */
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import { messageOf } from "../base/trouble.ts";
 import {

@@ -1,6 +1,6 @@
 /**
- * What the owner of a partition exposes of its share groups. The lag is in `state/stored-lag.ts`. A queue without members has no window, so
- * the oldest offset of an unloaded window is remembered until the partition moves or the broker stops. Then `Shares.watch` finds it again.
+ * The share group metrics of a partition leader. The lag is in `state/stored-lag.ts`. A share-partition without members is unloaded, so its
+ * oldest offset is remembered until the partition moves or the broker stops. Then `Shares.watch` finds it again.
  */
 import { BoundedMap } from "../base/collections/bounded-map.ts";
 import type { SharePartitionKey } from "../coordinator/share-state-port.ts";
@@ -13,12 +13,12 @@ import type { SharePartition } from "./share-partition.ts";
 import type { ShareParts } from "./share-parts.ts";
 import type { Loss, Outcome } from "./window.ts";
 
-/** Of each metric, as for the lag of consumer groups. */
+/** The limit for each metric, as for the lag of consumer groups. */
 const MAX_SERIES = 5_000;
 const OUTCOMES: readonly Outcome[] = ["accepted", "released", "rejected", "expired", "abandoned", "gap"];
 const LOSSES: readonly Loss[] = ["delivery_limit", "retention"];
 const MAX_COUNTED = Math.floor(MAX_SERIES / OUTCOMES.length);
-/** Of timestamps that are not in memory, in one scrape. */
+/** The most reads of timestamps that are not in memory, in one scrape. */
 const MAX_OPEN_READS = 8;
 
 type Counted = Outcome | Loss | "malformed";
@@ -113,7 +113,7 @@ export class ShareMetrics {
     if (this.#unloaded.size > MAX_SERIES) this.forget(this.#unloaded.values().next().value!.key);
   }
 
-  /** Of a share-partition without a window. False also if no further age can be remembered. */
+  /** For a share-partition without a window. False also if no further age can be remembered. */
   lacksAge(key: SharePartitionKey, log: PartitionLog, isDelayed: boolean): boolean {
     const position = this.#unloaded.get(nameOf(key));
     return position === undefined ? this.#unloaded.size < MAX_SERIES : position.log !== log || (isDelayed && !position.hasDue);

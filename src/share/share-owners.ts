@@ -1,4 +1,4 @@
-/** The owners of partitions as the group coordinator reaches them: this broker by a call, the others over the peers' connections. */
+/** How the coordinator of a share group reaches partition leaders: this broker by a function call, and others by a request. */
 import { Trouble } from "../base/trouble.ts";
 import type { ShareOwnersPort, SharePartitionKey } from "../coordinator/share-state-port.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";

@@ -1,6 +1,6 @@
 /**
- * One partition of one share group at its owner: the window, its locks and its waiting members. It lives from the first fetch until its
- * log closes, its state is fenced, or nobody uses it and all is stored. Locks end with it.
+ * One partition of one share group at its leader: the in-flight records (the window), their locks, and the waiting members. It lives from
+ * the first fetch until its log closes, its state is fenced, or nobody uses it and all is stored. Locks end with it.
  */
 import { assert } from "../base/assert.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -75,7 +75,7 @@ export class SharePartition implements FetchWaiter {
   #loaded: { readonly window: Window; readonly writer: StateWriter; readonly delays: DelayedDelivery } | undefined;
   #settings: ShareSettings;
   #sessionCount = 0;
-  /** Of members, and of reading ahead for delayed delivery. One of each runs at a time. */
+  /** The reads for members, and those that read ahead for delayed delivery. One of each runs at a time. */
   readonly #reads = new Set<"deliver" | "ahead">();
   #openLetters = 0;
   #isWoken = false;

@@ -1,4 +1,4 @@
-/** What the share-partitions of a broker are given. */
+/** The dependencies of a broker's share-partitions. */
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
 import type { Config } from "../config/config.ts";

@@ -1,4 +1,4 @@
-/** The settings of a share group that the owners of its partitions act on. */
+/** The configs of a share group that the leaders of its partitions use. */
 import { getEffectiveGroupSetting } from "../config/checks/setting-errors.ts";
 import type { Config } from "../config/config.ts";
 import type { WindowRules } from "./window.ts";

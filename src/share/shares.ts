@@ -27,7 +27,7 @@ export class Shares {
   readonly #deferred = { count: 0 };
   /** By group, then by `streamKey`. */
   readonly #groups = new Map<string, Map<string, SharePartition>>();
-  /** Of windows that have ended. The next window reads the state after them. */
+  /** The last writes of windows that have ended. The next window reads the state after them. */
   readonly #lastWrites = new Map<string, Promise<void>>();
   /** Each counts as used until its timer ends. */
   readonly #watched = new Map<SharePartition, Timer>();

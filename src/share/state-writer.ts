@@ -1,6 +1,6 @@
 /**
- * Stores the changes of one window. Each write has all that is not known to be stored, so a write that fails is replaced by the next one,
- * and it does no harm if it lands later.
+ * Persists the changes to a share-partition's delivery state. Each write has all that is not known to be stored, so a write that fails is
+ * replaced by the next one, and it does no harm if it lands later.
  */
 import { drawPauseMs } from "../base/backoff.ts";
 import type { ShareStateRefusal, StateChange } from "../coordinator/share-state-port.ts";

@@ -1,4 +1,4 @@
-/** One ShareFetch from its first look to its answer. It acquires records only in the step that ends its wait, so it holds nothing while it waits. */
+/** The long poll of one ShareFetch. It acquires records only in the step that ends its wait, so it holds no locks while it waits. */
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 import type { Room } from "./acquisition.ts";
 import type { Delivery } from "./delivery.ts";

@@ -1,5 +1,6 @@
 /**
- * The offsets of one share-partition as a state machine without IO. It knows nothing of batches. An offset from the start on is
+ * The delivery state of a share-partition's offsets (its window), as a state machine without IO. It knows nothing of batches. An offset
+ * from the start on is
  *
  * - unread: never delivered, as far as the stored state says
  * - deferred: read, and not due yet
@@ -38,7 +39,7 @@ export interface Lock {
 
 export interface Deliverable extends Offsets {
   readonly deliveryCount: number;
-  /** Of the last delivery. */
+  /** The lock of the last delivery. */
   readonly lock: Lock | undefined;
 }
 
@@ -52,7 +53,7 @@ interface OpenRange {
   change: number;
   /** Wall time. It is not delivered earlier. */
   dueMs: number;
-  /** Of a dead letter that nobody is sending yet. */
+  /** Set for a dead letter that nobody is sending yet. */
   cause: DeadLetterCause | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Asks the coordinator of a transaction, wherever it is, whether a partition or a group may take part. */
+/** Verifies with a transaction's coordinator, on any broker, that a partition or a group is part of the transaction. */
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
 import { shardOfKey } from "../coordinator/shard-of-key.ts";

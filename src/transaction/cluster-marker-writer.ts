@@ -1,4 +1,4 @@
-/** Markers for partitions of all brokers: those of this one are written here, and the owners of the others are asked over the peers' connections. */
+/** Writes transaction markers to partitions on any broker: directly here, and by a request to the leader elsewhere. */
 import { ignoreTrouble } from "../base/trouble.ts";
 import type { MarkerResult, MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";

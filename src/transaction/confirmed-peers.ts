@@ -1,6 +1,6 @@
 /**
- * The peer calls of transactions, as a broker that may have been taken over serves them. Each reply comes from state that this broker
- * owns, so it waits for a confirmation. A verification by a replaced coordinator could admit a batch that never gets a marker.
+ * Delays replies to other brokers' transaction requests until this broker has confirmed that no failover has fenced it. A verification by a
+ * replaced coordinator could admit a batch that never gets a marker.
  *
  * A verification of this broker to itself needs none, because the append that follows is released only if the WAL is not sealed.
  */

@@ -1,6 +1,6 @@
 /**
- * Markers for partitions of this broker. Those of __consumer_offsets go through the group coordinator, which takes the offsets of the
- * transaction into its groups in the same moment; all others straight into the partition log.
+ * Writes transaction markers to the partitions that this broker leads. Those of __consumer_offsets go through the group coordinator, which
+ * takes the offsets of the transaction into its groups in the same moment; all others straight into the partition log.
  */
 import type { Clock } from "../base/clock.ts";
 import { messageOf } from "../base/trouble.ts";

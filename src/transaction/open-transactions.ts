@@ -56,7 +56,7 @@ export class OpenTransactions {
     options.peers.handle(FIND_TRANSACTIONS, async (_, { producerIds }) => this.#search(producerIds));
   }
 
-  /** Of the open logs. It asks nobody unless a transaction has been open in its partition for `leastAgeMs`. Nothing is hidden yet. */
+  /** Covers the open logs. It sends no request unless a transaction has been open in its partition for `leastAgeMs`. Nothing is hidden yet. */
   async list(isWanted: (topic: string) => boolean, leastAgeMs = 0): Promise<OpenTransactionFields[]> {
     const { partitions, metadata, clock } = this.#options;
     const found: { log: PartitionLog; topic: string; open: OpenTransaction; ageMs: number }[] = [];

@@ -1,10 +1,11 @@
 /**
- * The transaction coordinator of this broker: which transactional ids are its own (by their partition of __transaction_state), a shard for each
- * partition in use, and the two clocks: transactions whose time is up are aborted, ids that nobody uses are forgotten.
+ * The transaction coordinator of this broker, with a shard for each partition of __transaction_state in use. It also aborts transactions
+ * that time out, and expires unused transactional ids.
  *
  * It is also the gate that a partition asks before a transaction's first batch (KIP-890). `cluster-gate.ts` asks the one of another broker.
  *
- * Neighbours: `transaction-shard.ts` (the transactions), `coordinator/marker-writer.ts`, the api room (Kafka's requests), the group room (offsets in transactions).
+ * Neighbours: `transaction-shard.ts` (the transactions), `coordinator/marker-writer.ts`, the api module (Kafka's requests), the group
+ * module (offsets in transactions).
  */
 
 import { compilePattern } from "../base/linear-pattern.ts";

@@ -1,4 +1,4 @@
-/** Kafka's codes for what the transaction room refuses. The gate of `partition/transaction-ports.ts` answers in codes, so the table is here and not in api/. */
+/** Maps the transaction coordinator's errors to Kafka's codes. It is not in `api/`, because `TransactionGate` returns codes. */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { TransactionError } from "./transaction-types.ts";
 

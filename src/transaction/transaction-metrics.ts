@@ -1,4 +1,4 @@
-/** The transaction room's metrics: declared once, whatever the number of transactions. */
+/** The metrics of the transaction coordinator. They are declared once, whatever the number of transactions. */
 
 import { countUnreadable } from "../coordinator/unreadable-records.ts";
 import type { Counter, Metrics } from "../telemetry/telemetry.ts";

@@ -1,6 +1,6 @@
 /**
- * What the transaction room writes to __transaction_state and reads back, in Kafka's format (TransactionLog of 4.4): key type 0 is the transactional id, the
- * value has version 0, or 1 from transaction.version 1 on; a null value is a tombstone. The last epoch is not stored, as in Kafka.
+ * Encodes and decodes the records of __transaction_state as Kafka 4.4's TransactionLog does. Key type 0 is the transactional id. The value
+ * has version 0, or 1 from transaction.version 1 on. A null value is a tombstone. The last epoch is not stored, as in Kafka.
  */
 
 import type { Crc32c } from "../base/crc32c.ts";

@@ -45,7 +45,7 @@ const refuse = (error: TransactionError): Decision => ({ kind: "refused", error 
 export interface InitRule {
   readonly timeoutMs: number;
   readonly expected: ProducerIdentity | undefined;
-  /** Of the cluster: what the coordinator itself speaks when it aborts. */
+  /** The cluster's version, which the coordinator uses when it aborts. */
   readonly serverVersion: TransactionVersion;
 }
 

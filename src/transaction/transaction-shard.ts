@@ -1,6 +1,6 @@
 /**
- * The coordinator of the transactional ids in one partition of __transaction_state: their state in memory, rebuilt from the log at the load, and every
- * change of it on the log before it counts.
+ * Coordinates the transactional ids of one partition of __transaction_state. Their state is in memory and is rebuilt from the log. Every
+ * change is written to the log before it counts.
  *
  * The end of a transaction: PrepareX is durable (the decision: from here on it is never taken back) -> the client is answered -> every partition has
  * its marker, durably -> CompleteX is durable. After a crash in between, the load finds PrepareX and writes the markers again; a partition that
@@ -121,7 +121,7 @@ export class TransactionShard implements LogShard {
   #state: ShardState = "loading";
   readonly #answers: PendingAnswers;
   readonly #timeouts: TransactionTimeouts;
-  /** Of ids whose change or end somebody waits for. */
+  /** For ids whose change or end somebody waits for. */
   readonly #awaited = new Map<string, PromiseWithResolvers<void>>();
   /** Markers that are being written stop with the shard. */
   readonly #closing = new AbortController();

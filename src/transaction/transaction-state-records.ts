@@ -1,5 +1,5 @@
 /**
- * The transactional ids of a shard as records again, for a rewrite of its log.
+ * Turns the transactional ids of a __transaction_state partition back into records, to compact its log.
  *
  * A change counts in memory when it is durable, so the log may be ahead of memory: an id whose change is on its way is left out, for what would be written is
  * older than that. Nothing is lost by it: what is not durable when a slice is made lies above where the log will begin. An id whose markers are being written is

@@ -1,4 +1,4 @@
-/** Words of the transaction room: what the api room asks and is told. Refusals are values; `transaction-errors.ts` gives them their Kafka codes. */
+/** The requests and results of the transaction coordinator. Errors are values, which `transaction-errors.ts` maps to Kafka's codes. */
 
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { TransactionState, TransactionVersion } from "./transaction-entry.ts";
@@ -82,7 +82,7 @@ export interface ProducerReview {
   readonly transactionalId: string;
   /** The coordinator will send a marker of the producer to the partition. */
   readonly isActive: boolean;
-  /** Of the producer's transactions under that epoch in that partition, in order. Not read for an active transaction that is not at a gap. */
+  /** How this epoch's transactions in that partition ended, in order. Not read for an active transaction that is not at a gap. */
   readonly endings: readonly Ending[];
 }
 

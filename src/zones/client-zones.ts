@@ -1,5 +1,5 @@
 /**
- * The zone that a client is in. The first rule that matches wins:
+ * Determines the availability zone of a client. The first rule that matches wins:
  *
  * 1. `zone=NAME` as a part of the client id.
  * 2. `listener.name.NAME.zone`.

@@ -1,4 +1,4 @@
-/** Clients may name any zone. Only those in which this process has seen a broker are counted by name, so that labels stay bounded. */
+/** The availability zones that metrics name: only those that have had a broker. Clients may name any zone, and labels must stay bounded. */
 import type { ImageView } from "../metadata/cluster-metadata.ts";
 import { UNKNOWN_ZONE } from "../protocol/cost-report.ts";
 

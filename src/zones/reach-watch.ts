@@ -1,4 +1,4 @@
-/** Notes in the metadata log which brokers of other zones this one cannot reach, so that another broker of its zone relays for them. */
+/** Records in the metadata log which brokers of other zones this one cannot reach, so that another broker becomes their zone proxy. */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";

@@ -1,4 +1,4 @@
-/** Memory for records on their way through a relay or an owner. Each byte is copied several times, and new memory costs more than the copy. */
+/** Pooled memory for records that are relayed between zones. Each byte is copied several times, and new memory costs more than the copy. */
 import { allocateUnfilled, BufferPool, POISON_BYTE } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 

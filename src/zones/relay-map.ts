@@ -1,5 +1,6 @@
 /**
- * Which broker of each zone relays for each owner in another zone. It is a pure function, so all brokers that know the same agree.
+ * Chooses, for each leader (owner) and each other availability zone, the broker that is its proxy (relay) there. It is a pure function, so
+ * all brokers that know the same agree.
  *
  * An owner takes the candidate with the highest hash of the pair (rendezvous hashing) that does not have its share yet. So the relays of a
  * zone serve equal numbers of owners, and a broker that joins or leaves changes few pairs.

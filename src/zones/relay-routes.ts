@@ -1,5 +1,5 @@
 /**
- * What is relayed at present, and by whom: the topics' modes and the map of `relay-map.ts`, as this broker knows them.
+ * The current routes between zones: which topics are relayed, and which broker is the zone proxy for each leader (`relay-map.ts`).
  *
  * It also remembers when a route has changed. A producer may then have its first batch on the old route and its second on the new one,
  * and a partition that does not know the producer would accept the second (`api/produce/first-batch-guard.ts`).

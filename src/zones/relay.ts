@@ -1,4 +1,7 @@
-/** What the handlers need to relay for clients, and to serve other relays. A broker has it if it has a zone and may have peers. */
+/**
+ * The services with which a broker acts as a zone proxy (relay): it forwards requests of clients in its availability zone to leaders in
+ * other zones, and serves other proxies. A broker has them if it has a zone and may have peers.
+ */
 import { PeriodicTasks } from "../base/periodic.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { Config } from "../config/config.ts";

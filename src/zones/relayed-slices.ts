@@ -1,6 +1,6 @@
 /**
- * The memory of records that owners have sent to this relay, until they are sent to the consumer. A consumer that does not read its
- * socket must not starve the others. So when memory is short, its records are dropped, and are read from their parcels again when needed.
+ * Holds fetched records at a zone proxy (relay) until they are sent to the consumer. A consumer that does not read its socket must not
+ * starve the others. So when memory is short, its records are dropped, and are read from their parcels again when needed.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";

@@ -1,7 +1,6 @@
 /**
- * Brings consumers back whose relay has gone. franz-go stays with a preferred read replica for 30 minutes, even if that broker no longer
- * exists, unless the partition's leader or leader epoch changes. So the owner gives the partitions that it has sent there a new leader
- * epoch.
+ * Redirects consumers whose zone proxy (relay) has gone. franz-go stays with a preferred read replica for 30 minutes, even a dead one,
+ * unless the leader or leader epoch changes. So the leader raises the epoch of the partitions whose consumers it sent there.
  */
 import { isRunning } from "../metadata/broker-status.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";

@@ -1,7 +1,7 @@
 /**
- * For each topic, where the records of this owner's partitions came from and went to. It also counts the parcels that the records of
- * other zones need, whether they are relayed or not. `weir cluster cost` compares the two. Records for share groups are counted apart,
- * because relaying does not keep them from crossing. The PUTs that a WAL with `express:` needs are counted in the same way.
+ * Counts, for each topic, how many bytes stay in a zone and how many cross zones. It also counts the temporary objects (parcels) that
+ * relaying needs or would need, and `weir cluster cost` compares the two. Records for share groups are counted apart, because they cross
+ * zones even if relayed. The PUTs of an `express:` WAL are counted in the same way.
  */
 import type { Clock } from "../base/clock.ts";
 import { FAST_BUCKET_PACE } from "../config/zones/zone-buckets.ts";

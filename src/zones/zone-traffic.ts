@@ -1,6 +1,6 @@
 /**
- * The bytes between each pair of zones. A broker counts both directions of its clients' connections, and of the connections that it has
- * made to other brokers. So the sum over all brokers has each byte once.
+ * Counts the network bytes between each pair of availability zones. A broker counts both directions of its clients' connections, and of the
+ * connections that it has made to other brokers. So the sum over all brokers has each byte once.
  *
  * Bytes are assigned to a pair when somebody asks, and when a connection ends. By then a client has usually named its zone.
  */

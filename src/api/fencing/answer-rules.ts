@@ -1,9 +1,9 @@
 /**
- * What each API needs before its answer is sent, so that a broker that was taken over and still runs misleads no client. An API without an
- * entry in ANSWER_RULES keeps the broker from starting.
+ * For each Kafka API, how a broker checks before it responds that it has not been fenced by a failover, so that a zombie misleads no
+ * client. An API without an entry in ANSWER_RULES keeps the broker from starting.
  *
- * An answer is confirmed if it comes from state that this broker owns and a client acts on it for good: an offset, the end of a log, the
- * state of a transaction, an error that ends a member or a producer. An answer that has waited for a write is confirmed by that write and
+ * A response is confirmed if it comes from state that this broker owns and a client acts on it for good: an offset, the end of a log, the
+ * state of a transaction, an error that ends a member or a producer. A response that has waited for a write is confirmed by that write and
  * costs nothing more. So the table need not know which requests write.
  */
 import { assert } from "../../base/assert.ts";

@@ -1,4 +1,7 @@
-/** For each API of `answer-rules.ts`: the answer of a Kafka broker that is not the leader or coordinator. Every client retries it. */
+/**
+ * The "not leader" or "not coordinator" response of each API, for a broker that may have been fenced (`answer-rules.ts`). Every client
+ * retries it.
+ */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { newAddOffsetsToTxnResponse } from "../../protocol/messages/add-offsets-to-txn.ts";
 import type { AddPartitionsToTxnRequest } from "../../protocol/messages/add-partitions-to-txn.ts";

@@ -1,7 +1,7 @@
 /**
- * A consumer of several cold partitions. An answer that waited for all of them would take as long as the slowest GET, and memory may not
- * suffice to read ahead in each one. So an answer has the partitions whose records are at hand, and the others are announced to storage in
- * the order of the request. What is announced is sent as soon as it has arrived, in whatever order the client lists its partitions.
+ * Orders the reads of a Fetch whose partitions must come from the object store. Waiting for all would take as long as the slowest GET, and
+ * memory may not suffice to read ahead in each. So a response has the partitions whose records are ready, and the others are prefetched in
+ * the order of the request. Prefetched records are sent as soon as they arrive, however the client orders its partitions.
  */
 import type { Clock } from "../../base/clock.ts";
 import { Turns } from "../../base/turns.ts";

@@ -1,8 +1,8 @@
 /**
- * Takes readers to the end of a log whose last offsets have no records: log compaction has removed them, or their WAL was abandoned.
+ * Moves consumers to the end of a log whose last offsets have no records, because log compaction removed them or their WAL was lost.
  *
- * Only a batch can move a reader, so the answer is one empty batch at the last offset. It has no producer and is no control batch. This is the
- * only empty batch that a client ever receives.
+ * Only a batch can move a reader, so the response is one empty batch at the last offset. It has no producer and is no control batch. This
+ * is the only empty batch that a client ever receives.
  *
  * KafkaJS and kafka-go do not move past an empty batch. If it came at once, KafkaJS would fetch in a busy loop, and kafka-go would go back to
  * offset 1, which it does unless its own deadline for the fetch has passed. So the Fetch versions of these libraries wait for a record first.

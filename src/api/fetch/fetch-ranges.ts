@@ -1,7 +1,6 @@
 /**
- * Committed records for a relay. The owner does not read them. It names the ranges that hold them, in the same look as the aborted
- * transactions. Objects never change, so the relay reads what the owner would have read at that moment.
- * The owner resolves pages, so a named range is never one.
+ * Lets a zone proxy (relay) read uploaded records from the object store itself. The leader only names the object ranges, at the same moment
+ * as the aborted transactions. Objects never change, so the proxy reads what the leader would have read. A named range is never a page.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";

@@ -1,6 +1,6 @@
 /**
- * One look at the partitions of a fetch: checks, offsets, and the records that are there. Slices are references; whoever gets a FetchRead releases it
- * or hands its slices to an answer, exactly once.
+ * Reads the partitions of a Fetch once, without waiting for new records. Slices are references: the caller releases a FetchRead, or hands
+ * its slices to a response, exactly once.
  *
  * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is whole even above the limits (KIP-74). What is
  * in memory is read at once; of the rest up to MAX_COLD_READS partitions are read side by side, each within its share of what is left. The next ones follow

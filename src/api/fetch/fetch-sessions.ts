@@ -1,9 +1,9 @@
 /**
- * Incremental fetch sessions (KIP-227): the broker remembers which partitions a client follows and answers only with those that have something to say.
- * Kafka's rules for epochs, creation and eviction (FetchSessionCache), in one shard.
+ * Incremental fetch sessions (KIP-227): the broker remembers a client's partitions, and returns only those that have changed. Kafka's rules
+ * for epochs, creation and eviction (FetchSessionCache), in one shard.
  *
- * A session is reached by id from any connection of the principal that began it: its answers name topics. Its epoch orders requests. Answers are compared again when
- * they are made, since a long poll lies between.
+ * A session is reached by id from any connection of the principal that began it: its responses name topics. Its epoch orders requests.
+ * Responses are compared again when they are made, since a long poll lies between.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";

@@ -1,8 +1,8 @@
 /**
- * The long poll over this broker's own partitions: looks (`fetch-read.ts`), and while that is not enough waits for more and looks again.
+ * The long poll of a Fetch: reads this broker's partitions (`fetch-read.ts`), and waits and reads again until there is enough.
  *
  * OFFSET_OUT_OF_RANGE and a diverging epoch make a consumer move its position, so they wait for a confirmation that this broker was not
- * taken over. An answer without records needs the lease.
+ * taken over. A response without records needs the lease.
  */
 import type { Awaitable } from "../../partition/fetch-waiters.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -83,7 +83,7 @@ class Member implements FetchWaiter {
 export class SessionPartitions {
   /** Fetches that wait for any of the partitions. Owned by `fetch-waiters.ts`. */
   readonly waiters = new Set<FetchWaiter>();
-  /** Of the newest fetch. */
+  /** The isolation level of the newest fetch. */
   isReadCommitted = false;
   readonly #usesTopicIds: boolean;
   readonly #topics = new Map<string, SessionTopic>();

@@ -8,17 +8,17 @@
  * - Error codes: if a batch was certainly not appended because of the broker, the code is NOT_LEADER_OR_FOLLOWER. Every client then refreshes its metadata and
  *   retries. If the batch may have been appended, it is REQUEST_TIMED_OUT, which is retriable and "possibly persisted" for librdkafka. UNKNOWN_SERVER_ERROR is
  *   never returned (case R7).
- * - New producers: if a new producer's batch is refused for a temporary reason, later batches are refused too until it is retried. This keeps their order
- *   (`produce/first-batch-guard.ts`).
- * - Transactions: the transaction coordinator is asked before a transaction's first batch in a partition (`produce/produce-verification.ts`). A transactional batch without
- *   a transactional id gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in Kafka. Bytes that are not a batch are refused before the coordinator is asked, a batch with
- *   invalid content after it.
- * - Bytes that are not a batch: the whole request is refused, as in Kafka.
+ * - New producers: if a new producer's batch is rejected for a temporary reason, later batches are rejected too until it is retried. This
+ *   keeps their order (`produce/first-batch-guard.ts`).
+ * - Transactions: the transaction coordinator is asked before a transaction's first batch in a partition
+ *   (`produce/produce-verification.ts`). A transactional batch without a transactional id gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in
+ *   Kafka. Bytes that are not a batch are rejected before the coordinator is asked, a batch with invalid content after it.
+ * - Bytes that are not a batch: the whole request is rejected, as in Kafka.
  * - Internal topics accept records only from the admin client (INVALID_TOPIC_EXCEPTION).
  * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids, or values that match their schema
  *   (`produce/schema-demands.ts`).
  * - Links: a batch for a copy is forwarded to its source, or gets POLICY_VIOLATION (`produce/linked-produce.ts`).
- * - Permissions come before existence. What is refused takes no part in the transaction.
+ * - Permissions come before existence. What is rejected takes no part in the transaction.
  * - Takeovers: a duplicate, and an error about a producer's sequence, epoch or transaction, come from memory and wait for a confirmation. A broker
  *   without its lease appends nothing.
  * - Overload: a request waits until it can be durable soon (`storage/admission.ts`). Its response then carries a throttle time.

@@ -11,10 +11,11 @@
  *
  * A client that names a replica id is served like a consumer: Weir has no followers.
  *
- * Permissions are asked for every topic of a session, and again each time that a waiting fetch looks.
+ * ACLs are checked for every topic of a session, and again each time that a waiting fetch looks.
  * A client above its quota gets an empty answer with the throttle time, before anything is read.
  *
- * For a relayed topic, the owner sends a client of another zone to the relay there (KIP-392), which asks the owner (`relay/relayed-fetch.ts`).
+ * For a relayed topic, the leader sends a client of another zone to the relay there (KIP-392), which asks the leader
+ * (`relay/relayed-fetch.ts`).
  *
  * Not done: followers' fields (log start offset, directory id, high watermark).
  */

@@ -1,9 +1,9 @@
 /**
  * Metadata (key 3), versions 0-13.
  *
- * Behaviour: null topics (v0: empty) means all, empty means none; topics by id from v12; unknown topics are created when broker and request both
- * allow it, and the answer already has their partitions with a leader. `replicas.ts` says which replicas a partition lists.
- * For a relayed topic the answer depends on the client's zone (`relay/client-routes.ts`).
+ * Behaviour: null topics (v0: empty) means all, empty means none; topics by id from v12; unknown topics are created when broker and request
+ * both allow it, and the response already has their partitions with a leader. `replicas.ts` says which replicas a partition lists. For a
+ * relayed topic the response depends on the client's zone (`relay/client-routes.ts`).
  *
  * A name is neither looked up nor created before the client's permissions to it are known. Where all topics are asked for, those without DESCRIBE are left out.
  *
@@ -134,7 +134,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
     return newMetadataResponseTopic({ name: topic.name, topicId: topic.topicId, isInternal: topic.isInternal, partitions });
   }
 
-  /** Topic names that are unknown and right are created; whatever goes wrong shows as an unknown topic, and the client asks again. */
+  /** Topic names that are unknown and valid are created; whatever goes wrong shows as an unknown topic, and the client asks again. */
   async #createUnknown(request: MetadataRequest, context: RequestContext): Promise<void> {
     const { config, metadata, logger } = this.services;
     if (!this.#createsTopics(request)) return;

@@ -1,8 +1,8 @@
 /**
  * OffsetCommit (key 8), versions 2-10.
  *
- * Behaviour: answered when durable; fenced by generation or member epoch, member and instance id; topic ids from v10 (KIP-848); a retention of the client's own in v2-4.
- * Offsets are the client's: any int64 is kept as it is.
+ * Behaviour: responds when durable; fenced by generation or member epoch, member and instance id; topic ids from v10 (KIP-848); a retention
+ * of the client's own in v2-4. Offsets are the client's: any int64 is kept as it is.
  */
 
 import type { GroupError } from "../../group/group-types.ts";

@@ -73,7 +73,7 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, OffsetFe
     return isAllowed(this.services, context, PERMISSIONS[9].group, groupId);
   }
 
-  /** Of all topics that a group has offsets of. */
+  /** Filters the group's topics by the client's ACLs. */
   #listDescribable(found: readonly TopicOffsets[], context: RequestContext): readonly TopicOffsets[] {
     return found.filter(({ topic }) => isAllowed(this.services, context, PERMISSIONS[9].topic, topic, true));
   }

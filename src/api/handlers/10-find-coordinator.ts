@@ -1,8 +1,8 @@
 /**
  * FindCoordinator (key 10), versions 0-6.
  *
- * Behaviour: for a group, the owner of its partition of __consumer_offsets, for a transactional id of __transaction_state; the topic is created when it is
- * not there. Several keys at once from v4.
+ * Behaviour: for a group, the leader of its partition of __consumer_offsets, for a transactional id of __transaction_state; the topic is
+ * created when it is not there. Several keys at once from v4.
  *
  * From v6 a key of type 2, `group:topicId:partition`, names a share-partition's state in __share_group_state.
  */

@@ -1,8 +1,8 @@
 /**
  * JoinGroup (key 11), versions 0-9.
  *
- * Behaviour: Kafka's classic group (KIP-134 initial delay, KIP-345 static members, KIP-394 member id required from v4, KIP-814 skipped assignment from
- * v9). The answer waits until the rebalance has its members; the connection waits with it, as in Kafka.
+ * Behaviour: Kafka's classic group (KIP-134 initial delay, KIP-345 static members, KIP-394 member id required from v4, KIP-814 skipped
+ * assignment from v9). The response waits until the rebalance has its members; the connection waits with it, as in Kafka.
  *
  * A group of the consumer protocol answers its classic members too (KIP-848 migration).
  */

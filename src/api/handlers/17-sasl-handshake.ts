@@ -1,8 +1,9 @@
 /**
  * SaslHandshake (key 17), versions 0 and 1.
  *
- * Behaviour: the client chooses the mechanism of its login. Without a login on the listener, or after it, the answer is ILLEGAL_SASL_STATE.
- * After version 0 the messages of the login come without a header (`server/connection.ts:route`). librdkafka does not log in where version 0 is missing.
+ * Behaviour: the client chooses the mechanism of its authentication. Without SASL on the listener, or after authentication, the response
+ * is ILLEGAL_SASL_STATE. After version 0 the messages of the authentication come without a header (`server/connection.ts:route`).
+ * librdkafka does not authenticate where version 0 is missing.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

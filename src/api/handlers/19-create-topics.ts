@@ -1,12 +1,14 @@
 /**
  * CreateTopics (key 19), versions 2-7.
  *
- * Behaviour: Kafka's checks and messages; validateOnly; any replication factor >= 1 or -1 is accepted and answered, also above the number of brokers
- * (`replicas.ts`); manual assignments are stored, and their first brokers own the partitions. Answered when the metadata log holds it.
+ * Behaviour: Kafka's checks and messages; validateOnly; any replication factor >= 1 or -1 is accepted and answered, also above the number
+ * of brokers (`replicas.ts`); manual assignments are stored, and their first brokers own the partitions. Responds when the metadata log
+ * holds it.
  *
- * Without DESCRIBE_CONFIGS the answer does not say how the topic is set up, and another topic is named in a message only to those who may see it.
+ * Without DESCRIBE_CONFIGS the response does not say how the topic is set up, and another topic is named in a message only to those who may
+ * see it.
  *
- * A client above its quota for mutations is refused from version 6 on, and before that only throttled. A dry run counts too, as in Kafka.
+ * A client above its quota for mutations is rejected from version 6 on, and before that only throttled. A dry run counts too, as in Kafka.
  *
  * Settings that begin with `weir.fork.` make the topic a fork of another one: `topic-fork.ts`. Those with `weir.undelete.` bring a deleted one back:
  * `topic-undelete.ts`.

@@ -1,9 +1,9 @@
 /**
- * DeleteTopics (key 20), versions 1-6: by name, and by id from v6. Answered when the metadata log holds it; records go away later.
- * Order of answers is the order asked for. A client above its quota for mutations is refused from version 5 on, and before that only throttled.
+ * DeleteTopics (key 20), versions 1-6: by name, and by id from v6. Responds when the metadata log holds it; records go away later. Order of
+ * answers is the order asked for. A client above its quota for mutations is rejected from version 5 on, and before that only throttled.
  * Permissions come before existence: the name of an id is returned only to those who may describe the topic.
  *
- * A deleted topic stays as a hidden fork for `weir topic undelete`. With the tag `PURGE` it does not, and the same right removes hidden forks.
+ * A deleted topic stays as a hidden fork for `weir topic undelete`. With the tag `PURGE` it does not, and the same permission removes hidden forks.
  */
 
 import { messageOf } from "../../base/trouble.ts";

@@ -1,6 +1,6 @@
 /**
- * DeleteRecords (key 21), versions 0-2: a partition's log begins later from now on. Answered when the metadata log holds the new start, so no restart and
- * no other owner brings the records back; the objects that held only them are deleted after their grace period.
+ * DeleteRecords (key 21), versions 0-2: a partition's log begins later from now on. Responds when the metadata log holds the new start, so
+ * no restart and no other leader brings the records back; the objects that held only them are deleted after their grace period.
  *
  * Offset -1 stands for the high watermark. An offset below the present start changes nothing and is answered with it, as in Kafka. Codes in Kafka's
  * order: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION (internal topics), NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION (compacted only, or a copy),

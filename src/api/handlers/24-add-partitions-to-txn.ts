@@ -1,9 +1,9 @@
 /**
  * AddPartitionsToTxn (key 24), versions 0-5.
  *
- * Behaviour: up to v3 a client adds partitions to its transaction; from v4 brokers do so, or only ask whether they are in it, for several transactions at once
- * (KIP-890). When one partition does not exist none is added: the others are OPERATION_NOT_ATTEMPTED. Answered when durable.
- * A link's copy takes no transactions (POLICY_VIOLATION).
+ * Behaviour: up to v3 a client adds partitions to its transaction; from v4 brokers do so, or only ask whether they are in it, for several
+ * transactions at once (KIP-890). When one partition does not exist none is added: the others are OPERATION_NOT_ATTEMPTED. Responds when
+ * durable. A link's copy takes no transactions (POLICY_VIOLATION).
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";

@@ -1,8 +1,8 @@
 /**
  * AddOffsetsToTxn (key 25), versions 0-4.
  *
- * Behaviour: the partition of __consumer_offsets that a group lives in becomes part of the transaction; answered when durable. Clients of transaction.version 2
- * send none: TxnOffsetCommit v5 does it for them.
+ * Behaviour: the partition of __consumer_offsets that a group lives in becomes part of the transaction; responds when durable. Clients of
+ * transaction.version 2 send none: TxnOffsetCommit v5 does it for them.
  */
 
 import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";

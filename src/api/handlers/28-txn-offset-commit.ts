@@ -1,8 +1,9 @@
 /**
  * TxnOffsetCommit (key 28), versions 0-6.
  *
- * Behaviour: offsets that count when the producer's transaction commits; answered when durable. Member and generation, or member epoch (KIP-848), are checked from v3
- * (KIP-447); up to v4 the group's partition must be part of the transaction (AddOffsetsToTxn), from v5 the request adds it (KIP-890); topic ids from v6.
+ * Behaviour: offsets that count when the producer's transaction commits; responds when durable. Member and generation, or member epoch
+ * (KIP-848), are checked from v3 (KIP-447); up to v4 the group's partition must be part of the transaction (AddOffsetsToTxn), from v5 the
+ * request adds it (KIP-890); topic ids from v6.
  *
  * Tenants share the partitions of __consumer_offsets, and producer ids are easy to guess. So a member's commit is always verified, and its
  * producer id must be that of its transactional id. Otherwise it could fence a foreign producer there, or write into its open transaction.

@@ -1,4 +1,7 @@
-/** DescribeAcls (key 29), versions 1-3: the ACLs that a filter matches, by resource. SECURITY_DISABLED without an authorizer, which MirrorMaker 2 takes for an answer. */
+/**
+ * DescribeAcls (key 29), versions 1-3: the ACLs that a filter matches, by resource. SECURITY_DISABLED without an authorizer, which
+ * MirrorMaker 2 accepts.
+ */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DescribeAclsRequest,

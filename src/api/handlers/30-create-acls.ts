@@ -1,6 +1,6 @@
 /**
- * CreateAcls (key 30), versions 1-3. Answered when the metadata log holds them. One that is there already is no error. The first ACL raises the format of the cluster, so
- * that no release without ACLs can serve it; it is refused while a broker of such a release is registered.
+ * CreateAcls (key 30), versions 1-3. Responds when the metadata log holds them. One that is there already is no error. The first ACL raises
+ * the format of the cluster, so that no release without ACLs can serve it; it is rejected while a broker of such a release is registered.
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

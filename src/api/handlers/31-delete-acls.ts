@@ -1,5 +1,6 @@
 /**
- * DeleteAcls (key 31), versions 1-3: all that match a filter. Answered when every broker that runs has applied it, so that whoever lost a permission has lost it everywhere.
+ * DeleteAcls (key 31), versions 1-3: all that match a filter. Responds when every broker that runs has applied it, so that whoever lost a
+ * permission has lost it everywhere.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

@@ -1,6 +1,7 @@
 /**
- * CreatePartitions (key 37), versions 0-3. Kafka's checks and messages; validateOnly; the first serving broker of an assignment owns the partition. A client above its quota for
- * mutations is refused from version 3 on, and before that only throttled. A dry run counts too, as in Kafka.
+ * CreatePartitions (key 37), versions 0-3. Kafka's checks and messages; validateOnly; the first serving broker of an assignment owns the
+ * partition. A client above its quota for mutations is rejected from version 3 on, and before that only throttled. A dry run counts too, as
+ * in Kafka.
  */
 
 import { ignoreTrouble, messageOf } from "../../base/trouble.ts";

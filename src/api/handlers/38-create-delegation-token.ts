@@ -1,8 +1,8 @@
 /**
  * CreateDelegationToken (key 38), versions 1-3 (KIP-48, KIP-373).
  *
- * Behaviour: a token with which clients can log in as its owner. Its HMAC is returned here and by DescribeDelegationToken, and stored nowhere. Answered when the
- * other brokers know the token.
+ * Behaviour: a token with which clients can authenticate as its owner. Its HMAC is returned here and by DescribeDelegationToken, and stored
+ * nowhere. Responds when the other brokers know the token.
  *
  * Beyond Kafka: one user, or all members of a tenant together, can have asked for at most `MAX_TOKENS` tokens, and names and number of renewers are bounded, because all brokers keep them in memory.
  */
@@ -23,7 +23,7 @@ import { awaitGrant } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 
 const MAX_TOKENS = 10_000;
-/** Of owner and renewers together. */
+/** The names of owner and renewers together. */
 const MAX_NAMES_LENGTH = 10_000;
 
 export class CreateDelegationTokenHandler extends BaseHandler<CreateDelegationTokenRequest, CreateDelegationTokenResponse> {

@@ -1,7 +1,8 @@
 /**
  * ExpireDelegationToken (key 40), versions 1-2 (KIP-48).
  *
- * Behaviour: the owner or a renewer says in which time a token expires. A negative period removes it at once. Connections that have logged in with it end with it.
+ * Behaviour: the owner or a renewer says in which time a token expires. A negative period removes it at once. Connections that have
+ * authenticated with it end with it.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

@@ -1,6 +1,7 @@
 /**
- * IncrementalAlterConfigs (key 44), versions 0-1: sets, deletes, appends to and subtracts from single settings of topics, of this broker ("" for all brokers), of
- * groups (KIP-339, KIP-1043) and of subscriptions to client metrics (KIP-714). Answered when the metadata log holds it. What each setting does here: docs/configuration.md.
+ * IncrementalAlterConfigs (key 44), versions 0-1: sets, deletes, appends to and subtracts from single settings of topics, of this broker
+ * ("" for all brokers), of groups (KIP-339, KIP-1043) and of subscriptions to client metrics (KIP-714). Responds when the metadata log
+ * holds it. What each setting does here: docs/configuration.md.
  *
  * Not done: loggers (there are none with Kafka's names).
  */

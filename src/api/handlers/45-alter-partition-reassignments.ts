@@ -4,8 +4,8 @@
  * The first broker of a list becomes the owner, and the list is stored (`metadata/replica-assignments.ts`). Its length is the partition's replication factor from then
  * on. The request is answered when the owner has taken the move. The move goes on in the background, and ListPartitionReassignments shows it until it ends.
  *
- * Checks and messages are those of ReplicationControlManager of 4.4. A list with a broker that does not run is refused, and so is a move to
- * a broker that is still starting or is leaving. Kafka waits for such a broker. `weir cluster` also sets marks with this request.
+ * Checks and messages are those of ReplicationControlManager of 4.4. A list with a broker that does not run is rejected, and so is a move
+ * to a broker that is still starting or is leaving. Kafka waits for such a broker. `weir cluster` also cordons brokers with this request.
  */
 
 import type { MoveOutcome, MoveRequest } from "../../cluster/cluster-admin.ts";

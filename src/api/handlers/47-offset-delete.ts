@@ -1,7 +1,7 @@
 /**
  * OffsetDelete (key 47), version 0 (KIP-496).
  *
- * Behaviour: a group that is in use loses only offsets of topics that it does not subscribe to. Answered when durable.
+ * Behaviour: a group that is in use loses only offsets of topics that it does not subscribe to. Responds when durable.
  *
  * Not done: share and streams groups.
  */

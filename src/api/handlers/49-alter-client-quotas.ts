@@ -1,6 +1,6 @@
 /**
- * AlterClientQuotas (key 49), versions 0-1 (KIP-546): sets and removes quotas of users, client ids and addresses. Answered when the metadata log holds it. Checks and words are
- * those of ClientQuotaControlManager.
+ * AlterClientQuotas (key 49), versions 0-1 (KIP-546): sets and removes quotas of users, client ids and addresses. Responds when the
+ * metadata log holds it. Checks and words are those of ClientQuotaControlManager.
  *
  * An address must be one: a host's name is not resolved.
  */

@@ -1,10 +1,11 @@
 /**
  * AlterUserScramCredentials (key 51), version 0.
  *
- * Behaviour: one change of each user, in Kafka's order and with its errors. The client hashes the password; what arrives is as good as the password for a login, and
- * only keys made from it are stored. Answered when every broker that runs knows the change. Connections of a user without any credential end (`server/login.ts`).
+ * Behaviour: one change of each user, in Kafka's order and with its errors. The client hashes the password; what arrives is as good as the
+ * password for an authentication, and only keys made from it are stored. Responds when every broker that runs knows the change. Connections
+ * of a user without any credential end (`server/login.ts`).
  *
- * Beyond Kafka: the delegation tokens of such a user are removed. Otherwise they would let him in until they expire, and only he could remove them.
+ * Beyond Kafka: the delegation tokens of such a user are removed. Otherwise they would work until they expire, and only that user could remove them.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

@@ -1,10 +1,12 @@
 /**
- * UpdateFeatures (key 57), versions 0-2 (KIP-584, KIP-778): raises and lowers the finalised feature levels of the cluster, all that are named or none. Answered when the
- * metadata log holds it; what a level stands for acts with the next request, on groups and transactions that are there too. Checks and words are those of
- * FeatureControlManager of 4.4, which never answers FEATURE_UPDATE_FAILED, and takes a downgrade of v0 (`allowDowngrade`) for an upgrade.
+ * UpdateFeatures (key 57), versions 0-2 (KIP-584, KIP-778): raises and lowers the finalised feature levels of the cluster, all that are
+ * named or none. Responds when the metadata log holds it; what a level stands for acts with the next request, on groups and transactions
+ * that are there too. Checks and words are those of FeatureControlManager of 4.4, which never answers FEATURE_UPDATE_FAILED, and takes a
+ * downgrade of v0 (`allowDowngrade`) for an upgrade.
  *
- * Levels of features that Weir does not serve are stored and have no effect (`RECORDED_FEATURES`). `share.version` and `streams.version` are stored
- * at any format, because tools raise all features at once. If the format keeps them off, the answer has no error and a message that says so.
+ * Levels of features that Weir does not serve are stored and have no effect (`RECORDED_FEATURES`). `share.version` and `streams.version`
+ * are stored at any format, because tools raise all features at once. If the format keeps them off, the response has no error and a message
+ * that says so.
  *
  * `weir.format` is Weir's own: it lets an upgraded cluster store newer formats. Kafka's clients do not see it (`own/format-report.ts`).
  *

@@ -1,8 +1,8 @@
 /**
  * ListTransactions (key 66), versions 0-2 (KIP-664).
  *
- * Behaviour: the transactional ids that this broker coordinates; filters by state and producer id, by how long the transaction has been going on (v1), and by a
- * regular expression that the whole id must match (v2). States that nobody knows are named in the answer.
+ * Behaviour: the transactional ids that this broker coordinates; filters by state and producer id, by how long the transaction has been
+ * going on (v1), and by a regular expression that the whole id must match (v2). States that nobody knows are named in the response.
  *
  * Expressions are RE2's (`base/linear-pattern.ts`), as Kafka's are; one whose program would be huge is INVALID_REGULAR_EXPRESSION.
  */

@@ -1,8 +1,8 @@
 /**
  * ConsumerGroupHeartbeat (key 68), versions 0-1 (KIP-848).
  *
- * Behaviour: joins (epoch 0), keeps alive, reports what is owned, receives its assignment, leaves (-1, and -2 for static members that will be back). Answered when what
- * it tells is durable. From v1 the client makes the member id, and may subscribe by a pattern in RE2's syntax.
+ * Behaviour: joins (epoch 0), keeps alive, reports what is owned, receives its assignment, leaves (-1, and -2 for static members that will
+ * be back). Responds when what it tells is durable. From v1 the client makes the member id, and may subscribe by a pattern in RE2's syntax.
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";

@@ -1,4 +1,7 @@
-/** PushTelemetry (key 72), version 0 (KIP-714): metrics of a client, which /metrics shows. Answers were compared with Apache Kafka 4.4. See 71. */
+/**
+ * PushTelemetry (key 72), version 0 (KIP-714): metrics of a client, which /metrics shows. Responses were compared with Apache Kafka 4.4.
+ * See 71.
+ */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newPushTelemetryResponse,

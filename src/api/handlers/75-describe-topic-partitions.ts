@@ -1,6 +1,6 @@
 /**
- * DescribeTopicPartitions (key 75), version 0 (KIP-966): topics in order of name, at most `max.request.partition.size.limit` partitions an answer, the rest
- * by cursor. Replicas are those of `replicas.ts`. All are in sync, so there are no further eligible leaders.
+ * DescribeTopicPartitions (key 75), version 0 (KIP-966): topics in order of name, at most `max.request.partition.size.limit` partitions a
+ * response, the rest by cursor. Replicas are those of `replicas.ts`. All are in sync, so there are no further eligible leaders.
  */
 
 import type { TopicView } from "../../metadata/cluster-metadata.ts";

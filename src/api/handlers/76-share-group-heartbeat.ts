@@ -1,8 +1,8 @@
 /**
  * ShareGroupHeartbeat (key 76), version 1 (KIP-932).
  *
- * Behaviour: joins (epoch 0), keeps alive, receives its assignment, leaves (-1). Answered when what it tells is durable. As in Kafka, partitions
- * that are new to the group are assigned with a later heartbeat, when they have their state.
+ * Behaviour: joins (epoch 0), keeps alive, receives its assignment, leaves (-1). Responds when what it tells is durable. As in Kafka,
+ * partitions that are new to the group are assigned with a later heartbeat, when they have their state.
  */
 import { isRefusal, LEAVE_EPOCH } from "../../group/members/member-types.ts";
 import { getShareLevel } from "../../metadata/features.ts";

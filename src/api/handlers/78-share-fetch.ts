@@ -5,7 +5,7 @@
  * (KIP-1206) and renewals (KIP-1222). The acknowledgements are stored before anything is acquired.
  *
  * Permissions, the quota and the lease are checked in the step that acquires, so also after a wait. A throttled fetch still applies its
- * acknowledgements and advances its epoch. A broker that was taken over can repeat deliveries until its lease ends or a write is refused.
+ * acknowledgements and advances its epoch. A broker that was taken over can repeat deliveries until its lease ends or a write is rejected.
  *
  * Unlike Kafka, markers and empty batches are never acquired, and aborted batches are not sent.
  */

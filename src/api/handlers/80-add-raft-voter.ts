@@ -1,4 +1,7 @@
-/** AddRaftVoter (key 80), versions 0-1 (KIP-853): refused as by Kafka with a fixed quorum. Every broker can become the controller, so there are no voters to change. */
+/**
+ * AddRaftVoter (key 80), versions 0-1 (KIP-853): rejected as by Kafka with a fixed quorum. Every broker can become the controller, so there
+ * are no voters to change.
+ */
 import {
   type AddRaftVoterRequest,
   type AddRaftVoterResponse,

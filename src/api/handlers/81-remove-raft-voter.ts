@@ -1,4 +1,7 @@
-/** RemoveRaftVoter (key 81), version 0 (KIP-853): refused as by Kafka with a fixed quorum. Every broker can become the controller, so there are no voters to change. */
+/**
+ * RemoveRaftVoter (key 81), version 0 (KIP-853): rejected as by Kafka with a fixed quorum. Every broker can become the controller, so there
+ * are no voters to change.
+ */
 import {
   newRemoveRaftVoterResponse,
   type RemoveRaftVoterRequest,

@@ -1,7 +1,7 @@
 /**
  * ReadShareGroupState (key 84), version 0 (KIP-932).
  *
- * Behaviour: stores the leader epoch before it answers. From then on lower epochs are refused, also that of the partition's owner.
+ * Behaviour: stores the leader epoch before it answers. From then on lower epochs are rejected, also that of the partition's leader.
  */
 
 import {

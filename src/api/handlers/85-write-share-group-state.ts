@@ -2,7 +2,7 @@
  * WriteShareGroupState (key 85), versions 0-1 (KIP-932).
  *
  * Behaviour: merges the ranges into the state, and is answered when they are durable. The count of finished records is derived from
- * the ranges, so that of the request is not used. Unlike Kafka, Weir refuses a range that no window can have.
+ * the ranges, so that of the request is not used. Unlike Kafka, Weir rejects a range that no window can have.
  */
 
 import type { StateChange } from "../../coordinator/share-state-port.ts";

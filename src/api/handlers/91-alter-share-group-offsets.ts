@@ -1,9 +1,9 @@
 /**
  * AlterShareGroupOffsets (key 91), version 0 (KIP-932).
  *
- * Behaviour: sets the start offsets of a share group without members, and forgets what was delivered and acknowledged. A group that does not exist is
- * created. Unlike Kafka 4.4.0 it raises the group's epoch, so that no partition's owner can undo the change. After COORDINATOR_NOT_AVAILABLE any of
- * the offsets may have been set.
+ * Behaviour: sets the start offsets of a share group without members, and forgets what was delivered and acknowledged. A group that does
+ * not exist is created. Unlike Kafka 4.4.0 it raises the group's epoch, so that no partition's leader can undo the change. After
+ * COORDINATOR_NOT_AVAILABLE any of the offsets may have been set.
  */
 import type { NewStart } from "../../group/share/share-group-types.ts";
 import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
@@ -37,7 +37,7 @@ export class AlterShareGroupOffsetsHandler extends BaseHandler<AlterShareGroupOf
     if (groupId === "") return refuse(ErrorCodes.INVALID_GROUP_ID);
     const refused: AlterShareGroupOffsetsResponseTopic[] = [];
     const taken: AlterShareGroupOffsetsResponseTopic[] = [];
-    // Of a partition that is named twice, the last offset counts.
+    // If a partition is named twice, the last offset counts.
     const starts = new Map<string, NewStart>();
     for (const asked of topics) {
       const mayRead = isAllowed(this.services, context, permissions.topic, asked.topicName);

@@ -1,4 +1,7 @@
-/** UnregisterController (key 94), version 0: refused for every broker, because each of them can become the controller. UnregisterBroker removes one that has left. */
+/**
+ * UnregisterController (key 94), version 0: rejected for every broker, because each of them can become the controller. UnregisterBroker
+ * removes one that has left.
+ */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newUnregisterControllerResponse,

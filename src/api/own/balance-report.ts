@@ -1,4 +1,4 @@
-/** For `weir cluster balance` and the mark of `weir cluster drain --keep-empty`. */
+/** Serves `weir cluster balance`, and cordons a broker for `weir cluster drain --keep-empty`. */
 import { Trouble } from "../../base/trouble.ts";
 import {
   BALANCE_CALL,

@@ -1,4 +1,4 @@
-/** The state, WAL and marks of every broker, for `weir cluster brokers`. */
+/** Reports the state, WAL and cordons of every broker, for `weir cluster brokers`. */
 import { listMarks } from "../../metadata/balance/marks.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";

@@ -1,4 +1,4 @@
-/** What this broker has spent in the object store and between zones, for `weir cluster cost`. */
+/** Reports this broker's costs for the object store and for cross-zone traffic, for `weir cluster cost`. */
 import { getZoneBucketPrices } from "../../config/zones/zone-bucket-prices.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";

@@ -1,4 +1,7 @@
-/** What can be undeleted, for `weir topic list --deleted`. Like Metadata, it shows a topic to those who may describe its name. */
+/**
+ * Lists the deleted topics that can still be restored, for `weir topic list --deleted`. Like Metadata, it shows a topic to those who may
+ * describe its name.
+ */
 
 import type { HiddenTopic } from "../../metadata/cluster-metadata.ts";
 import { listKeepingTables } from "../../metadata/undelete/kept-tables.ts";

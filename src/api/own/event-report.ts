@@ -1,4 +1,4 @@
-/** What has happened in the cluster, for `weir cluster events` and the console. `events/` is loaded for the first request. */
+/** Serves the cluster's event history to `weir cluster events` and the console. `events/` is loaded on first use. */
 import { EVENTS_CALL, type EventRequest, type EventsReport } from "../../protocol/broker-report.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { OwnService } from "./own-service.ts";

@@ -1,4 +1,4 @@
-/** The cluster's format, for `weir features describe`. Like the feature levels in ApiVersions, it needs no right. */
+/** Reports the cluster's storage format level, for `weir features describe`. Like ApiVersions, it needs no ACL. */
 import { FIRST_FORMAT, FORMAT_FEATURE, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import { FORMAT_CALL, type FormatReport } from "../../protocol/broker-report.ts";
 import type { OwnService } from "./own-service.ts";

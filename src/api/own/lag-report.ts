@@ -1,4 +1,4 @@
-/** Lag and open transactions. Permissions are asked for quietly, and before anything is added up. */
+/** Reports consumer lag and open transactions. ACLs are checked before anything is summed, and denials are not logged. */
 import { findGreatestLagMs, type WatchedGroup } from "../../group/lag/watched-group.ts";
 import {
   type FindingKind,
@@ -20,7 +20,7 @@ import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
-/** Of each kind, in one answer. */
+/** The most findings of each kind in one response. */
 const FINDINGS_MAX = 50;
 
 export const GROUP_LAG_SERVICE: OwnService<LagRequest, { readonly groups: readonly GroupLagFields[] }> = {

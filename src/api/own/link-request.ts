@@ -1,4 +1,4 @@
-/** The commands of `weir link`. A status needs DESCRIBE on the cluster, and everything else ALTER. */
+/** Serves the `weir link` commands, which manage cluster links. A status needs DESCRIBE on the cluster, and everything else ALTER. */
 
 import { checkQuestion } from "../../link/admin/link-questions.ts";
 import { toProblem } from "../../link/link-problems.ts";

@@ -1,4 +1,7 @@
-/** The table of Weir's own calls, which DescribeCluster carries. Of several calls in one request, the first in this table is answered. */
+/**
+ * The list of Weir's own admin requests, which travel as tagged fields of DescribeCluster. If a request has several, the first in this list
+ * is served.
+ */
 
 import { BALANCE_SERVICE } from "./balance-report.ts";
 import { BROKERS_SERVICE } from "./broker-report.ts";

@@ -1,4 +1,4 @@
-/** How a broker serves one of Weir's own calls (`protocol/own-tags.ts`). */
+/** The interface of a handler for one of Weir's own admin requests (`protocol/own-tags.ts`). */
 import type { OwnCall } from "../../protocol/own-tags.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";

@@ -1,4 +1,4 @@
-/** The console's live stats. `figures/report-stats.ts` is loaded for the first request. */
+/** Serves the web console's live stats. `stats/report-stats.ts` is loaded on first use. */
 import { STATS_CALL, type StatsReport, type StatsRequest } from "../../protocol/stats-report.ts";
 import type { OwnService } from "./own-service.ts";
 

@@ -1,4 +1,4 @@
-/** Tells a client of `table-request.ts` how readers reach the tables of this cluster. */
+/** Describes how query engines reach the Iceberg tables of this cluster, for `table-request.ts`. */
 import type { Config } from "../../config/config.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import { readConsoleAccess } from "../../config/security/console-access.ts";

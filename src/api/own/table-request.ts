@@ -1,6 +1,6 @@
 /**
- * The commands of `weir table`. A table's state needs DESCRIBE on its topic, and what tells of the records needs READ. A drop destroys rows
- * that the topic may no longer have, so it needs the permission to delete the topic.
+ * Serves the `weir table` commands, which manage the Iceberg tables of topics. A table's state needs DESCRIBE on its topic, and what tells
+ * of the records needs READ. A drop destroys rows that the topic may no longer have, so it needs the permission to delete the topic.
  */
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";

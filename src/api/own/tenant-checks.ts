@@ -1,4 +1,4 @@
-/** Checks the request of `weir tenant`, for which any client can send any bytes. A field that is not known is refused, not ignored. */
+/** Validates a request of `weir tenant`, in which a client can send any bytes. An unknown field is rejected, not ignored. */
 import { TENANT_NAME } from "../../metadata/maps/tenants.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 

@@ -1,4 +1,4 @@
-/** The commands of `weir tenant`. A change needs ALTER on the cluster, and succeeds when every running broker has applied it. */
+/** Serves the `weir tenant` commands. A change needs ALTER on the cluster, and succeeds when every running broker has applied it. */
 import { readAuthorizerSettings, STANDARD_AUTHORIZER } from "../../config/security/authorizer-settings.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";

@@ -1,4 +1,4 @@
-/** The codecs of `protocol/` and the addon as validation asks for them: a look at all records, and recompressing them. */
+/** The compression codecs that batch validation uses to scan and recompress records. */
 import type { Compress, ScanRecords } from "../../partition/batch/record-content.ts";
 import { type BlockCodecs, compress } from "../../protocol/compression.ts";
 

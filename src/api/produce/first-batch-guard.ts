@@ -1,14 +1,15 @@
 /**
  * Keeps the batches of a new idempotent producer in order.
  *
- * A partition that does not know a producer accepts any sequence as its first. If the first batch is refused for a temporary reason and the second
- * is appended, the retry of the first is out of order for good, and its records are lost (KAFKA-14359, KAFKA-15591).
+ * A partition that does not know a producer accepts any sequence as its first. If the first batch is rejected for a temporary reason and
+ * the second is appended, the retry of the first is out of order for good, and its records are lost (KAFKA-14359, KAFKA-15591).
  *
- * The rule: while the partition does not know the producer, a batch is refused if an earlier one may still be retried. That is so in two cases.
+ * The rule: while the partition does not know the producer, a batch is rejected if an earlier one may still be retried. That is so in two
+ * cases.
  *
- * - This broker has refused the earlier batch, for example because it did not know the topic yet, or had no room.
- * - The batch's sequence is above 0, and another broker may have refused the earlier batch or may still hold it. The partition has just moved here,
- *   or its route through a relay has just changed, or the relay says so.
+ * - This broker has rejected the earlier batch, for example because it did not know the topic yet, or had no room.
+ * - The batch's sequence is above 0, and another broker may have rejected the earlier batch or may still hold it. The partition has just
+ *   moved here, or its route through a relay has just changed, or the relay says so.
  *
  * `partition/verification.ts` does the same for transactions.
  */

@@ -1,5 +1,6 @@
 /**
- * For Produce: topics that are or were linked. A batch for a copy is checked as usual, and is then forwarded instead of appended.
+ * Produce to a topic that a cluster link copies or has copied. A batch for such a copy is validated, and then forwarded to the source
+ * cluster.
  *
  * - Holds: a request waits whole, before its checks, and later requests of its connection wait behind it. So what was held during a promotion
  *   is appended or forwarded in order.

@@ -1,4 +1,6 @@
-/** A Produce request on its way, the codes of its partitions, and the waits before its answer. `handlers/00-produce.ts` lists the rules. */
+/**
+ * The state of a Produce request in progress, its error codes, and the waits before its response. `handlers/00-produce.ts` lists the rules.
+ */
 
 import { Trouble } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";

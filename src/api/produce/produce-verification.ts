@@ -1,6 +1,6 @@
 /**
- * What a transactional produce asks before its first batch of a transaction goes into a partition (KIP-890): with Produce 12 and above the partitions
- * become part of the transaction, below they must be part of it. Kafka's ReplicaManager.handleProduceAppend and AddPartitionsToTxnManager.
+ * Verifies a transaction with its coordinator before its first batch is appended to a partition (KIP-890). From Produce 12 on this adds the
+ * partitions to the transaction. Before that they must be part of it. See Kafka's AddPartitionsToTxnManager.
  *
  * Batches of transactions that are open in their partition need no verification, so a transaction asks once a partition. Without a
  * transactional id every verification is answered INVALID_TXN_STATE.

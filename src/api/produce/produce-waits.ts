@@ -1,4 +1,4 @@
-/** The way of a Produce request that cannot be appended at once. It waits for its partitions, its transaction, its schemas, and room in the ring. */
+/** The slow path of Produce. A request waits here for its partitions to open, for its transaction, its schemas, or WAL buffer space. */
 
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";

@@ -1,8 +1,9 @@
 /**
- * For Produce: the topics that demand a registered schema id in each record, or values that match their schema (`weir.schema.check`).
+ * Schema validation in Produce: a topic can demand registered schema ids, or values that match their schema (`weir.schema.check`).
  * `registry/validation/` does the work, and is loaded for the first batch of such a topic.
  *
- * A refusal is INVALID_RECORD. While the registry or the checker is unavailable it is NOT_ENOUGH_REPLICAS, which all clients retry at the same broker.
+ * A rejection is INVALID_RECORD. While the registry or the checker is unavailable it is NOT_ENOUGH_REPLICAS, which all clients retry at the
+ * same broker.
  */
 
 import type { BatchRefusal, CheckedBatch } from "../../partition/batch/batch-validation.ts";

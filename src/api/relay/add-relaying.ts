@@ -1,4 +1,4 @@
-/** Puts the relay before the handlers of requests for a partition's leader, and serves the lanes of other relays with these handlers. */
+/** Wraps the handlers of leader requests, so that this broker can be a zone proxy (relay) and can serve the proxies of other zones. */
 import { shareAcknowledgeApi } from "../../protocol/messages/share-acknowledge.ts";
 import { shareFetchApi } from "../../protocol/messages/share-fetch.ts";
 import type { Relay } from "../../zones/relay.ts";

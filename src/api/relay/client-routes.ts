@@ -1,6 +1,6 @@
 /**
- * Where a client is sent for a relayed topic: the leader and the replicas in Metadata, and the replica to read from (KIP-392).
- * The leader epoch is always the owner's leader epoch. A client whose zone has no relay for the owner uses the owner.
+ * Directs a client to the zone proxy (relay) in its own availability zone, by the leader and replicas in Metadata and by the preferred read
+ * replica (KIP-392). The leader epoch is always the real leader's. A client whose zone has no proxy uses the real leader.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findBroker, findEndpoint } from "../answers.ts";

@@ -1,4 +1,4 @@
-/** What both ends know of a forwarded Produce: the relay's head for it, and how a request is split into parts and answered as one. */
+/** A Produce that a zone proxy (relay) forwards to leaders: its header, how it is split, and how the responses are joined. */
 import { ByteReader, ByteWriter } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

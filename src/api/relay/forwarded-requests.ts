@@ -1,6 +1,6 @@
 /**
- * The other requests that clients send to a partition's leader. They carry no records, so a relay forwards them over the connection: each
- * owner gets its own partitions, and the answers are joined.
+ * Forwards leader requests without records, such as ListOffsets, from a zone proxy (relay). Each leader gets its own partitions, and the
+ * responses are joined.
  */
 import type { ListOffsetsRequest } from "../../protocol/messages/list-offsets.ts";
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from "../../protocol/messages/write-txn-markers.ts";

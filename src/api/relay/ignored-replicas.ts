@@ -1,6 +1,6 @@
 /**
- * Finds consumers that do not go to the replica that they are told. Kafka names one only to clients with `client.rack`, so aiokafka
- * without it ignores the field, and would ask the owner in a busy loop. The owner serves such a connection itself.
+ * Detects consumers that ignore the preferred read replica. Kafka names one only to clients with `client.rack`, so aiokafka without it
+ * ignores the field, and would fetch in a busy loop. The leader serves such a connection itself.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ConnectionView } from "../handler.ts";

@@ -1,6 +1,6 @@
 /**
- * The owner's end of a lane. A relayed request goes to the handler that a client's own request would reach, under that client's name,
- * groups and address. So permissions, sequences, transactions and confirmations are decided here. Only quotas are counted at the relay.
+ * Serves, at the leader, the requests that a zone proxy (relay) forwards. Each goes to the ordinary handler, with the client's principal,
+ * groups and address. So ACLs, sequences, transactions and fencing are checked here. Only quotas are counted at the proxy.
  */
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { fetchApi } from "../../protocol/messages/fetch.ts";

@@ -1,4 +1,4 @@
-/** The partitions of one Fetch that belong to one other owner: when to poll for them, whether to wait for them, and what to answer. */
+/** At a zone proxy (relay), the part of a Fetch that goes to one remote leader: when to send it, whether to wait, and what to return. */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type FetchTarget, newTargetRead, type TargetRead } from "../fetch/fetch-read.ts";

@@ -1,6 +1,6 @@
 /**
- * The relay's end of a lane's polls (`poll-messages.ts`). A poll may outlast the client's Fetch, which another owner has answered first.
- * Its result then serves a later Fetch, but only for the same position and leader epoch, and only for a second.
+ * Sends the fetches of a zone proxy (relay) to a leader. Such a poll may outlast the client's Fetch, if another leader responds first. Its
+ * result then serves a later Fetch, but only for the same position and leader epoch, and only for a second.
  *
  * The relay knows nothing of a partition except what the owner has said.
  */

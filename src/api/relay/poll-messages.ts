@@ -1,6 +1,6 @@
 /**
- * A relay's Fetch at an owner, called a poll, and its answer. Both are incremental: the two ends of a lane keep a table of its partitions.
- * A poll names what has changed in the table, and an answer names the partitions that have news. A lane has one poll at a time.
+ * The wire format of a poll: the Fetch that a zone proxy (relay) sends to a leader. It is incremental, so both ends keep a list of the
+ * partitions. A poll names the changes of that list, and a response the partitions with new data. A lane has one poll at a time.
  */
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";

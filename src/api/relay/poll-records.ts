@@ -1,4 +1,4 @@
-/** Brings the records that an owner has named into the relay's memory: from parcels, from segment objects, or from the answer itself. */
+/** Loads fetched records at a zone proxy (relay): from temporary relay objects, from segment objects, or from the leader's response. */
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { BATCH_HEADER_BYTES, batchBaseOffset, batchLastOffsetDelta, batchSizeBytes } from "../../protocol/record-batch.ts";

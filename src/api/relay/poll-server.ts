@@ -1,4 +1,6 @@
-/** The owner's end of a lane's polls (`poll-messages.ts`). It decides everything that it decides for a consumer, and says where the records lie. */
+/**
+ * Serves, at the leader, the fetches of a zone proxy (relay). It checks them like a consumer's, and returns where the records are stored.
+ */
 
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";

@@ -1,4 +1,4 @@
-/** Why a relay closes a client's connection, and why an owner ends a lane. */
+/** The errors with which a zone proxy (relay) closes a client's connection, or a leader ends a relayed one. */
 import { Trouble } from "../../base/trouble.ts";
 
 export function laneEnded(owner: number, reason: string | undefined): Trouble {

@@ -1,6 +1,6 @@
 /**
- * A Fetch at a relay. Its partitions may belong to this broker and to several other owners. All are asked side by side, and the first
- * that has something ends the wait.
+ * Serves a Fetch at a zone proxy (relay). Its partitions may be led by this broker and by several others. All are fetched in parallel, and
+ * the first with data ends the wait.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { RelayLane } from "../../zones/lanes/relay-lane.ts";

@@ -1,6 +1,6 @@
 /**
- * Produce at a broker that may relay. Partitions that it relays go to their owners through parcels, and the others to its own handler,
- * which also counts the whole request against the client's quota. The client gets one answer.
+ * Serves a Produce at a zone proxy (relay). Batches for leaders in other zones travel through temporary objects (parcels). The others go to
+ * the ordinary handler, which also counts the whole request against the client's quota. The client gets one response.
  *
  * If the outcome of a forwarded request is unknown, the client's connection is closed, and nothing more of it is forwarded.
  */

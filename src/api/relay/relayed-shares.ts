@@ -1,9 +1,9 @@
 /**
- * ShareFetch and ShareAcknowledge at a broker that may relay. With `weir.zone.relay=all`, Metadata names the relay as the leader, so share
- * consumers come here too. Their requests and records go over the lanes, and cross zones.
+ * Serves ShareFetch and ShareAcknowledge at a zone proxy (relay). With `weir.zone.relay=all`, Metadata names the proxy as the leader, so
+ * share consumers come here too. Their requests and records cross zones over the network.
  *
- * This broker's own handler gets every request, with its own partitions, and so checks the member and the session. An answer holds locks
- * and cannot be kept for later. So when one broker has news, the others are hurried, and the client gets all their answers.
+ * This broker's own handler gets every request, with its own partitions, and so checks the member and the session. A response holds locks
+ * and cannot be kept for later. So when one broker has news, the others are hurried, and the client gets all their responses.
  */
 import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

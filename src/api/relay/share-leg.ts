@@ -1,6 +1,6 @@
 /**
- * The part of a client's share session that another owner serves: a share session of its own there, over the client's lane. It has its
- * own member id, because the member may also have a session with that owner itself, and the end of one releases all of a member's locks.
+ * The share session that a zone proxy (relay) keeps at one remote leader for a client. It has its own member id, because the member may
+ * also have a direct session with that leader, and the end of a session releases all of a member's locks.
  */
 import type { ApiDefinition } from "../../protocol/api-definition.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

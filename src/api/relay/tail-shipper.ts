@@ -1,5 +1,6 @@
 /**
- * Puts records of this owner's tails into parcels for relays. A batch goes into one parcel, however many consumers and zones ask for it.
+ * Writes records that are not uploaded yet into temporary objects (parcels), from which the proxies of other zones read them. A batch goes
+ * into one parcel, however many consumers and zones fetch it.
  *
  * Invariant: only batches above the committed end are shared. They never change under one leader epoch, whereas log compaction changes
  * objects.

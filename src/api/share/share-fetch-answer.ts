@@ -1,4 +1,4 @@
-/** The answer to a ShareFetch, put together from the results of its acknowledgements and of its partitions. */
+/** Builds a ShareFetch response from the results of its acknowledgements and of its partitions. */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newPartitionData,

@@ -1,6 +1,6 @@
 /**
- * What keys 83 to 87 share. Kafka's brokers send them to each other, and Weir's do not, so only tools and tests use them.
- * Each partition is answered by itself, by the broker that has its shard.
+ * Shared by the share coordinator's APIs (keys 83 to 87). Weir's brokers do not send them to each other, so only tools and tests use them.
+ * Each partition is served separately, by its coordinator.
  */
 import type { SharePartitionKey } from "../../coordinator/share-state-port.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -1,6 +1,6 @@
 /**
- * The past lag of the groups that this broker coordinates or has coordinated. Each topic of a group has its own row, so that a sum can
- * leave out hidden topics. A cell has its highest sample.
+ * The history of consumer lag, for the groups that this broker coordinates or has coordinated. Each topic of a group has its own row, so
+ * that a sum can leave out hidden topics. A cell has its highest sample.
  */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";

@@ -1,6 +1,6 @@
 /**
- * When this broker gained and lost partitions during the last day. With it, an asker can tell a step without traffic from a step that
- * a lost broker has counted.
+ * Records when this broker gained and lost partitions during the last day. So the console's charts can tell an interval without traffic
+ * from one whose stats were lost with a broker.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";

@@ -1,4 +1,4 @@
-/** This broker's share of the history of topics. */
+/** This broker's part of the traffic history of topics, for the console's charts. */
 import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
 import type { ApiServices } from "../services.ts";
 import { FINE_STEPS } from "./stats-sampler.ts";

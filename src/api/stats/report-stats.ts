@@ -1,4 +1,4 @@
-/** Answers the console's request for live stats. Permissions are asked for quietly, and before anything is added up. */
+/** Builds the web console's live stats. ACLs are checked before anything is summed, and denials are not logged. */
 
 import { isRunning } from "../../metadata/broker-status.ts";
 import { formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";

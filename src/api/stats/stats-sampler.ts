@@ -1,4 +1,6 @@
-/** Turns the counts of partitions into rates, and into the history of each topic and of the totals. It runs only while there is traffic. */
+/**
+ * Samples the traffic counters of partitions into rates and a history, for each topic and in total. It runs only while there is traffic.
+ */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { FLOW_COUNTS, type FlowSample, type Flows } from "../../partition/flows.ts";
 import { addTo, DAY_STEPS, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
@@ -72,7 +74,7 @@ export class StatsSampler {
     options.flows.onActive(() => this.#task.wake());
   }
 
-  /** Of the last step's length of time: rates by topic id, and the Produce requests in each latency bucket. */
+  /** For the last sampling interval: rates by topic id, and the Produce requests in each latency bucket. */
   readRecent(): { readonly rates: ReadonlyMap<string, readonly number[]>; readonly latencies: readonly number[] } {
     const rates = new Map<string, number[]>();
     const latencies: number[] = [];

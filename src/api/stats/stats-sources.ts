@@ -1,4 +1,4 @@
-/** What a broker knows of itself for the console, apart from the services that all handlers have. */
+/** The sources of the web console's stats, beyond the services that all handlers have. */
 import type { HandOverNote } from "../../partition/hand-over.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 import type { StreamId } from "../../storage/types.ts";

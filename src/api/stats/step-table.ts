@@ -1,5 +1,5 @@
 /**
- * The past of many rows of numbers, in a fixed amount of memory for each row.
+ * A time series store for the console's charts, with a fixed amount of memory for each row.
  *
  * Time is cut into cells. Each tier has cells of one length, and keeps a ring of them. A cell is one array with the values of all rows, at
  * 16 bits a value. It is allocated when it first has a value, so an idle broker keeps none. Each cell knows its first step, so nothing is

@@ -1,4 +1,7 @@
-/** This broker's share of the records of topics. It reads the metadata image and the open logs, and opens no partition. */
+/**
+ * Summarizes the records of each topic's partitions on this broker, for the console. It reads the metadata image and the open logs, and
+ * opens no partition.
+ */
 import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { TopicSummaryFields } from "../../protocol/stats-report.ts";

@@ -1,7 +1,7 @@
 /**
- * Topics inside the bytes of a classic group's requests. As in Kafka, ACLs do not apply to them. But a group of the consumer protocol looks
- * them up, and its assignments would tell a member which topics exist outside its tenant, with their ids and sizes.
- * So would the bytes of an ordinary user who has joined the tenant's group, and whose topics are outside.
+ * Checks the topic names inside the subscriptions and assignments of a tenant's classic groups. As in Kafka, ACLs do not apply to them. But
+ * a consumer-protocol group looks them up, and its assignments would reveal topics outside the tenant, with ids and sizes. So would the
+ * subscription of an ordinary user who has joined the tenant's group.
  */
 
 import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";

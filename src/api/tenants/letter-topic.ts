@@ -1,6 +1,6 @@
 /**
- * A tenant's group names its dead-letter topic by the short name. Users of `weir` and the console write stored names everywhere else. Such a
- * name would get the prefix twice, and the letters would be dropped.
+ * Checks that a tenant's share group names its dead-letter topic without the tenant's prefix. Users of `weir` and the console write full
+ * names everywhere else. Such a name would get the prefix twice, and the dead letters would be dropped.
  */
 
 import { findNamePrefix } from "../../metadata/maps/tenants.ts";

@@ -1,4 +1,4 @@
-/** Where a tenant's partitions lie, and how they are relayed, costs the other tenants too. So it needs a permission on the cluster. */
+/** Requires a cluster ACL to choose the brokers or the zone relaying of a tenant's partitions, because that affects other tenants. */
 import { findTenantOfName } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";

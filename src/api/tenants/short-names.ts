@@ -1,6 +1,6 @@
 /**
- * The names that the codecs cannot rename for a member's Kafka client, because another field says whether they are names. They are those of
- * settings, ACLs, delegation tokens and the bytes of classic groups. `scripts/protocol/name-fields.ts` lists their fields.
+ * Adds and removes a tenant's name prefix where the codecs cannot, because another field says whether a string is a name: in configs, ACLs,
+ * delegation tokens and classic group metadata. `scripts/protocol/name-fields.ts` lists these fields.
  *
  * These handlers stand before all others. So permissions, the audit log and relays see stored names only.
  */

@@ -1,4 +1,4 @@
-/** The tables and subjects of others that have names of a tenant which is about to be created. */
+/** Finds existing Iceberg tables and schema subjects whose names begin with the prefix of a tenant that is being created. */
 
 import { findTableInTheWay } from "../../metadata/maps/tenant-tables.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";

@@ -1,7 +1,6 @@
 /**
- * Counts the records of clients at their owner, with one call for each direction. The balancer, the console's stats and the costs of
- * zones all take their numbers from here. Only the work and the flow of an append are counted by `PartitionLog.append`, because
- * coordinators append too.
+ * Counts produced and fetched records at the leader, for the balancer, the console's stats and the cross-zone costs. Only the load and the
+ * flow of an append are counted by `PartitionLog.append`, because coordinators append too.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";

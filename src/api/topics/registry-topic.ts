@@ -2,7 +2,7 @@
  * Protects the `_schemas` of Weir's registry from clients. The setting `weir.schema.registry` adopts and releases that topic. It has no
  * effect on any other topic, and a `_schemas` without it is an ordinary topic.
  *
- * DeleteRecords needs no rule here, because it refuses every topic whose only policy is compaction. The controller checks deletions and new
+ * DeleteRecords needs no rule here, because it rejects every topic whose only policy is compaction. The controller checks deletions and new
  * partitions again, as another broker may adopt the topic meanwhile.
  */
 

@@ -3,7 +3,7 @@
  * brokers up to its replication factor, all in sync. Brokers that a client has assigned come first (`metadata/replica-assignments.ts`).
  *
  * A partition has no leader while its owner has signed off or is down. Brokers notice the latter at almost the same time. Everything else
- * depends only on the image, so all brokers give the same answer.
+ * depends only on the image, so all brokers give the same response.
  */
 
 import type { ClusterAdmin } from "../../cluster/cluster-admin.ts";
@@ -40,7 +40,7 @@ export class Replicas {
   describe({ topicId, replicationFactor }: TopicView, partition: number): PartitionReplicas {
     const view = this.#image.getPartition(topicId, partition);
     if (view === undefined) return { leaderId: -1, leaderEpoch: -1, replicaNodes: NONE, isrNodes: NONE, offlineReplicas: NONE };
-    const { ownerNodeId, leaderEpoch: leaderEpoch } = view;
+    const { ownerNodeId, leaderEpoch } = view;
     const leaderId = this.#leaders.has(ownerNodeId) ? ownerNodeId : -1;
     const { replicas } = getAssignment(this.#image, topicId, partition, leaderEpoch);
     const first = firstReplicaOf(view);

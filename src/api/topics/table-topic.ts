@@ -1,4 +1,6 @@
-/** The checks of a topic's `weir.table` settings that need the cluster or the client. Every request that sets one passes here. */
+/**
+ * Validates a topic's Iceberg configs (`weir.table`) against the cluster and the client's ACLs. Every request that sets one passes here.
+ */
 import {
   type ConfiguredTopic,
   findTopicTableError,
@@ -42,7 +44,7 @@ export function getTopicPermissions(services: ApiServices, context: RequestConte
 
 const invalid = (message: string): ApiError => ({ code: ErrorCodes.INVALID_CONFIG, message });
 
-/** `wanted`: the topic as it would be. `current`: its settings, which are empty for a new one. To turn a table off needs no further right. */
+/** `wanted`: the topic as it would be. `current`: its settings, which are empty for a new one. To turn a table off needs no further permission. */
 export function findTableChangeError(
   image: ImageView,
   wanted: ConfiguredTopic,

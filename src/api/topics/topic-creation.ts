@@ -1,6 +1,6 @@
 /**
- * From what a client asks (CreateTopics, or Metadata with auto creation) to what the controller decides. The checks and their words are those of Kafka's
- * ReplicationControlManager; they are made against the image of this moment, and the controller decides again.
+ * Validates a new topic (CreateTopics, or auto creation) with the checks and messages of Kafka's ReplicationControlManager. The checks use
+ * the current metadata, and the controller repeats them.
  */
 
 import { findBatchSizeError } from "../../config/limits.ts";

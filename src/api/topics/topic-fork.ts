@@ -1,5 +1,5 @@
 /**
- * Forks of topics, asked for with CreateTopics so that every client can make one (`config/fork-settings.ts`).
+ * Forks a topic: the new one shares the stored records of its source. A fork is a CreateTopics request with `config/fork-settings.ts`.
  *
  * An offset within a batch stands for the batch's beginning. What the source has not uploaded yet is uploaded first: by this broker for its own partitions, while it waits for
  * what others upload. A dry run (`validateOnly`) does the first and not the second, so that a client can ask all owners at once.

@@ -1,4 +1,4 @@
-/** Which topic names are right, in Kafka's words (org.apache.kafka.common.internals.Topic). */
+/** Validates topic names, with the messages of Kafka's org.apache.kafka.common.internals.Topic. */
 const MAX_NAME_LENGTH = 249;
 const LEGAL_NAME = /^[a-zA-Z0-9._-]+$/;
 export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";

@@ -1,7 +1,7 @@
 /**
- * Undeletion, asked for with CreateTopics so that every client can do it (`config/fork-settings.ts`). The new topic is a fork of a hidden fork, at its
- * end. Permissions and settings follow the rules of `topic-fork.ts`, with the old name as the source. Its table comes back too
- * (`undeleted-table.ts`).
+ * Restores a deleted topic from the hidden fork that keeps its records. It is a CreateTopics request with `config/fork-settings.ts`. The
+ * new topic is a fork of a hidden fork, at its end. Permissions and settings follow the rules of `topic-fork.ts`, with the old name as the
+ * source. Its table comes back too (`undeleted-table.ts`).
  *
  * The hidden fork is removed in the same change. It stays if the new topic's retention is about to delete records, so that the client can try again with
  * other settings. It also stays if the client may not delete it: a reader could otherwise take it under a name of its own, and purge that.

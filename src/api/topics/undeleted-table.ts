@@ -1,4 +1,4 @@
-/** Whether an undeleted topic gets the table of the deleted one, and with which `weir.table` settings. */
+/** Decides whether a restored topic gets the Iceberg table of the deleted one, and with which `weir.table` configs. */
 import { isTableSetting, readTableMode, readTableName, TABLE_NAME_SETTING, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { HiddenCause, type HiddenTopic, type ImageView } from "../../metadata/cluster-metadata.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";

@@ -10,7 +10,7 @@
  *
  * Invariants
  * - A rebalance ends: members that do not come are dropped when its time is up, and a group with no members becomes Empty.
- * - The generation rises by one per rebalance, never falls, and every answer of a join names the one it was made in.
+ * - The generation rises by one per rebalance, never falls, and every response of a join names the one it was made in.
  * - An assignment is handed out only when it is durable.
  *
  * Neighbours: `group-roster.ts` (members), `coordinator-shard.ts` (its host), `subscription.ts`.
@@ -60,7 +60,7 @@ export class ClassicGroup implements GroupView {
   readonly #syncTimer: Timer;
   /** During the initial rebalance: somebody came, so it may wait on. */
   #hasNewMember = false;
-  /** Of the initial rebalance. */
+  /** What is left of the initial rebalance delay. */
   #remainingDelayMs = 0;
   #lastDelayMs = 0;
 

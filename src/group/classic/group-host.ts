@@ -1,4 +1,4 @@
-/** What a classic group is given (its coordinator shard, or a test), and what the log holds of it. */
+/** The interface between a classic group and its coordinator, and the group's stored state. */
 
 import type { TimerQueue } from "../../coordinator/timer-queue.ts";
 import type { GroupError, GroupState, MemberIdentity, MemberProtocol } from "../group-types.ts";

@@ -1,6 +1,5 @@
 /**
- * The members of a classic group: who there is, who leads, which protocols all of them know, who waits for an answer. Knows nothing of
- * states or timers; `classic-group.ts` decides with it.
+ * The members of a classic group: its leader, their common protocols, and their pending joins. `classic-group.ts` has states and timers.
  *
  * Invariants
  * - The leader is a member whenever there are members.
@@ -164,7 +163,7 @@ export class GroupRoster {
     return protocols.some((protocol) => (this.#supporters.get(protocol.name) ?? 0) === this.#members.size);
   }
 
-  /** Of the protocols that all know, the one that most members like best; the earlier found where equal. */
+  /** The common protocol that most members prefer. In a tie, the first one found. */
   selectProtocol(): string {
     const votes = new Map<string, number>();
     for (const member of this.#members.values()) {

@@ -1,4 +1,4 @@
-/** What a coordinator notes of its classic groups: log lines and counts. */
+/** The log messages and counters for the rebalances of classic groups. */
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { GroupMetrics } from "../group-metrics.ts";
 import type { GroupView } from "./group-host.ts";

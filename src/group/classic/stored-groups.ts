@@ -1,7 +1,4 @@
-/**
- * What the log last said of each classic group, byte for byte: a group in memory runs ahead of it while members join, and a rewrite of the
- * log has to say what the log said.
- */
+/** Keeps the last stored record of each classic group, to compact the log with. The group in memory is ahead of it while members join. */
 import { copyBytes } from "../../base/copy-bytes.ts";
 
 export class StoredGroups {

@@ -1,5 +1,5 @@
 /**
- * The assignors of consumer groups: who shall own which partitions. Pure.
+ * The server-side partition assignors of consumer groups (KIP-848). Pure.
  *
  * `range` gives every member a contiguous range of each of its topics, so that equal partition numbers of topics with as many partitions
  * come together. `uniform` gives every member as many partitions as any other that could take them, or some that others could take who

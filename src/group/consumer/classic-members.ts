@@ -1,7 +1,6 @@
 /**
- * Members of the classic protocol in a group of the consumer protocol (KIP-848, "online migration"): a join is their heartbeat, the
- * generation they receive is their member epoch, and a sync is answered with what they are assigned. They are told to join again when there
- * is something new for them.
+ * Serves classic members in a consumer-protocol group (KIP-848 online migration). JoinGroup acts as their heartbeat, the generation is
+ * their member epoch, and SyncGroup returns their assignment. They are told to rejoin when it changes.
  *
  * Neighbours: `consumer-heartbeat.ts` (what a join does to the group), `shard-consumer-groups.ts` (timers, writing), `group-conversion.ts`.
  */

@@ -1,7 +1,4 @@
-/**
- * Words of the consumer protocol (KIP-848): what a member says of itself, what it owns, and the changes that the log holds of a group.
- * Everything here is a value: a change replaces, nothing is altered in place.
- */
+/** The types of consumer groups (KIP-848): subscriptions, assignments and stored changes. All are immutable values. */
 import type { ClientIdentity, ClientZone, MemberProtocol } from "../group-types.ts";
 import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
 

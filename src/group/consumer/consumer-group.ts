@@ -1,6 +1,6 @@
 /**
- * One group of the consumer protocol (KIP-848): its members, their target and what they own, as the log's records say. No IO and no
- * decisions: `apply` takes one record at a time, at the load as in life, and what is asked of the group is answered from what was applied.
+ * The state of one consumer group (KIP-848): members, target assignment and current assignment. It has no IO and makes no decisions.
+ * `apply` takes one record at a time, during a load and afterwards.
  *
  *     Empty --member--> Assigning --target of the group's epoch--> Reconciling --all members there--> Stable
  *
@@ -45,7 +45,7 @@ export class ConsumerGroup extends MemberGroup<ConsumerWords> {
   readonly #assignorCounts = new Map<string, number>();
   readonly #protocolCounts = new Map<string, number>();
   #classicCount = 0;
-  /** Of the members that have been heard since the group was loaded, where there is an authorizer. */
+  /** Who the members are that have sent a heartbeat since the group was loaded, where there is an authorizer. */
   readonly viewers = new Map<string, Viewer>();
 
   constructor(groupId: string) {

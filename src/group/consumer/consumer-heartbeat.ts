@@ -1,6 +1,6 @@
 /**
- * What a heartbeat of the consumer protocol does to its group (KIP-848), as records to write and the answer that leaves when they are
- * durable. Pure: time and topics are given.
+ * Turns a ConsumerGroupHeartbeat (KIP-848) into the records to write, and the response to send once they are durable. Pure: time and topics
+ * are given.
  *
  * A heartbeat (1) makes or changes its member, (2) raises the group's epoch when subscriptions, the preferred assignor or the topics have
  * changed, (3) makes a new target when the epoch is above the target's and the last target is old enough, (4) takes the member a step
@@ -52,7 +52,7 @@ import { hasSamePartitions, isSameAssignment, isWithin } from "./topic-partition
 
 export interface PlanContext extends PatternContext {
   readonly defaultAssignor: string;
-  /** Of consumer groups. */
+  /** The most members of a consumer group. */
   readonly maxSize: number;
   readonly heartbeatIntervalMs: number;
   /** Between two targets. */
@@ -73,7 +73,7 @@ export interface MemberUpdate {
   readonly replaced: ConsumerMember | undefined;
   readonly subscription: MemberSubscription;
   readonly owned: Assignment | undefined;
-  /** Of its connection. */
+  /** The zone of the member's connection. */
   readonly zone: string | undefined;
   /**
    * The group is classic once the member is in it: its epoch stays, nobody makes a target any more, and a member with another subscription

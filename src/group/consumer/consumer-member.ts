@@ -1,6 +1,6 @@
 /**
- * How a member comes to own its target (KIP-848): first it gives up what is not in the target, and says so; then it moves to the target's
- * epoch and is given what is free; what others still hold it is given later.
+ * Reconciles a member with its target assignment (KIP-848). It first revokes what is not in the target. Then it moves to the target's epoch
+ * and receives the free partitions. It receives the others when they are released.
  *
  *     stable --new target--> unrevoked-partitions --no longer owned--> unreleased-partitions --all free--> stable
  *
@@ -18,7 +18,7 @@ export interface ReconciliationTarget {
   readonly assignment: Assignment;
   /** Nobody owns the partition, or the member itself does. */
   isFree(topicId: string, partition: number): boolean;
-  /** Of the member, as it is subscribed now. */
+  /** Uses the member's current subscription. */
   isSubscribed(topicId: string): boolean;
   /** The member has just changed its subscription: what it is no longer subscribed to goes at once. */
   readonly hasSubscriptionChanged: boolean;

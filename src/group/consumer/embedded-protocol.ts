@@ -1,4 +1,4 @@
-/** Assignments of a consumer group for its classic members, and from them. `protocol/consumer-protocol.ts` has the format. */
+/** Converts the assignments of a consumer group to and from the bytes that classic members use (`protocol/consumer-protocol.ts`). */
 import { Writer } from "../../protocol/writer.ts";
 import type { Assignment } from "./consumer-group-types.ts";
 import type { HashedTopic } from "./topic-hash.ts";

@@ -23,7 +23,7 @@ export interface MigrationPolicy {
   readonly canDowngrade: boolean;
 }
 
-/** Of `group.consumer.migration.policy`. */
+/** Parses `group.consumer.migration.policy`. */
 export function migrationPolicyOf(value: string): MigrationPolicy {
   const name = value.trim().toLowerCase();
   return { canUpgrade: name === "bidirectional" || name === "upgrade", canDowngrade: name === "bidirectional" || name === "downgrade" };
@@ -33,7 +33,7 @@ export function migrationPolicyOf(value: string): MigrationPolicy {
 
 export interface UpgradeContext {
   readonly policy: MigrationPolicy;
-  /** Of consumer groups. */
+  /** The most members of a consumer group. */
   readonly maxSize: number;
   getTopic(name: string): HashedTopic | undefined;
 }
@@ -123,7 +123,7 @@ function planProgresses(claims: readonly Claim[], epoch: number): GroupChange[] 
 
 export interface DowngradeContext {
   readonly policy: MigrationPolicy;
-  /** Of classic groups. */
+  /** The most members of a classic group. */
   readonly classicMaxSize: number;
 }
 

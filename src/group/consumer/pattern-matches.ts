@@ -1,9 +1,8 @@
 /**
- * Which topics patterns match, for all groups of a coordinator: found once for each pattern, and brought up to date with the topics that
- * came and went since. With many topics and patterns that takes long, so it is done in stretches, others are served in between, and who has
- * not asked before waits for it.
+ * Caches which topics match the regex subscriptions of a coordinator's groups, and follows created and deleted topics. Matching can take
+ * long, so it yields to other requests. The first use of a pattern waits for it.
  *
- * `prefix` is that of the group's tenant, or empty. Only its topics match, by their short names. The answers are stored names.
+ * `prefix` is that of the group's tenant, or empty. Only its topics match, by their short names. The responses are stored names.
  *
  * Invariant: what `find` answers is what all topics of now, matched again, would give, in order.
  *

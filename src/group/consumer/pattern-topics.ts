@@ -18,7 +18,7 @@ export interface PatternContext {
   /** Rises when topics come, go or grow. */
   readonly topicsVersion: number;
   readonly patterns: Pick<PatternMatches, "find" | "isReady">;
-  /** Of the group's tenant, or empty. */
+  /** The prefix of the group's tenant, or empty. */
   readonly namePrefix: string;
 }
 

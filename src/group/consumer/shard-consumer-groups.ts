@@ -1,5 +1,5 @@
 /**
- * The consumer groups of one shard: heartbeats, members of the classic protocol, and the conversions between the two protocols.
+ * The consumer groups of one __consumer_offsets partition: heartbeats, classic members, and conversions between the protocols.
  *
  * Neighbours: `../members/shard-groups.ts` (writes, sessions), `consumer-heartbeat.ts` (the plans), `consumer-group.ts` (the state).
  */
@@ -44,7 +44,7 @@ import type { PatternMatches } from "./pattern-matches.ts";
 import { eachAssigned } from "./topic-partitions.ts";
 
 export interface ConsumerGroupsOptions extends ShardGroupsOptions {
-  /** Of groups that become classic. */
+  /** For groups that become classic. */
   readonly classicHost: GroupHost;
   /** Rises when topics come, go or grow. */
   topicsVersion(): number;

@@ -9,7 +9,7 @@ export interface HashedTopic {
   readonly partitionCount: number;
 }
 
-/** Of the way the hash is made. */
+/** The version of the hash's input format. */
 const MAGIC = 0;
 
 /** 0 when there is none. */

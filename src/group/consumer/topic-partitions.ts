@@ -1,4 +1,4 @@
-/** Sets of partitions by topic: what members own, are to own, and say that they own. Pure. */
+/** Sets of partitions by topic, for the assignments of consumer groups. */
 import type { Assignment, OwnedPartitions } from "./consumer-group-types.ts";
 
 /** What is owned, without the epochs. */

@@ -1,7 +1,7 @@
-/** Notices topics that come, go or grow among all the changes of metadata: consumer groups have to look at their subscriptions then. */
+/** Detects topics that are created, deleted or get more partitions, so that consumer groups recheck their subscriptions. */
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 
-/** Of names that came and went, remembered: who has looked at less has to look at all topics again. */
+/** How many created and deleted names are remembered. A caller that is further behind must scan all topics again. */
 const MOST_CHANGES = 10_000;
 
 /** Not the whole view: an old one would keep all that the image knew of the topic then. */

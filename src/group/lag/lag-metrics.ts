@@ -1,4 +1,4 @@
-/** Exposes the last round of the sampler, so a scrape waits for nothing. */
+/** Exposes the last sample of consumer lag as metrics, so a scrape waits for nothing. */
 import type { Metrics, Series } from "../../telemetry/telemetry.ts";
 import { LAG_SERIES_MAX } from "../group-metrics.ts";
 import type { TopicLag } from "./watched-group.ts";

@@ -1,6 +1,6 @@
 /**
- * Measures how far the groups of this coordinator are behind: all of them every 10 s, and some when a client asks. A measurement asks each
- * owner for the bounds of its partitions, and then for the first unread record wherever that is not known yet.
+ * Measures the consumer lag of this coordinator's groups: all of them every 10 s, and some on request. It gets each partition's start and
+ * end offsets from the leader, and then the first unread record where that is not known yet.
  *
  * Invariant: offsets are read after the bounds. Otherwise records that were deleted after a later commit would count as lost.
  */
@@ -92,7 +92,7 @@ export class LagSampler {
     this.#listeners.push(listener);
   }
 
-  /** Of the last round. */
+  /** The results of the last round. */
   get lags(): readonly TopicLag[] {
     return this.#lags;
   }

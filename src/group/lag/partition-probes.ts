@@ -1,7 +1,6 @@
 /**
- * What a coordinator asks the owners of partitions: their bounds, and the first unread record from an offset on. An owner keeps no state
- * for this. Bounds and estimates come from memory. Work that needs the object store is limited for each request, and the rest is
- * estimated or left unanswered.
+ * The requests with which a group coordinator measures lag: a partition's offsets, and its first unread record. The leader keeps no state
+ * for them. Offsets and estimates come from memory. Object store reads are limited per request, and the rest is estimated or unknown.
  */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -41,10 +40,10 @@ export interface PartitionProbesOptions {
   readonly decompress: Decompress;
 }
 
-/** Of one request. It is answered in about a millisecond. */
+/** The most queries in one request. They take about a millisecond. */
 const QUERIES_MAX = 2_000;
 const PEER_DEADLINE_MS = 3_000;
-/** Of one request: logs that are opened and reads of the object store, how many searches run at once, and for how long. */
+/** Limits of one request: logs that are opened and reads of the object store, how many searches run at once, and for how long. */
 const COLD_READS_MAX = 32;
 const PARALLEL_SEARCHES = 4;
 const SEARCH_MS = 1_500;

@@ -1,7 +1,4 @@
-/**
- * Where one group stands in one partition, and what waits there. No IO. What was found for an offset is kept until the group moves, so a
- * group that stands still causes no reads.
- */
+/** The lag of one group in one partition. No IO. The result for an offset is cached, so a group that stands still causes no reads. */
 import { subtractGaps } from "../../protocol/lag/lag-report.ts";
 import type { Search } from "./partition-probes.ts";
 import type { Unread } from "./unread-record.ts";
@@ -31,7 +28,7 @@ export class Position {
   #cursor = 0;
   #kind: Unread[0] = "none";
   #arrivedMs = 0;
-  /** Of the partition, when the record was found. The first is undefined if the record was stable. */
+  /** The partition's ends when the record was found. The first is undefined if the record was stable. */
   #stableEnd: number | undefined;
   #compactedEnd = 0;
 

@@ -1,4 +1,4 @@
-/** The positions of one group, and what is wrong with it. No IO. */
+/** The lag of one group by topic, and its problems, such as being stuck. No IO. */
 import { type GroupFindingFields, STUCK_MS } from "../../protocol/lag/lag-report.ts";
 import type { AnyGroup } from "../any-group.ts";
 import { readGroupTopics } from "../classic/subscription.ts";

@@ -1,6 +1,6 @@
 /**
- * What a coordinator knows of a partition that its groups read: its last bounds, and a few earlier ends with their times. Those times say
- * when a record can have arrived, whatever the clock of its producer says.
+ * A partition's latest offsets and a few earlier end offsets with their times, for measuring lag. Those times say when a record can have
+ * arrived, whatever its producer's clock says.
  */
 import type { Bounds, Place } from "./partition-probes.ts";
 
@@ -24,7 +24,7 @@ export class WatchedPartition {
   isSilent = false;
   #answeredIn = 0;
   readonly #marks = new Array<number>((MARKS_MAX + 1) * MARK_LENGTH).fill(Number.NEGATIVE_INFINITY);
-  /** Of the part of `#marks` that is in use. */
+  /** The length of the part of `#marks` that is in use. */
   #length = 0;
 
   constructor(place: Place) {

@@ -1,6 +1,7 @@
 /**
- * A group whose coordinator makes the assignment: its members, epochs and targets, as the log's records say. No IO and no decisions. `apply` takes
- * one record at a time, during a load and afterwards. Each type adds its own records and what it derives from its members.
+ * The base class of consumer, share and streams groups: members, epochs and target assignments, built from the log's records. No IO and no
+ * decisions. `apply` takes one record at a time, during a load and afterwards. Each type adds its own records and what it derives from its
+ * members.
  *
  * Invariant: state = the records applied, in order.
  */
@@ -16,12 +17,12 @@ export interface MemberTimers {
   hasJoinedHere?: true;
   /** What is to be revoked has to be let go, or the member is fenced. */
   rebalance?: Timer;
-  /** Of a member of the classic protocol: it has to join again, and then to ask for its assignment. */
+  /** For a member of the classic protocol: it has to join again, and then to ask for its assignment. */
   join?: Timer;
   sync?: Timer;
 }
 
-/** Of a group and of its target while no record tells of another: a first member without topics changes neither. */
+/** The epoch of a new group and of its target. A first member without topics changes neither. */
 export const FIRST_EPOCH = 1;
 
 /** What stands in for records that have not been applied. */
@@ -57,7 +58,7 @@ export abstract class MemberGroup<W extends GroupWords> {
   abstract encode(change: Change<W>): GroupRecord;
   /** Its offsets of this topic are neither deleted nor expired. */
   abstract isSubscribedTo(topic: string): boolean;
-  /** Of the whole request. `offsets`: those that are not refused on their own. */
+  /** An error for the whole request. `offsets` are those that are not rejected singly. */
   abstract findCommitError(committer: Committer, kind: CommitKind, offsets: Iterable<CommittedPartition>): GroupError | undefined;
   /** `fetcher` is undefined if the client does not say who it is. */
   abstract findFetchError(fetcher: OffsetFetcher | undefined): GroupError | undefined;

@@ -1,4 +1,4 @@
-/** A group's own values as Kafka's records, and back. An undefined value is a tombstone. */
+/** Converts the state of share and streams groups to Kafka's records, and back. An undefined value is a tombstone. */
 import type { CoordinatorRecordDefinition } from "../../protocol/api-definition.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue } from "../../protocol/coordinator-record.ts";
 import type { GroupRecord } from "../group-types.ts";

@@ -1,4 +1,4 @@
-/** Words of all groups whose coordinator makes the assignment: consumer, share and streams groups. A change replaces a value, and alters none in place. */
+/** The types that consumer, share and streams groups have in common. All are immutable values. */
 import type { GroupError } from "../group-types.ts";
 
 export interface GroupEpoch {
@@ -65,7 +65,7 @@ export interface LeavingHeartbeat {
   readonly memberId: string;
   readonly memberEpoch: number;
   readonly instanceId?: string | undefined;
-  /** Of a streams group. */
+  /** Only in a streams group. */
   readonly asksForShutdown?: boolean;
 }
 

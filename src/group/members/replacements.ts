@@ -1,4 +1,4 @@
-/** Which type of group may take the id of which. The former group must be empty, and its offsets stay. */
+/** Decides whether a new group may reuse the id of a group of another type. The former group must be empty, and its offsets stay. */
 import type { GroupType } from "../group-types.ts";
 
 const REPLACES: Readonly<Record<GroupType, readonly GroupType[]>> = {

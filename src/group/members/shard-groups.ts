@@ -1,6 +1,6 @@
 /**
- * The groups of one type in one shard. What their members ask is planned, written and applied in one synchronous step, and answered when it is
- * durable. Sessions, and the time that members have to give something up, run here.
+ * The groups of one type in one partition of __consumer_offsets. A request is planned, written and applied in one synchronous step, and
+ * gets its response when that is durable. Session and revocation timeouts run here.
  *
  * Neighbours: `../coordinator-shard.ts` (the map of groups and the log), `../group-kinds.ts` (the types), `member-group.ts` (the state).
  */
@@ -32,7 +32,7 @@ export interface ShardGroupsOptions {
   readonly timers: TimerQueue;
   readonly logger: Logger;
   readonly metrics: GroupMetrics;
-  /** Of all types. */
+  /** The groups of all types. */
   readonly groups: Map<string, KnownGroup>;
   wallMs(): number;
   image(): ImageView;

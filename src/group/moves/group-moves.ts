@@ -1,6 +1,6 @@
 /**
- * Keeps what a move would lose, until the partition has an active coordinator again: the time that members have left, their leaves, and
- * their signs of life. The coordinator may be another broker, or this one after a load.
+ * Passes session timers, leaves and heartbeats to the next group coordinator when a partition of __consumer_offsets moves. It keeps them
+ * until that coordinator is active. That may be another broker, or this one after a load.
  *
  * Invariants
  * - Each partition has at most one request to a peer open. What arrives meanwhile goes with the next one.
@@ -66,7 +66,7 @@ class Bounded<Entry> {
 
 type News = Omit<MoveNews, "slot" | "partition">;
 
-/** Of one partition. */
+/** What waits for the coordinator of one partition. */
 class Waiting {
   readonly #clock: Clock;
   times: ShardTimes | undefined;

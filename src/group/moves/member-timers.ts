@@ -1,4 +1,4 @@
-/** The timers of members that move with their coordinator, for groups of any type. */
+/** The session and rebalance timers of group members, which move with their coordinator. */
 import type { Timer } from "../../coordinator/timer-queue.ts";
 import type { AnyGroup } from "../any-group.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Reads the time that the members of a shard have left, and gives it to the same members after the next load.
+ * Saves the remaining session time of group members when their coordinator moves, and restores it at the new coordinator.
  *
  * Invariants
  * - Of the pause between the end of one shard and the load of the next, at most COUNTED_PAUSE_MS count against members.

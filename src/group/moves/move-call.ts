@@ -1,4 +1,7 @@
-/** What a broker tells the coordinator of a partition of __consumer_offsets after a move. Nothing of it is stored. */
+/**
+ * The request that brings members' session timers and leaves to the new coordinator after a partition of __consumer_offsets has moved.
+ * Nothing of it is stored.
+ */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { GroupType } from "../group-types.ts";
 
@@ -18,7 +21,7 @@ export interface MemberTimes {
 
 export interface GroupTimes {
   readonly groupId: string;
-  /** Of a classic group that was rebalancing: the last generation that is over. */
+  /** For a classic group that was rebalancing: the last generation that is over. */
   readonly endedGeneration?: number | undefined;
   readonly members: readonly MemberTimes[];
 }
@@ -43,7 +46,7 @@ export interface Leave extends MemberName {
   readonly instanceId?: string | undefined;
   /** A static member that will be back. */
   readonly isTemporary?: boolean | undefined;
-  /** Of a streams group. */
+  /** Only in a streams group. */
   readonly asksForShutdown?: boolean | undefined;
 }
 

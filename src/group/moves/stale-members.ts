@@ -1,6 +1,6 @@
 /**
- * The members that may still take this broker for their coordinator. A draining broker stays for them. A client learns of a move only from
- * its next request, and if that is a leave to a broker that has ended, the leave is lost.
+ * Tracks group members that may not know yet that their coordinator has moved from this broker. A draining broker stays for them. A client
+ * learns of a move only from its next request, and if that is a leave to a broker that has ended, the leave is lost.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { MemberName, ShardTimes } from "./move-call.ts";

@@ -1,6 +1,6 @@
 /**
- * Whether offsets may be committed to a group, or told of it, by who asks. In a consumer group (KIP-848) a member's epoch stands where a classic group has its
- * generation; an older epoch is taken for partitions that the member has had since then (KIP-1251).
+ * Checks whether a member may commit or fetch a group's offsets. In a consumer group (KIP-848) a member's epoch stands where a classic
+ * group has its generation; an older epoch is taken for partitions that the member has had since then (KIP-1251).
  */
 import type { ConsumerMember } from "../consumer/consumer-group-types.ts";
 import type { CommitKind, Committer, GroupError, OffsetFetcher } from "../group-types.ts";

@@ -1,6 +1,6 @@
 /**
- * How far groups are behind, from what is in memory already: committed offsets and the bounds of their partitions. Opens and reads nothing.
- * Neighbours: `group-metrics.ts` exposes it; bounds come from the partition room, and for logs that are not open from the metadata.
+ * Computes consumer lag from the committed offsets and partition offsets that are in memory. Opens and reads nothing.
+ * Neighbours: `group-metrics.ts` exposes it; bounds come from the partition module, and for logs that are not open from the metadata.
  */
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
 import { tryListGaps } from "../../partition/offset-gap.ts";

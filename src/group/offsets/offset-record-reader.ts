@@ -1,6 +1,6 @@
 /**
- * Reads the committed offsets of a batch where they lie: a load reads millions of them, and what they name repeats from record to record. The layouts that Kafka 4.4
- * and Weir write today are known here (OffsetCommit key, values 3 and 4); everything else is left to the generated reader, which also finds what is wrong.
+ * A fast path for decoding offset commits while __consumer_offsets is loaded, which can have millions. It knows the layouts that Kafka 4.4
+ * and Weir write (OffsetCommit key, values 3 and 4). Everything else, also every error, is left to the generated reader.
  *
  * Invariant: what it answers is what the generated reader would answer.
  */

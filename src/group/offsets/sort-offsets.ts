@@ -1,4 +1,4 @@
-/** Of the offsets in a commit, those whose metadata is too large are refused one by one; the others are written. */
+/** Splits an offset commit into the offsets to write, and those that are rejected because their metadata is too large. */
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import type { CommittedOffset, GroupError, OffsetToCommit } from "../group-types.ts";
 

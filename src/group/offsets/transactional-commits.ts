@@ -1,8 +1,8 @@
 /**
  * Offsets within transactions (TxnOffsetCommit, KIP-98, KIP-447, KIP-890) and the markers that end them, in one partition of __consumer_offsets.
  *
- * The transaction coordinator is asked before a transaction's first offsets; the append looks again, with the guard that the verification gave. Both appends
- * may be refused, so they take their turn on the log, and memory changes in the moment in which the log does.
+ * The transaction coordinator is asked before a transaction's first offsets; the append looks again, with the guard that the verification
+ * gave. Both appends may be rejected, so they take their turn on the log, and memory changes in the moment in which the log does.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";

@@ -1,5 +1,5 @@
 /**
- * The share groups of one shard: heartbeats, and what administrators do to the start offsets of an empty group.
+ * The share groups of one __consumer_offsets partition: heartbeats, and changes to the start offsets of an empty group.
  *
  * Neighbours: `../members/shard-groups.ts` (writes, sessions), `share-heartbeat.ts` (the plans), `state-manager.ts` (the partitions'
  * state).

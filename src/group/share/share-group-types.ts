@@ -1,4 +1,4 @@
-/** Words of share groups (KIP-932). Members share partitions, so they give nothing up before another member gets it. */
+/** The types of share groups (KIP-932). Members share partitions, so nothing is revoked before another member gets it. */
 import type { Assignment } from "../consumer/consumer-group-types.ts";
 import type { ClientIdentity, ClientZone } from "../group-types.ts";
 import type { Change, GroupEpoch, Member } from "../members/member-types.ts";

@@ -1,5 +1,5 @@
 /**
- * What a heartbeat does to a share group, as records to write and the answer that leaves when they are durable. Pure.
+ * Turns a ShareGroupHeartbeat into the records to write, and the response to send once they are durable. Pure.
  *
  * A heartbeat (1) makes or changes its member, (2) raises the group's epoch when subscriptions or topics have changed or partitions have got their
  * state, (3) makes a new target when one is due, (4) gives the member its target, (5) marks partitions without state as initializing.

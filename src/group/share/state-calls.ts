@@ -1,4 +1,4 @@
-/** The group coordinator's calls to the state of share-partitions and to their owners, on whichever broker: many at a time, and repeated for a while. */
+/** The group coordinator's requests to share coordinators and partition leaders, in parallel and with retries. */
 import type { Clock } from "../../base/clock.ts";
 import {
   NO_START,

@@ -9,7 +9,7 @@ type ByTopic = ReadonlyMap<string, NamedPartitions>;
 
 export const NO_STATES: StateIndex = { initializing: new Map(), initialized: new Map(), deleting: new Map() };
 
-/** Of `wanted`, those that are in no step yet. A topic that is being deleted has to wait for that. */
+/** Takes the partitions of `wanted` that are in no step yet. A topic that is being deleted has to wait for that. */
 export function beginInitializing(index: StateIndex, wanted: ByTopic): StateIndex {
   const fresh = without(without(wanted, index.initialized), index.initializing);
   for (const topicId of index.deleting.keys()) fresh.delete(topicId);

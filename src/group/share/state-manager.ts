@@ -1,5 +1,5 @@
 /**
- * Makes the state of a shard's share-partitions what their groups' records say: initializes, replaces and deletes it.
+ * Initializes, resets and deletes the delivery state of share-partitions, so that it agrees with the records of their share groups.
  *
  * Invariants
  * - The group's record says "initializing" or "deleting" durably before the state is touched. So a load finds all that is half done.

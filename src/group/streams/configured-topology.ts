@@ -1,4 +1,4 @@
-/** A topology held against the topics that exist: how many tasks it has, which internal topics are missing, and what does not fit. Pure. */
+/** Resolves a Kafka Streams topology against the existing topics: its tasks, its missing internal topics, and any mismatch. Pure. */
 import { type HashedTopic, hashTopics } from "../consumer/topic-hash.ts";
 import { sortedUnique } from "../members/member-plans.ts";
 import { type Status, StatusCode } from "./streams-group-types.ts";
@@ -91,7 +91,7 @@ function sizeSubtopologies(topology: Topology, countExisting: (topic: string) =>
   );
 }
 
-/** Of topics that are joined. Source topics decide, then repartition topics with a number of their own, then the largest. */
+/** The partition count of joined topics. Source topics decide, then repartition topics with a number of their own, then the largest. */
 function findCommonCount(
   sources: readonly string[],
   repartitioned: readonly TopicInfo[],

@@ -1,4 +1,4 @@
-/** For interactive queries: which endpoint has the state of which input partitions. */
+/** For interactive queries in Kafka Streams: which endpoint has the state of which input partitions. */
 import type { GetTopic } from "./configured-topology.ts";
 import type { EndpointPartitions, StreamsMember, TopicPartitions } from "./streams-group-types.ts";
 import { type TaskId, toTaskLists } from "./tasks.ts";

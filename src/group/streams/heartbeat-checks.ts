@@ -1,4 +1,4 @@
-/** Whether a heartbeat fits its group: the member, its epoch, its topology and the tasks that it names. Pure. The words are Kafka's. */
+/** Validates the member, epoch, topology and tasks of a StreamsGroupHeartbeat, with Kafka's messages. Pure. */
 import { refuseEpoch, refuseFenced, refuseUnknown } from "../members/member-plans.ts";
 import { LEFT_STATIC_EPOCH, type Refusal, refuse } from "../members/member-types.ts";
 import type { ConfiguredTopology } from "./configured-topology.ts";

@@ -1,4 +1,7 @@
-/** The streams groups of one shard: heartbeats, the initial delay, and what tools ask. `streams-heartbeat.ts` makes the plans. */
+/**
+ * The Kafka Streams groups of one __consumer_offsets partition: heartbeats, the initial rebalance delay, and descriptions.
+ * `streams-heartbeat.ts` makes the plans.
+ */
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import type { TopologyDescription } from "../../protocol/messages/streams-group-topology-description-update.ts";

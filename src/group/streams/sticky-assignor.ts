@@ -1,5 +1,5 @@
 /**
- * The assignor `sticky`. Pure. In the order of importance:
+ * The `sticky` task assignor of Kafka Streams groups. Pure. In the order of importance:
  *
  * 1. Each task is active on one member, and a process has a task at most once.
  * 2. The members' numbers of active tasks differ by at most one.
@@ -15,7 +15,7 @@ export interface AssignedMember {
   readonly memberId: string;
   readonly processId: string;
   readonly previous: Tasks;
-  /** Of the state on its disk, also of tasks that it does not run. */
+  /** The offsets of the state on its disk, also for tasks that it does not run. */
   readonly offsets: ReadonlyMap<TaskId, bigint>;
 }
 
@@ -23,7 +23,7 @@ export interface AssignedSubtopology {
   readonly subtopologyId: string;
   readonly taskCount: number;
   readonly isStateful: boolean;
-  /** Of the topics that it reads. Only zones need them. */
+  /** The ids of the topics that it reads. Only zones need them. */
   readonly inputIds?: readonly string[];
 }
 

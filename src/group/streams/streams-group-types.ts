@@ -1,4 +1,4 @@
-/** Words of streams groups (KIP-1071). */
+/** The types of Kafka Streams groups (KIP-1071). */
 import type { ClientZone } from "../group-types.ts";
 import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
 import type { HeldTasks, TaskId, TaskList, Tasks } from "./tasks.ts";
@@ -105,7 +105,7 @@ export interface StreamsHeartbeat extends ClientZone {
   readonly taskOffsets: readonly TaskOffset[] | undefined;
   readonly taskEndOffsets: readonly TaskOffset[] | undefined;
   readonly asksForShutdown: boolean;
-  /** Of the list of endpoints that the member has. */
+  /** The epoch of the list of endpoints that the member has. */
   readonly endpointsEpoch: number;
   /** The client knows status 6, and can send a description of its topology (version 1). */
   readonly isNewClient: boolean;
@@ -131,7 +131,7 @@ export interface StreamsAnswer {
   readonly endpointsEpoch: number;
   /** Undefined: unchanged. */
   readonly endpoints?: EndpointPartitions[] | undefined;
-  /** The api room creates them with the member's permissions. */
+  /** The api module creates them with the member's permissions. */
   readonly missingTopics: readonly TopicInfo[];
   /** The group's, which the statuses and endpoints are about. A member with an older one has not sent it. */
   readonly topology?: Topology;

@@ -1,4 +1,4 @@
-/** One streams group as its records say, and the little that its members tell it without a record. No IO and no decisions. */
+/** The state of one Kafka Streams group: its stored records, and what members report that is not stored. No IO and no decisions. */
 import type { Timer } from "../../coordinator/timer-queue.ts";
 import type { TopologyDescription } from "../../protocol/messages/streams-group-topology-description-update.ts";
 import type { CommitKind, CommittedPartition, Committer, GroupError, GroupRecord, OffsetFetcher } from "../group-types.ts";

@@ -1,5 +1,5 @@
 /**
- * What a heartbeat of a streams group does, as records and an answer. It changes nothing itself.
+ * Turns a StreamsGroupHeartbeat into records to write and a response. It changes nothing itself.
  *
  * The member is made or changed. The group's epoch rises if members, topics or settings have changed. A new target is made unless a delay
  * runs. Then the member goes one step towards its target.

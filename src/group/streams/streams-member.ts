@@ -1,5 +1,5 @@
 /**
- * A member's way to its target. It first gives up what it must lose. Then it receives what is free, and waits for the rest. Pure.
+ * Reconciles a Kafka Streams member with its target assignment. It first revokes tasks, then receives free ones, and waits for the rest.
  *
  * Invariants: an active task has one owner until that owner reports it gone. No two members of a process hold the same task in any role,
  * because they would open the same state store.

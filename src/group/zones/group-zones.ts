@@ -1,5 +1,5 @@
 /**
- * What a coordinator knows of the zones of one group's members, and when a new target for zones alone is worth a rebalance.
+ * Tracks the availability zones of a group's members, and decides when a rebalance for zone locality alone is worthwhile.
  *
  * Nothing here has a record. The zone of a member's connection is learned from its heartbeats, so a new coordinator ignores zones until it has
  * heard from every member.
@@ -68,7 +68,7 @@ export class GroupZones {
   readonly #heard = new Map<string, Zone>();
   #reviewedMs = Number.NEGATIVE_INFINITY;
   #reviewedEpoch: number | undefined;
-  /** Of the target and zones for which the assignor last found nothing better. */
+  /** The hash of the target and zones for which the assignor last found nothing better. */
   #settledHash: number | bigint | undefined;
 
   hear({ memberId, zone }: Speaker): void {

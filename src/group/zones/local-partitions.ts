@@ -1,6 +1,7 @@
 /**
- * What zones change in the results of the assignors `uniform`, `range` and `simple`. Pure. Each function names the pools of partitions and
- * members within which `zone-placement.ts` may exchange, so that its assignor's promises hold. Without a gain the result is not changed.
+ * Makes the assignors `uniform`, `range` and `simple` prefer partitions in a member's own availability zone. Pure. Each function names the
+ * pools of partitions and members within which `zone-placement.ts` may exchange, so that its assignor's promises hold. Without a gain the
+ * result is not changed.
  */
 import type { Assignment } from "../consumer/consumer-group-types.ts";
 import type { Zones } from "./group-zones.ts";

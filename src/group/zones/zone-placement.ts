@@ -1,5 +1,5 @@
 /**
- * Deals the items of a finished assignment out again, so that members get those of their own zone. Pure, and linear in items and members.
+ * Rearranges a finished group assignment, so that members get items of their own availability zone. Pure, and linear in items and members.
  * An item is a partition, the equal partition numbers of several topics, or a task. In the order of importance:
  *
  * 1. The balance stays. Each member keeps its count, except that two members whose counts differ by one may exchange them.
@@ -14,7 +14,7 @@ import { assert } from "../../base/assert.ts";
 export type Zone = string | undefined;
 
 export interface Item {
-  /** Of the owners of its partitions. The item belongs to the most frequent one. */
+  /** The zones of the leaders of its partitions. The item belongs to the most frequent one. */
   readonly zones: readonly Zone[];
 }
 

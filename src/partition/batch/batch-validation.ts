@@ -1,12 +1,14 @@
 /**
  * Validates the record batches that clients produce. The rules and their order are Kafka's (ProduceRequest.validateRecords,
- * UnifiedLog.analyzeAndValidateRecords, LogValidator), so a batch with several faults gets the same error. Refusals are values. `api/` chooses their Kafka codes.
+ * UnifiedLog.analyzeAndValidateRecords, LogValidator), so a batch with several faults gets the same error. Rejections are values. `api/`
+ * chooses their Kafka codes.
  *
  * After validation only the base offset and the leader epoch are missing. Both are outside the CRC, so the append can be synchronous. If the topic uses
  * LogAppendTime, or the batch has a wrong max timestamp, the header is patched here and the CRC is computed again.
  *
- * Weir is stricter than Kafka in three cases. It refuses timestamps and producer ids beyond 2^53. It refuses offset deltas that are not 0, 1, 2, ... (Kafka rewrites such
- * batches if they are compressed, and stores uncompressed ones unchanged). It refuses batches that decompress to more than MAX_DECOMPRESSED_BATCH_BYTES.
+ * Weir is stricter than Kafka in three cases. It rejects timestamps and producer ids beyond 2^53. It rejects offset deltas that are not 0,
+ * 1, 2, ... (Kafka rewrites such batches if they are compressed, and stores uncompressed ones unchanged). It rejects batches that
+ * decompress to more than MAX_DECOMPRESSED_BATCH_BYTES.
  *
  * Neighbours: `record-walk.ts` reads one record at a time, the addon scans whole batches, `recompression.ts` applies a topic's `compression.type`.
  */
@@ -106,7 +108,7 @@ export interface CheckedBatch {
   readonly hasKeys?: boolean;
 }
 
-/** Of the batch that is being validated. The scan or the walk sets it for `finish`, which saves an object for each batch. */
+/** Describes the batch that is being validated. The scan or the walk sets it for `finish`, which saves an object for each batch. */
 let hasKeys = false;
 
 function nameOf(context: Pick<ValidationContext, "topicName" | "partition">): string {

@@ -1,7 +1,4 @@
-/**
- * What validation and searches ask of those who know codecs: content of a compressed batch, a look at all of its records, and recompressing it.
- * Types and one bound; the bodies are made of `protocol/compression.ts` and the addon where the parts are joined.
- */
+/** The interfaces for decompressing, scanning and recompressing a record batch. `api/produce/content-codecs.ts` implements them. */
 
 /** What all records of a batch that is whole and in order have in common. */
 export interface RecordScan {

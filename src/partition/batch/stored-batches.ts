@@ -1,4 +1,4 @@
-/** Walks and copies the batches that storage gives back. */
+/** Iterates over and copies the record batches that storage returns. */
 import { assert } from "../../base/assert.ts";
 import { BATCH_HEADER_BYTES, CONTROL_BIT } from "../../protocol/record-batch.ts";
 import type { RecordsSlice } from "../../storage/types.ts";

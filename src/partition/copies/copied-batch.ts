@@ -1,6 +1,6 @@
 /**
- * Checks a batch that a link has fetched from its source. The source may be broken, so each fault is a value. A checked batch is stored
- * unchanged. Its records are not read, except the one of a control batch.
+ * Validates a batch that a cluster link has fetched from its source. The source may be broken, so each error is a value. A valid batch is
+ * stored unchanged. Its records are not read, except in a control batch.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { LinkStop } from "../../metadata/links/link-maps.ts";

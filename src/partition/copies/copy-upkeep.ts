@@ -1,6 +1,6 @@
 /**
- * Keeps the open logs of linked topics in step with the metadata log and with their sources. It ends a copy at its switch, and moves its log
- * start to the source's, as far as the hold of a table allows. After a switch it completes that move. Without such logs it has no timer.
+ * Maintains the open logs of topics that a cluster link copies. It ends the copying at a promotion or failover, and advances the log start
+ * to the source's, as far as an Iceberg table allows. It completes that after the switch. Without such logs it has no timer.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -29,7 +29,7 @@ const CHANGE_DEADLINE_MS = 60_000;
 export class CopyUpkeep {
   readonly #options: CopyUpkeepOptions;
   readonly #logs = new Set<PartitionLog>();
-  /** Of switched topics: the source's log start at the switch, until the log has reached it. */
+  /** For switched topics: the source's log start at the switch, until the log has reached it. */
   readonly #lastStarts = new Map<PartitionLog, number>();
   readonly #failingOver = new Set<PartitionLog>();
   readonly #following: PeriodicTask;

@@ -1,5 +1,5 @@
 /**
- * What a partition log does while its topic is a copy of another cluster's topic.
+ * The behaviour of a partition log while a cluster link copies its topic from another cluster.
  *
  * A batch keeps its bytes, so also its offsets and its leader epoch. Storage needs entries without holes, and keeps their offsets apart from
  * their bytes. So an entry begins at the log's end, wherever its batch begins.

@@ -1,6 +1,7 @@
 /**
- * The offsets at which readers wait beyond the end of a copy. A consumer that has come from the source may be ahead of the copy. It cannot be
- * ahead of an end that the source has reported after the consumer's fetch, so such an offset is out of range, as it is at the source.
+ * Tracks consumers that wait beyond the end of a partition that a cluster link copies. A consumer that has come from the source may be
+ * ahead of the copy. It cannot be ahead of an end that the source has reported after the consumer's fetch, so such an offset is out of
+ * range, as it is at the source.
  */
 
 /** The high watermark of a new leader at the source can be too low for a moment. */

@@ -1,4 +1,4 @@
-/** What the console and the commands ask about lag and open transactions. Brokers of earlier releases do not know these calls. */
+/** Weir's own requests for consumer lag and open transactions. Brokers of earlier releases do not know these calls. */
 import { checked, EMPTY, json, ownCall, pickStrings } from "../own-tags.ts";
 
 /** An open transaction is reported as a finding from this age on. It is the default timeout of producers. */
@@ -83,7 +83,7 @@ export interface OpenTransactionFields {
   readonly startTimestampMs?: number | undefined;
 }
 
-/** Of the partitions of a transaction, the one with the greatest weight stands for all. Consumers read no committed offsets as records. */
+/** A transaction's partition with the greatest weight stands for all. Consumers read no committed offsets as records. */
 export function weighTransaction({ topic, firstOffset, endOffset }: OpenTransactionFields): number {
   return topic === "__consumer_offsets" ? 0 : endOffset - firstOffset;
 }
@@ -110,7 +110,7 @@ export type GroupFindingFields = { readonly group: string } & (
 
 export type FindingKind = GroupFindingFields["kind"] | "transaction";
 
-/** Of one broker's groups and partitions. */
+/** The findings in one broker's groups and partitions. */
 export interface LagFindings {
   readonly groups: readonly GroupFindingFields[];
   readonly transactions: readonly OpenTransactionFields[];

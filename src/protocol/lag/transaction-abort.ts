@@ -2,7 +2,7 @@
 import { checked, json, ownCall, ownField } from "../own-tags.ts";
 
 /**
- * Of InitProducerId: it only aborts this transaction, and is answered CONCURRENT_TRANSACTIONS. If the transaction is no longer ongoing,
+ * In InitProducerId: it only aborts this transaction, and is answered CONCURRENT_TRANSACTIONS. If the transaction is no longer ongoing,
  * nothing changes, and the answer is INVALID_TXN_STATE.
  */
 export const ONLY_TRANSACTION = ownField<{ readonly producerId: number; readonly startTimestampMs: number }>(
@@ -10,7 +10,7 @@ export const ONLY_TRANSACTION = ownField<{ readonly producerId: number; readonly
   checked(({ producerId, startTimestampMs }) => ({ producerId: Number(producerId), startTimestampMs: Number(startTimestampMs) })),
 );
 
-/** Of WriteTxnMarkers: a marker ends only the transaction that began at this offset. Otherwise the answer is INVALID_PRODUCER_EPOCH. */
+/** In WriteTxnMarkers: a marker ends only the transaction that began at this offset. Otherwise the answer is INVALID_PRODUCER_EPOCH. */
 export const ONLY_FIRST_OFFSET = ownField<{ readonly firstOffset: number }>(
   10_146,
   checked(({ firstOffset }) => ({ firstOffset: Number(firstOffset) })),

@@ -1,4 +1,4 @@
-/** What Weir adds to Kafka's protocol for `weir link` and the console. `api/own/link-request.ts` serves it at every broker. */
+/** Weir's own request for managing cluster links, from `weir link` and the console. `api/own/link-request.ts` serves it at every broker. */
 import { json, ownCall, type TagCodec } from "../own-tags.ts";
 import type { LinkPlan, LinkProblem, LinkStatus } from "./link-reports.ts";
 
@@ -35,13 +35,13 @@ export interface TopicResult {
   /** "unchanged": it was in the wanted state before. "planned": of a dry run, or of a failover whose loss is not accepted. */
   readonly outcome: "done" | "unchanged" | "planned" | "refused";
   readonly problem?: LinkProblem;
-  /** Of a promotion: how long producers were held. */
+  /** After a promotion: how long producers were held. */
   readonly pauseMs?: number;
-  /** Of a failover: what the source acknowledged in so many last seconds may be lost. null: not known. */
+  /** After a failover: what the source acknowledged in so many last seconds may be lost. null: not known. */
   readonly lossSeconds?: number | null;
-  /** Of a failover: the records that the source is known to have beyond the copy. */
+  /** After a failover: the records that the source is known to have beyond the copy. */
   readonly lostRecords?: number | null;
-  /** Of a resync: the fork that keeps the former records, and the offset from which each partition is copied again. */
+  /** After a resync: the fork that keeps the former records, and the offset from which each partition is copied again. */
   readonly keptAs?: string;
   readonly commonEnds?: readonly number[];
   /** What a resync did with the topic's table. */

@@ -1,4 +1,7 @@
-/** What a broker reports of links: their status, and the plan of a dry run. `--output json` prints these shapes, so they only gain fields. */
+/**
+ * The status of cluster links and the plan of a dry run, as a broker reports them. `--output json` prints these shapes, so they only gain
+ * fields.
+ */
 
 export interface LinkProblem {
   /** Stable, kebab-case. */
@@ -19,7 +22,7 @@ export interface CopyProgress {
   readonly lagRecords: number | null;
   /** The age of the newest fetch whose reported end is durable here, for the worst partition. Nothing acknowledged earlier can be lost. */
   readonly lagSeconds: number | null;
-  /** Of the offsets that the source has, from 0 to 1. */
+  /** The copied fraction of the source's offsets, from 0 to 1. */
   readonly copiedShare: number | null;
   /** An estimate. */
   readonly bytesLeft: number | null;
@@ -37,7 +40,7 @@ export interface LinkedTopicStatus extends CopyProgress {
   readonly skippedOffsets: number;
   /** Since a producer last wrote to the source itself. null: none was seen. */
   readonly directWriteAgeSeconds: number | null;
-  /** Of a promoted topic: the source's end of each partition at the switch. */
+  /** For a promoted topic: the source's end of each partition at the switch. */
   readonly endOffsets?: readonly number[];
 }
 
@@ -74,7 +77,7 @@ export interface PlannedTopic {
   readonly topic: string;
   readonly partitions: number;
   readonly records: number;
-  /** Of one replica. null: the source does not tell. */
+  /** The size of one replica. null: the source does not tell. */
   readonly sizeBytes: number | null;
 }
 
@@ -84,7 +87,7 @@ export interface LinkPlan {
   readonly groups: readonly string[];
   readonly aclCount: number;
   readonly quotaCount: number;
-  /** Of the copy. Only a dry run measures the speed. null: not known. */
+  /** How long copying would take. Only a dry run measures the speed. null: not known. */
   readonly estimatedSeconds: number | null;
   /** What will not move: name conflicts, dropped settings, principals without a user, transactional producers. */
   readonly warnings: readonly LinkProblem[];

@@ -1,4 +1,4 @@
-/** The patterns that choose the topics of a link. `*` stands for any characters, and `?` for one. */
+/** The patterns that choose the topics of a cluster link. `*` stands for any characters, and `?` for one. */
 
 /** It takes at most the product of the two lengths in steps. */
 export function matchesPattern(pattern: string, name: string): boolean {

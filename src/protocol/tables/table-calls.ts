@@ -1,4 +1,6 @@
-/** What Weir adds to Kafka's protocol for `weir table` and the console. `api/own/table-request.ts` serves it at every broker. */
+/**
+ * Weir's own requests for managing Iceberg tables, from `weir table` and the console. `api/own/table-request.ts` serves it at every broker.
+ */
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { TableFields, TableProblem } from "./table-report.ts";
 
@@ -32,7 +34,7 @@ export interface TableReading {
   readonly login: CatalogLogin;
   /** "vended": the catalog hands out credentials. Iceberg's properties, such as `s3.endpoint`, describe a bucket for which readers have their own. */
   readonly files: "folder" | "vended" | Readonly<Record<string, string>>;
-  /** Of the locations in `table.store`, such as "gs". Absent: an outside catalog, a directory, or an earlier release. */
+  /** The URL scheme of the locations in `table.store`, such as "gs". Absent: an outside catalog, a directory, or an earlier release. */
   readonly scheme?: string;
 }
 

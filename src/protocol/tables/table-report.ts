@@ -1,4 +1,4 @@
-/** What brokers tell clients about tables. */
+/** The status of Iceberg tables, as brokers report it to clients. */
 
 /** Offsets [from, to) were deleted from the topic before the table had them. Or log compaction has passed them, and may have left some. */
 export interface OffsetGap {
@@ -59,7 +59,7 @@ export interface TableDetail {
   readonly catalogUri: string | null;
   readonly warehouse: string | null;
   readonly location: string | null;
-  /** Of the newest error row since this committer began. It may repeat a part of a record, so it needs READ. */
+  /** The text of the newest error row since this committer began. It may repeat a part of a record, so it needs READ. */
   readonly lastError: string | null;
   /** The top-level ones. A type is written as in SQL, such as `list<string>`. */
   readonly columns: readonly { readonly name: string; readonly type: string }[];

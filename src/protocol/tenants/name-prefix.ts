@@ -1,10 +1,10 @@
 /**
- * Between the short names that a member's Kafka clients use and the stored names that everything behind the codecs uses. Renaming is
- * only convenience. Isolation comes from `security/tenants/tenant-boundary.ts`.
+ * Adds and removes a tenant's prefix: its Kafka clients use short names, and everything behind the codecs uses the full, stored names.
+ * Renaming is only convenience. Isolation comes from `security/tenants/tenant-boundary.ts`.
  */
 import { EMPTY, ownField } from "../own-tags.ts";
 
-/** Of ApiVersions. The connection uses stored names from then on, also if it is a member's. */
+/** In ApiVersions. The connection uses stored names from then on, also if it is a member's. */
 export const STORED_NAMES = ownField(10_181, EMPTY);
 
 /** The empty name stays empty. It often means that there is no name, as beside a topic id. */

@@ -35,7 +35,7 @@ export type TenantRequest =
   | { readonly verb: "set"; readonly name: string; readonly settings: TenantSettings };
 
 export type TenantAnswer =
-  /** Of a list: all for an operator, and otherwise those that the client is a member or an administrator of. Of a change: that tenant. */
+  /** A list has all tenants for an operator, and otherwise those that the client belongs to or administers. A change returns its tenant. */
   | { readonly kind: "tenants"; readonly tenants: readonly TenantReport[] }
   /** Nothing was changed. `reason` is a stable code in kebab case. */
   | { readonly kind: "refused"; readonly reason: string; readonly message: string; readonly remedy: string };

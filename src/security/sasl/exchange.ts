@@ -1,4 +1,4 @@
-/** The server's side of one login by SASL: a mechanism's messages in turn. One exchange serves one login. */
+/** The interface of a SASL mechanism at the server. One exchange serves one authentication. */
 
 /** For the log, beside the reason of a failure. */
 export interface LoginAdvice {

@@ -1,4 +1,7 @@
-/** The failures of MIT's library in plain words, with remedies. Its texts say more than its codes: several of these causes share one code. */
+/**
+ * Explains the errors of MIT's Kerberos library in plain words, with remedies. Its texts say more than its codes: several of these causes
+ * share one code.
+ */
 import type { Trouble } from "../../base/trouble.ts";
 
 export interface KerberosCause {
@@ -82,7 +85,7 @@ const OF_CLIENT: Causes = [
 const NO_CREDENTIALS =
   /^(No Kerberos credentials|No credentials|Can't find client principal|Principal in credential cache|Matching credential|Keytab contains no)/;
 
-/** Of a listener's keytab, or of a client's token. */
+/** Explains an error in a listener's keytab, or in a client's token. */
 export function explainRefusal({ code, message, remedy }: Trouble): KerberosCause {
   if (code !== "kerberos-failed") {
     return {
@@ -98,7 +101,7 @@ export function explainRefusal({ code, message, remedy }: Trouble): KerberosCaus
   );
 }
 
-/** Of a client's own attempt. */
+/** Explains the failure of a client's own attempt. */
 export function explainClientFailure({ message }: Trouble, source: "keytab" | "cache"): KerberosCause {
   const known = find(OF_CLIENT, message);
   if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 /**
- * Hashes passwords for PLAIN on the runtime's threads, few at a time: these threads also serve files. Each connection has at most one login in progress, so that the
- * number of connections bounds the waiting line.
+ * Hashes passwords for PLAIN on the runtime's threads, few at a time: these threads also serve files. Each connection has at most one
+ * authentication in progress, so that the number of connections bounds the waiting line.
  */
 import { type ScramMechanism, saltPassword } from "../scram.ts";
 

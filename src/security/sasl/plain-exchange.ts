@@ -59,7 +59,7 @@ export class PlainExchange implements SaslExchange {
   }
 }
 
-/** Of equal length, whatever the text. */
+/** Digests have equal length, whatever the text. */
 const digest = (text: string): Uint8Array => new Bun.CryptoHasher("sha256").update(text).digest();
 
 function fail(reason: string, answer: string): SaslStep & { readonly kind: "failed" } {

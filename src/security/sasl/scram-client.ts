@@ -1,4 +1,4 @@
-/** The client's side of SCRAM, for the verbs of `weir`. */
+/** The client's part of SCRAM authentication, for the `weir` command line. */
 import { Trouble } from "../../base/trouble.ts";
 import { clientKeyOf, hash, isSameSecret, MIN_ITERATIONS, type ScramMechanism, saltPassword, sign, xor } from "../scram.ts";
 

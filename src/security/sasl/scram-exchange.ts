@@ -25,7 +25,7 @@ type Challenge = Pick<ScramCredential, "salt" | "iterations">;
 /** Whom a name stands for. */
 interface Account {
   readonly principal: string;
-  /** Of a token it is made when the proof has come. */
+  /** For a delegation token, it is made when the proof has come. */
   readonly credential: ScramCredential | ((challenge: Challenge) => Promise<ScramCredential>);
   readonly isValid: () => boolean;
   /** Only of a token. */

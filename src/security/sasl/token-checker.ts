@@ -1,4 +1,7 @@
-/** Whether a token (JWT, RFC 7519) lets somebody in, and whom: signed by the issuer, for this cluster, and in force. Accepts what Kafka's BrokerJwtValidator accepts. */
+/**
+ * Validates an OAuth token (JWT, RFC 7519) by signature, issuer, audience and expiry, and returns its user. Accepts what Kafka's
+ * BrokerJwtValidator accepts.
+ */
 import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
 import type { Clock } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";

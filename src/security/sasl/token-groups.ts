@@ -1,8 +1,8 @@
 /**
- * The groups of a token, as the principals `Group:NAME`. A name is taken as the issuer has written it.
+ * Reads the groups of an OAuth token, as the principals `Group:NAME`. A name is taken as the issuer has written it.
  *
- * If some groups cannot be read, the login still succeeds, and its list ends with `UNKNOWN_GROUPS`. The DENY of every group then applies to
- * it, because it might be in that group.
+ * If some groups cannot be read, the authentication still succeeds, and its list ends with `UNKNOWN_GROUPS`. The DENY of every group then
+ * applies to it, because it might be in that group.
  */
 import { GROUP_CLAIMS } from "../../config/security/authorizer-settings.ts";
 import { describeFormatNeed } from "../../metadata/cluster-format.ts";

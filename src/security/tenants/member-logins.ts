@@ -1,4 +1,4 @@
-/** Which members of tenants may not log in, whichever way they prove who they are. */
+/** Decides which users of tenants may not authenticate, by whatever mechanism. */
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { findTenantOfMember } from "../../metadata/maps/tenants.ts";
 

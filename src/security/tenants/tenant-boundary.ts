@@ -1,6 +1,6 @@
 /**
- * What tenants decide before super users, ACLs and `authorizer.log.only`: a member has no right outside its tenant and none on the cluster,
- * and an administrator has all permissions inside. Without tenants, a question costs one comparison.
+ * Isolates tenants, before super users, ACLs and `authorizer.log.only` apply. A tenant's user has no permission outside it or on the
+ * cluster, and its administrator has all permissions inside. Without tenants, a check costs one comparison.
  */
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import { listTenants, TENANTS, type Tenant, tryReadMemberTenant, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";

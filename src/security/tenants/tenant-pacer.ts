@@ -1,5 +1,6 @@
 /**
- * One tenant's rates on this broker. Its members' requests wait here, in order of arrival, before they take memory or are decoded.
+ * Enforces one tenant's rate limits on this broker. Its members' requests wait here, in order of arrival, before they take memory or are
+ * decoded.
  *
  * A client quota pauses a connection after its request, and allows ten seconds' worth at once. That would give each further connection a
  * request for free, and neighbours would feel the burst. Here the largest burst is `BURST_S` of the rate and one request.
@@ -17,7 +18,7 @@ export const BURST_S = 0.1;
 export const LONGEST_FETCH_WAIT_MS = 1_000;
 /** Waiting requests notice a changed limit within this time. */
 const RECHECK_MS = 100;
-/** Of one turn of the event loop. After a pause of the broker, many requests are due at once. */
+/** The time limit for one turn of the event loop. After a pause of the broker, many requests are due at once. */
 const TURN_MS = 0.25;
 
 interface Waiting {
@@ -87,7 +88,7 @@ export class TenantPacer {
     return rate === undefined ? 0 : Math.ceil(this.#meters[quota].waitMs(this.#clock.monotonicMs(), rate, BURST_S, ahead));
   }
 
-  /** Of the first request of a queue. */
+  /** The wait of the first request of a queue. */
   #getWaitMs(quota: TenantQuota): number {
     const ownMs = quota === "request" ? 0 : this.#getExcessMs(quota);
     return Math.max(quota === "fetch" && ownMs > LONGEST_FETCH_WAIT_MS ? 0 : ownMs, this.#getExcessMs("request"));

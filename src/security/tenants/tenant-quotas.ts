@@ -8,7 +8,7 @@ import { listTenants, TENANTS, type TenantLimits, tryReadMemberTenant } from "..
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import { TENANT_QUOTAS, TenantPacer, type TenantQuota } from "./tenant-pacer.ts";
 
-/** Of one metric. */
+/** The limit for each metric. */
 export const MAX_TENANT_SERIES = 5_000;
 
 /** What a tenant has used since the broker started. */

@@ -1,6 +1,6 @@
 /**
- * The body of `DeadLetterPort`. Each share-partition has a queue, and one bundle of its letters at a time is on its way. What arrives
- * meanwhile shares the next bundle. A queue is bounded by its window, which keeps these records until they are answered.
+ * Writes the records that a share group gives up (letters) to its dead-letter topic. Each share-partition has a queue, with one bundle in
+ * flight. What arrives meanwhile shares the next bundle. The limit on in-flight records bounds the queue.
  *
  * Invariants
  * - "sent" is answered only when every letter of the range is durable. A bundle whose outcome is unknown is sent again, so letters can repeat.

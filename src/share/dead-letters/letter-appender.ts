@@ -1,6 +1,6 @@
 /**
- * Appends dead letters to their partition, on whichever broker. Its owner makes the batches, because the defaults of a topic's settings can
- * differ between brokers.
+ * Appends a share group's dead letters to their partition, on any broker. Its leader builds the batches, because the defaults of topic
+ * configs can differ between brokers.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";

@@ -1,4 +1,4 @@
-/** The metric of dead letters. Its labels are the clients' own, so the pairs of group and topic that were quiet longest give way to new ones. */
+/** Counts dead letters by share group and topic. Clients choose these labels, so the least recently used pairs are evicted. */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { LetterSource } from "./letter-records.ts";

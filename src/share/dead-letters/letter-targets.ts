@@ -1,6 +1,6 @@
 /**
- * Where the dead letters of a share-partition go. No principal writes them, so ACLs do not apply. The prefix and the topic's own consent
- * take their place, and are checked before every write. The group of a tenant names its topic by the short name, and its letters stay inside.
+ * Finds and checks the dead-letter topic of a share-partition. No principal writes to it, so ACLs do not apply. Instead the name's prefix
+ * and the topic's opt-in are checked before every write. A tenant's group omits the tenant's prefix, and stays inside its tenant.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";

@@ -1,4 +1,7 @@
-/** Reads the keys and values that dead letters copy. It keeps the last batch, because neighbours often fail together. */
+/**
+ * Reads the keys and values of failed records, to copy them to a dead-letter topic. It keeps the last batch, because neighbours often fail
+ * together.
+ */
 import { Trouble } from "../../base/trouble.ts";
 import type { Decompress } from "../../partition/batch/batch-validation.ts";
 import { copySlice } from "../../partition/batch/stored-batches.ts";

@@ -1,6 +1,6 @@
 /**
- * The state of share-partitions on all brokers. A call for a shard of this broker is a function call. The calls of one turn for another
- * broker share one peer request.
+ * Routes reads and writes of share-partition state to the share coordinator that stores it. A local one gets a function call. The calls of
+ * one event loop turn for another broker share one request.
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";

@@ -1,6 +1,7 @@
 /**
- * The calls of `ShareStatePort` as values, and as they are sent to a peer. There a range is four small numbers: the offsets since the range
- * before it, its length, its state and its count. As objects, the ranges of delayed delivery would not fit into a frame.
+ * The wire format in which brokers read and write share-partition state (`ShareStatePort`). There a range is four small numbers: the
+ * offsets since the range before it, its length, its state and its count. As objects, the ranges of delayed delivery would not fit into a
+ * frame.
  */
 import type {
   DeliveryState,

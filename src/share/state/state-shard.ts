@@ -1,5 +1,5 @@
 /**
- * The share-partitions of one partition of __share_group_state.
+ * The share coordinator's state for one partition of __share_group_state.
  *
  * Invariants
  * - Memory takes a change at once, so a fence holds from that moment. "done" and every state are answered only when they are durable.

@@ -1,6 +1,6 @@
 /**
- * Takes the changes of one shard to its log. Every acknowledgement passes here, so changes are gathered: they share one batch and one
- * answer, and those of one share-partition share one record.
+ * Appends changes to one partition of __share_group_state. Every acknowledgement passes here, so changes are batched. Those of one
+ * share-partition share one record.
  *
  * An idle shard appends when the present request has been handled, and so joins the WAL commit of this turn. While a batch is on its way,
  * the next one is appended at the end of the turn.
@@ -35,7 +35,7 @@ interface Update {
 }
 
 const MAX_RECORD_RANGES = 2_000;
-/** Of a snapshot without its ranges and its group's name. */
+/** The size of a snapshot without its ranges and its group's name. */
 const SNAPSHOT_BYTES = 110;
 /** Owners repeat a write that has timed out. While the WAL is full, those writes must not pile up in memory. */
 const MAX_PENDING_BATCHES = 4_096;
@@ -61,7 +61,7 @@ export class StateWriter implements StateRecords<StateRecord> {
     return this.#log.pendingCount >= MAX_PENDING_BATCHES;
   }
 
-  /** Of a new state. */
+  /** For a new state. */
   addSnapshot(state: StoredState): void {
     this.#encodeUpdates();
     this.#records.push(encodeSnapshot(state, [], this.#options.clock.latestWallMs()));

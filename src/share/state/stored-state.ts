@@ -1,8 +1,8 @@
-/** What is stored of one share-partition, and who may change it. */
+/** The stored delivery state of one share-partition, and the epochs that fence its writers. */
 import type { SharePartitionKey, StateVersion, WindowHolder } from "../../coordinator/share-state-port.ts";
 import { StoredRanges } from "./stored-ranges.ts";
 
-/** Of a holder that is known only by its leader epoch, as in Kafka's requests. */
+/** For a writer that is known only by its leader epoch, as in Kafka's requests. */
 export const NO_BROKER_EPOCH = -1;
 export const FIRST_HOLDER: WindowHolder = { leaderEpoch: 0, brokerEpoch: NO_BROKER_EPOCH };
 

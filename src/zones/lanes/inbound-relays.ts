@@ -1,4 +1,4 @@
-/** The streams that relays have opened to this owner, with their lanes. */
+/** The connections that zone proxies (relays) have opened to this leader, with the client connections (lanes) that they carry. */
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { LaneContent, LaneMessage } from "./lane-messages.ts";
 import { LaneStream } from "./lane-stream.ts";

@@ -1,7 +1,8 @@
 /**
- * What a relay and an owner say to each other. One stream from the relay to the owner carries all lanes between them. The relay begins it
- * with the byte STREAM_BYTE. Each frame is a length (4 bytes, big-endian), a type, the lane, and the fields below, coded by
- * `metadata/byte-codec.ts`. These bytes cross zones, so they are few.
+ * The protocol between a zone proxy (relay) and a partition leader (owner). A lane is the requests of one client connection to one leader.
+ * One stream from the relay to the owner carries all lanes between them. The relay begins it with the byte STREAM_BYTE. Each frame is a
+ * length (4 bytes, big-endian), a type, the lane, and the fields below, coded by `metadata/byte-codec.ts`. These bytes cross zones, so they
+ * are few.
  *
  * | type | from  | name   | fields                                        | meaning                                                  |
  * |------|-------|--------|-----------------------------------------------|----------------------------------------------------------|

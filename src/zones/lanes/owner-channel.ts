@@ -1,4 +1,4 @@
-/** A relay's stream to one owner, with the lanes on it. It is not opened again: the next request makes another channel. */
+/** A zone proxy's connection to one leader, which carries the requests of many clients. After a failure a new channel replaces it. */
 import type { Clock } from "../../base/clock.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";

@@ -1,4 +1,4 @@
-/** A relay's channels to all its owners, and the lanes of each client connection. */
+/** A zone proxy's connections to all its leaders, and the lane that each client connection has on them. */
 import type { Clock } from "../../base/clock.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";

@@ -1,6 +1,6 @@
 /**
- * The owner's end of a lane. Parcels are read side by side, but requests are admitted in the order of their numbers, as those of a
- * connection are. A request that cannot be admitted ends the lane, so that no later one takes its place.
+ * Receives, at the leader, the requests that a zone proxy relays for one client connection (a lane). Their temporary objects are read in
+ * parallel, but requests are admitted in order. One that cannot be admitted ends the lane, so that no later one takes its place.
  */
 import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";

@@ -1,6 +1,6 @@
 /**
- * The relay's end of a lane: the requests of one client connection to one owner. They are sent in the order in which they were asked,
- * whichever parcel is stored first. No request is sent twice.
+ * Sends, at a zone proxy, the requests of one client connection to one leader (a lane). They keep their order, whichever of their temporary
+ * objects is stored first. No request is sent twice.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { PARCEL_DEADLINE_MS, type ParcelPlace } from "../parcels/parcel-place.ts";
@@ -42,7 +42,7 @@ interface Sent {
 const ANSWER_MARGIN_MS = 3 * PARCEL_DEADLINE_MS;
 
 export class RelayLane {
-  /** Of the client. A re-authentication may change them. */
+  /** The client's groups. A re-authentication may change them. */
   groups: readonly string[] | undefined;
   readonly #carrier: LaneCarrier;
   readonly #clock: Clock;

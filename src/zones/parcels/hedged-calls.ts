@@ -1,4 +1,4 @@
-/** Requests for parcels in one kind of bucket. One slow request holds up every lane behind it, so a second one is sent. */
+/** Hedges the object store requests that relay records between zones: a slow one delays all behind it, so a second one is sent. */
 import type { Clock } from "../../base/clock.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import { whenSilent } from "../../base/network/progress.ts";

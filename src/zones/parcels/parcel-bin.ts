@@ -1,4 +1,7 @@
-/** Deletes this broker's parcels a minute after they were written. The sweeps of `controller/gc/` delete those that a broker leaves behind. */
+/**
+ * Deletes the temporary objects that relay records between zones (parcels) a minute after this broker wrote them. `controller/gc/` deletes
+ * those that a broker leaves behind.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";

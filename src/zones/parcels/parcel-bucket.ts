@@ -1,4 +1,7 @@
-/** One bucket that this broker stores parcels in. After a failure it is not used, until an empty parcel has been stored in time. */
+/**
+ * A bucket for the temporary objects that relay records between zones (parcels). After a failure it is not used until an empty parcel has
+ * been stored in time.
+ */
 import type { Clock } from "../../base/clock.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import { Trouble } from "../../base/trouble.ts";

@@ -1,4 +1,7 @@
-/** The times and sizes of parcels. They belong to the bucket, because a request to the cluster's bucket costs far more than one to a fast one. */
+/**
+ * The intervals and sizes of the temporary objects that relay records between zones (parcels). They depend on the bucket, because a request
+ * to the cluster's bucket costs far more than one to a zone bucket.
+ */
 import type { Config } from "../../config/config.ts";
 import { FAST_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
 import type { CallTimes } from "./hedged-calls.ts";
@@ -22,7 +25,7 @@ export const CLUSTER_PACE: ParcelPace = {
   slowMs: Number.POSITIVE_INFINITY,
 };
 
-/** The hedge comes a little after a fast bucket's p99. The deadline leaves room for a first connection and its session. */
+/** The hedge comes a little after a zone bucket's p99. The deadline leaves room for a first connection and its session. */
 const ZONE_CALLS: CallTimes = { deadlineMs: PARCEL_DEADLINE_MS / 2, hedgeAfterMs: 12, hedgedShare: 0.1 };
 
 export const ZONE_PACE: ParcelPace = {

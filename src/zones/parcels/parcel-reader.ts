@@ -1,4 +1,4 @@
-/** Reads items of other brokers' parcels. A section is read once, and kept for the requests that follow. */
+/** Reads the temporary objects (parcels) in which other zones relay records. A section is read once, and cached for later requests. */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";

@@ -1,6 +1,6 @@
 /**
- * Gathers items into parcels (`parcel-place.ts`) and stores them. A parcel is closed a fixed time after the one before it, or when it is
- * full. So a busy broker pays for a fixed number of requests, and a quiet one does not wait.
+ * Batches records for other zones into temporary objects (parcels, `parcel-place.ts`) and stores them. A parcel is closed a fixed time
+ * after the one before it, or when it is full. So a busy broker pays for a fixed number of requests, and a quiet one does not wait.
  *
  * Parcels go to the bucket of this broker's zone if it has one that works, and else to the cluster's bucket, each at its own pace. If neither
  * works, no item waits. Callers bound the bytes that they add.

@@ -1,6 +1,6 @@
 /**
- * The buckets of zones that parcels lie in. Only the metadata log says which bucket that is for a broker epoch. So brokers may disagree
- * about `zone.buckets`, and no message of a peer makes this broker open a URL.
+ * Opens the per-zone buckets that store the temporary objects (parcels) for relaying records. Only the metadata log says which bucket that
+ * is for a broker epoch. So brokers may disagree about `zone.buckets`, and no message of a peer makes this broker open a URL.
  */
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";

@@ -1,4 +1,4 @@
-/** Events in words. The broker words them, so that a client of an earlier release can show kinds that it does not know. */
+/** The texts of cluster events. The broker writes them, so that an older client can show kinds that it does not know. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import type { Mark } from "../../../metadata/balance/marks.ts";
 import type { EventFacts, Failure, TakeoverFacts } from "../../../metadata/events/event-maps.ts";

@@ -1,4 +1,7 @@
-/** Reads events and failures from the image. They name no topic and no group, so DESCRIBE on the cluster shows all of them. */
+/**
+ * Reads the cluster's events and broker failures from the metadata. They name no topic and no group, so DESCRIBE on the cluster shows all
+ * of them.
+ */
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/events/event-maps.ts";
 import type { EventReport, EventRequest, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
