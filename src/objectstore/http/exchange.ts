@@ -13,6 +13,7 @@ import type { Dialect, HttpAnswer, HttpOperation, Verdict } from "./dialect.ts";
 import { type CallFailure, classifyEnded, classifyNetworkError, classifyStatus, REDIRECTS, SourceDown } from "./failures.ts";
 import type { Expiring, RenewedCredentials } from "./renewed-credentials.ts";
 import type { HttpRequest } from "./send-request.ts";
+import type { ObjectRead } from "./server-store.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
 export interface ExchangeParts<Held extends Expiring> {
@@ -34,8 +35,7 @@ export interface Reply extends HttpAnswer {
 /** What a request sends or receives beside its headers. */
 export interface Payload {
   readonly content?: Uint8Array | undefined;
-  /** Of a "get". `lengthBytes` is as in `StoreCalls.isBulkRead`, and `into` as in `GetOptions`. */
-  readonly read?: { readonly lengthBytes: number | undefined; readonly into?: Uint8Array | undefined };
+  readonly read?: ObjectRead;
 }
 
 /** A page of 1,000 keys has less than a quarter of this. */

@@ -1,14 +1,10 @@
-/**
- * What the calls of every body with a server share: a limit on concurrent requests, deadlines, the server's clock, reading bodies, and
- * deleting key by key. Nothing here retries. That belongs to `retrying-store.ts`, which knows what may be repeated.
- */
-import { forEachAtOnce } from "../../base/collections/lists.ts";
+/** Limits concurrent requests to an object store, gives each call a deadline, tracks the server's clock, and verifies what is read. */
 import type { Progress } from "../../base/network/progress.ts";
-import { Trouble } from "../../base/trouble.ts";
+import type { Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { checkPrefix } from "../keys.ts";
 import type { BodyParts } from "../kinds/store-kind.ts";
-import type { KeptObject, StoreCallOptions } from "../object-store.ts";
+import type { StoreCallOptions } from "../object-store.ts";
 import { Semaphore } from "../semaphore.ts";
 import { type StoreTroubleCode, type StoreTroubleContext, storeTrouble } from "../troubles.ts";
 import { BULK_BYTES, BulkRequests } from "./bulk-requests.ts";
@@ -43,9 +39,6 @@ const MAX_CONCURRENT_REQUESTS = { first: 192, sides: 56 };
 /** Up to here, an awaited read stays on the event loop. */
 const AWAITED_READ_BYTES = 1024 * 1024;
 const DEFAULT_DEADLINE_MS = 30_000;
-const SINGLE_DELETES_AT_ONCE = 16;
-/** A little more than the second that some stores want between two writes to a key. */
-const KEY_PAUSE_MS = 1_100;
 
 export class StoreCalls {
   /** What the store puts before each key. It is "" or ends with "/". */
@@ -161,33 +154,6 @@ export class StoreCalls {
     const { bytes, receivedBytes } = await readBodyInto(body, into, signal);
     if (into !== undefined && receivedBytes > into.length) this.verifyLength(key, into.length, receivedBytes);
     return bytes;
-  }
-
-  /** A request for each key, some at a time. A failure concerns its key alone, so that what was deleted before it counts. */
-  async deleteEach(
-    keys: readonly string[],
-    options: StoreCallOptions | undefined,
-    deleteOne: (key: string, options: StoreCallOptions) => Promise<void>,
-  ): Promise<readonly KeptObject[]> {
-    const { clock } = this.#options;
-    const endMs = clock.monotonicMs() + this.getDeadlineMs(options);
-    const kept: KeptObject[] = [];
-    await forEachAtOnce(keys, SINGLE_DELETES_AT_ONCE, async (key) => {
-      const leftMs = endMs - clock.monotonicMs();
-      try {
-        if (leftMs <= 0) throw this.makeTrouble("store-timeout", "delete", key, "the keys before it took all the time");
-        await deleteOne(key, { ...options, deadlineMs: leftMs });
-      } catch (error) {
-        if (!(error instanceof Trouble)) throw error;
-        kept.push({ key, trouble: error });
-      }
-    });
-    return kept;
-  }
-
-  /** For `StoreCallOptions.waitsForKey`. */
-  awaitKey(signal: AbortSignal): Promise<void> {
-    return this.#options.clock.sleep(KEY_PAUSE_MS, signal);
   }
 
   /** The checksum that a write of `bytes` carries. */

@@ -19,6 +19,7 @@ import { readProcessEnvironment } from "../../../base/system/process-environment
 import { tryFindProxy } from "../../../base/system/proxy.ts";
 import type { BulkRequests } from "../../http/bulk-requests.ts";
 import type { RenewedCredentials } from "../../http/renewed-credentials.ts";
+import type { ObjectRead } from "../../http/server-store.ts";
 import type { ClientOptions } from "../s3-client.ts";
 import type { Credentials } from "../s3-credentials.ts";
 import { toServiceError } from "../s3-errors.ts";
@@ -52,24 +53,18 @@ interface Route extends S3Address {
   readonly bulkPool: RunningJob<ConnectionPool> | undefined;
 }
 
-export interface DirectRead {
-  /** The value of the Range header. Undefined: the whole object. */
-  readonly range: string | undefined;
-  /** Of the range, at most. */
-  readonly lengthBytes: number | undefined;
-  /** As in `GetOptions`. */
-  readonly into?: Uint8Array | undefined;
+export interface DirectRead extends ObjectRead {
   readonly isBulk: boolean;
 }
 
-export interface DirectCreate {
+interface DirectWrite {
   readonly body: Uint8Array;
   /** The CRC32C or the MD5, as S3 takes it. */
   readonly checksum: string;
   readonly isBulk: boolean;
+  /** False: it has `If-None-Match: *`. A failure is handled alike in both cases. */
+  readonly replaces: boolean;
 }
-
-type DirectRequest = Partial<DirectRead & DirectCreate & { readonly replaces: boolean }>;
 
 /** The size of a whole object is not known before. This is enough for those of a WAL. */
 const MAX_WHOLE_BYTES = 8 * 1024 * 1024;
@@ -94,21 +89,6 @@ export class S3Direct {
     this.#options = options;
   }
 
-  /** PUT with `If-None-Match: *`. Undefined: declined. */
-  tryCreate(key: string, create: DirectCreate, signal: AbortSignal): Promise<HttpAnswer | undefined> {
-    return this.#trySend(key, create, signal);
-  }
-
-  /** PUT without a condition. Otherwise it fares as a create. */
-  tryPut(key: string, write: DirectCreate, signal: AbortSignal): Promise<HttpAnswer | undefined> {
-    return this.#trySend(key, { ...write, replaces: true }, signal);
-  }
-
-  /** Undefined: declined. */
-  tryGet(key: string, read: DirectRead, signal: AbortSignal): Promise<HttpAnswer | undefined> {
-    return this.#trySend(key, read, signal);
-  }
-
   /** Has a connection ready for the next `forMs`. Rejects as `findAddress` does. */
   async warmUp(forMs: number): Promise<void> {
     const route = this.#isDeclining() ? undefined : await this.#findRoute();
@@ -121,7 +101,8 @@ export class S3Direct {
     this.#route?.bulkPool?.close();
   }
 
-  async #trySend(key: string, request: DirectRequest, signal: AbortSignal): Promise<HttpAnswer | undefined> {
+  /** A PUT if `request` has a body, and otherwise a GET. Undefined: declined. */
+  async trySend(key: string, request: Partial<DirectRead & DirectWrite>, signal: AbortSignal): Promise<HttpAnswer | undefined> {
     const { body, checksum, range, lengthBytes = MAX_WHOLE_BYTES, into, isBulk = false } = request;
     if (this.#isDeclining() || !PLAIN_KEY.test(key)) return undefined;
     const { client, sessions, clock, onSent, isMd5 = false } = this.#options;

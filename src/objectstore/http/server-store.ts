@@ -1,0 +1,212 @@
+/**
+ * The rules that S3 and the other clouds' object stores share: HTTP 429, verified reads, listings and single deletions. A subclass sends
+ * the requests. Nothing here retries after a failure, because only `retrying-store.ts` knows what may be repeated.
+ */
+import { assert } from "../../base/assert.ts";
+import type { Clock } from "../../base/clock.ts";
+import { forEachAtOnce } from "../../base/collections/lists.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { assertFolder, assertKey, assertListPrefix, compareKeys } from "../keys.ts";
+import type * as Store from "../object-store.ts";
+import type { Checksum } from "./checksums.ts";
+import { KeepWarm } from "./keep-warm.ts";
+import { StoreCalls, type StoreCallsOptions } from "./store-calls.ts";
+
+/** One call of the store, which may take several requests. */
+export interface ServerCall {
+  /** Without the store's prefix. */
+  readonly key: string;
+  readonly signal: AbortSignal;
+}
+
+export interface ObjectRead {
+  /** The value of the Range header, and the most bytes that it asks for. Undefined: the whole object. */
+  readonly range: string | undefined;
+  readonly lengthBytes: number | undefined;
+  /** As in `GetOptions`. */
+  readonly into?: Uint8Array | undefined;
+}
+
+export interface ReadResult {
+  readonly bytes: Uint8Array;
+  readonly contentRange: string | undefined;
+  /** The checksum of a whole object, if the store names one. */
+  readonly checksum: string | undefined;
+}
+
+export type CallOptions = Store.StoreCallOptions | undefined;
+
+const SINGLE_DELETES_AT_ONCE = 16;
+/** A little more than the second that some stores want between two writes to a key. */
+const KEY_PAUSE_MS = 1_100;
+
+export abstract class ServerStore<Call extends ServerCall> implements Store.ObjectStore {
+  readonly description: string;
+  deletesSingly = false;
+  protected readonly calls: StoreCalls;
+  protected readonly clock: Clock;
+  protected readonly warmth: KeepWarm;
+  protected abstract readonly checksum: Checksum;
+
+  /** It makes no request. Throws the Trouble "store-bad-prefix". */
+  constructor(options: StoreCallsOptions, describe: (prefix: string) => string) {
+    this.calls = new StoreCalls(options, describe);
+    this.description = this.calls.description;
+    this.clock = options.clock;
+    this.warmth = new KeepWarm(options.clock, () => this.warmUp());
+  }
+
+  /** Runs `act` through `StoreCalls.run`, and turns its failure into a Trouble. */
+  protected abstract run<Result>(
+    operation: string,
+    key: string,
+    options: CallOptions,
+    act: (call: Call) => Promise<Result>,
+  ): Promise<Result>;
+  /** Whether `act` has failed with HTTP 429. */
+  protected abstract isThrottled(error: unknown): boolean;
+  protected abstract write(call: Call, bytes: Uint8Array, sum: string, isCreate: boolean): Promise<Store.PutResult>;
+  /** These three return undefined only if the object is certainly missing. */
+  protected abstract read(call: Call, read: ObjectRead): Promise<ReadResult | undefined>;
+  protected abstract readTail(call: Call, lengthBytes: number, objectBytes: number): Promise<Store.ObjectTail | undefined>;
+  protected abstract readInfo(call: Call): Promise<Store.ObjectInfo | undefined>;
+  /** The page may begin with the key `after`. Its keys have no prefix of the store. */
+  protected abstract readPage(call: Call, after: string | undefined, token: string | undefined): Promise<Store.FolderPage>;
+  protected abstract warmUp(): Promise<unknown>;
+  abstract delete(keys: readonly string[], options?: CallOptions): Promise<readonly Store.KeptObject[]>;
+
+  get clockSkewMs(): number | undefined {
+    return this.calls.clockSkewMs;
+  }
+
+  get serverUrl(): string | undefined {
+    return this.calls.serverUrl;
+  }
+
+  async createOnce(key: string, bytes: Uint8Array, options?: CallOptions): Promise<Store.PutResult> {
+    assertKey(key);
+    const summing = this.calls.sum(bytes, this.checksum, options);
+    const sum = typeof summing === "string" ? summing : await summing;
+    return this.call("createOnce", key, options, async (call) => {
+      try {
+        return await this.write(call, bytes, sum, true);
+      } catch (error) {
+        if (!this.isThrottled(error) || options?.waitsForKey === true) throw error;
+        // Some stores allow one write a second to a key, and say so before they look at the condition.
+        if ((await this.readInfo(call).catch(() => undefined)) === undefined) throw error;
+        return { outcome: "exists" };
+      }
+    });
+  }
+
+  async put(key: string, bytes: Uint8Array, options?: CallOptions): Promise<void> {
+    assertKey(key);
+    const sum = await this.calls.sum(bytes, this.checksum, options);
+    await this.call("put", key, options, (call) => this.write(call, bytes, sum, false));
+  }
+
+  async get(key: string, range?: { start: number; end: number }, options?: Store.GetOptions): Promise<Uint8Array | undefined> {
+    assertKey(key);
+    assert(range === undefined || (range.start >= 0 && range.start < range.end), `empty range of ${key}`);
+    return this.call("get", key, options, async (call) => {
+      const lengthBytes = range && range.end - range.start;
+      const found = await this.read(call, { range: range && `bytes=${range.start}-${range.end - 1}`, lengthBytes, into: options?.into });
+      if (found === undefined) return undefined;
+      if (range === undefined) await this.calls.verifyChecksum(key, found.bytes, this.checksum, found.checksum);
+      else {
+        this.calls.verifyStart(key, range.start, found.contentRange);
+        this.calls.verifyLength(key, range.end - range.start, found.bytes.length);
+      }
+      return found.bytes;
+    });
+  }
+
+  async getTail(key: string, lengthBytes: number, options?: Store.TailOptions): Promise<Store.ObjectTail | undefined> {
+    assertKey(key);
+    assert(lengthBytes > 0, `empty tail of ${key}`);
+    return this.call("getTail", key, options, (call) => this.readTail(call, lengthBytes, options?.objectBytes ?? 0));
+  }
+
+  async head(key: string, options?: CallOptions): Promise<Store.ObjectInfo | undefined> {
+    assertKey(key);
+    return this.call("head", key, options, (call) => this.readInfo(call));
+  }
+
+  async list(prefix: string, after?: string, options?: CallOptions): Promise<Store.ListPage> {
+    assertListPrefix(prefix);
+    return this.call("list", prefix, options, (call) => this.listAfter(call, after));
+  }
+
+  async listFolder(folder: string, token?: string, options?: CallOptions): Promise<Store.FolderPage> {
+    assertFolder(folder);
+    return this.call("list", folder, options, async (call) => this.#checkToken(call, token, await this.readPage(call, undefined, token)));
+  }
+
+  keepWarm(): () => void {
+    return this.warmth.hold();
+  }
+
+  async close(): Promise<void> {
+    this.warmth.close();
+    this.calls.bulk?.close();
+  }
+
+  /** As `run`. With `waitsForKey`, a call that is throttled is made once more after a pause. */
+  protected call<Result>(operation: string, key: string, options: CallOptions, act: (call: Call) => Promise<Result>): Promise<Result> {
+    if (options?.waitsForKey !== true) return this.run(operation, key, options, act);
+    return this.run(operation, key, options, (call) =>
+      act(call).catch(async (error: unknown) => {
+        if (!this.isThrottled(error)) throw error;
+        await this.clock.sleep(KEY_PAUSE_MS, call.signal);
+        return act(call);
+      }),
+    );
+  }
+
+  /** A page may be empty although more follow, so only a missing token ends a listing. */
+  protected async listAfter(call: Call, after: string | undefined): Promise<Store.ListPage> {
+    for (let token: string | undefined; ; ) {
+      const page = await this.readPage(call, after, token);
+      const objects = page.objects.slice(after !== undefined && page.objects[0]?.key === after ? 1 : 0);
+      // A page of a versioned bucket may cover only delete markers. It has no key to continue from.
+      if (objects.length === 0 && page.token !== undefined) {
+        ({ token } = this.#checkToken(call, token, page));
+        continue;
+      }
+      const next = page.token === undefined ? undefined : objects.at(-1)?.key;
+      const misplaced = objects.findIndex(({ key }, index) => key <= (objects[index - 1]?.key ?? after ?? ""));
+      if (misplaced < 0) return { objects, next };
+      if (after === undefined && next === undefined) {
+        return { objects: objects.sort((left, right) => compareKeys(left.key, right.key)), next, wasUnordered: true };
+      }
+      const detail = `${objects[misplaced]?.key} came after ${objects[misplaced - 1]?.key ?? after}`;
+      throw this.calls.makeTrouble("store-unordered-listing", "list", call.key, detail);
+    }
+  }
+
+  /** A request for each key, some at a time. A failure concerns its key alone, so that what was deleted before it counts. */
+  protected async deleteEach(
+    keys: readonly string[],
+    options: CallOptions,
+    deleteOne: (key: string, options: Store.StoreCallOptions) => Promise<void>,
+  ): Promise<readonly Store.KeptObject[]> {
+    const endMs = this.clock.monotonicMs() + this.calls.getDeadlineMs(options);
+    const kept: Store.KeptObject[] = [];
+    await forEachAtOnce(keys, SINGLE_DELETES_AT_ONCE, async (key) => {
+      const leftMs = endMs - this.clock.monotonicMs();
+      try {
+        if (leftMs <= 0) throw this.calls.makeTrouble("store-timeout", "delete", key, "the keys before it took all the time");
+        await deleteOne(key, { ...options, deadlineMs: leftMs });
+      } catch (error) {
+        if (!(error instanceof Trouble)) throw error;
+        kept.push({ key, trouble: error });
+      }
+    });
+    return kept;
+  }
+
+  #checkToken(call: Call, sent: string | undefined, page: Store.FolderPage): Store.FolderPage {
+    if (page.token === undefined || (page.token !== "" && page.token !== sent)) return page;
+    throw this.calls.makeTrouble("store-refused", "list", call.key, "a truncated listing came without a new continuation token");
+  }
+}
