@@ -3,17 +3,12 @@ import { readProcessEnvironment } from "../../base/system/process-environment.ts
 import { Trouble } from "../../base/trouble.ts";
 import { ACCOUNT_NAME, CONTAINER_NAME, checkEndpoint } from "../azure/azure-container.ts";
 import { type AzureLogin, chooseIdentity, toKeyLogin, toSasLogin } from "../azure/azure-login.ts";
-import { isKey } from "../keys.ts";
 import { toAzurePlace } from "./azure-kind.ts";
 import type { StorageAccess } from "./store-kind.ts";
-import type { UriKind } from "./uri-kind.ts";
-
-type Fail = Parameters<UriKind["locate"]>[3];
+import { type Fail, failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
 /** Of Azure's public and national clouds. Any other host could be a stranger's. */
 const AUTHORITY = /^([^@]+)@(([^.]+)\.(?:dfs|blob)\.(core\.(?:windows\.net|chinacloudapi\.cn|usgovcloudapi\.net)))$/;
-/** Of a folder that is part of each key, so that the file's own name has room. */
-const MAX_FOLDER_BYTES = 300;
 const SOURCE = "the catalog's answer";
 const SAS = /^adls\.sas-token(?:\.|$)/;
 
@@ -29,17 +24,10 @@ export const AZURE_URIS: UriKind = {
     const ownEndpoint = isOwnAccount ? (own.access[`adls.connection-string.${dfsHost}`] ?? atAzure) : undefined;
     const endpoint = readEndpoint(findProperty(access, "adls.connection-string", host), fail) ?? ownEndpoint ?? atAzure;
     const given = readLogin(access, host, account, fail);
-    if (given === undefined && endpoint !== ownEndpoint && endpoint !== atAzure) {
-      throw fail(
-        `credentials from the catalog for its endpoint ${endpoint}, because the broker's own go only to that of table.store`,
-        "Let the catalog hand out credentials, or set table.store to a folder at that endpoint.",
-      );
-    }
+    if (given === undefined && endpoint !== ownEndpoint && endpoint !== atAzure) throw failForeignEndpoint(fail, endpoint);
     // The broker's key or SAS belongs to its own account.
     const login = given ?? (endpoint === ownEndpoint ? undefined : chooseIdentity(readProcessEnvironment()));
-    // Tables with the same login share the store of their container.
-    const inContainer = parts.join("/");
-    const [prefix, folder] = isKey(inContainer) && inContainer.length <= MAX_FOLDER_BYTES ? ["", inContainer] : [inContainer, ""];
+    const { prefix, folder } = splitFolder(parts);
     return { place: toAzurePlace({ account, container, prefix, endpoint }, login), folder, login: JSON.stringify([endpoint, given]) };
   },
   properties:

@@ -1,11 +1,7 @@
 /** The `gs://` locations of outside Iceberg catalogs, and the properties that come with them. */
 import { GCS_ENDPOINT, isBucketName, isProject, tryParseEndpoint } from "../gcs/gcs-bucket.ts";
-import { isKey } from "../keys.ts";
 import { toGcsPlace } from "./gcs-kind.ts";
-import type { UriKind } from "./uri-kind.ts";
-
-/** Of a folder that is part of each key, so that the file's own name has room. */
-const MAX_FOLDER_BYTES = 300;
+import { failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
 export const GCS_URIS: UriKind = {
   spellings: /^gc?s:\/\//i,
@@ -19,18 +15,11 @@ export const GCS_URIS: UriKind = {
     const ownEndpoint = own.access["gcs.service.host"] ?? GCS_ENDPOINT;
     const endpoint = tryParseEndpoint(access["gcs.service.host"] || ownEndpoint);
     if (endpoint === undefined) throw fail("a gcs.service.host that is an https: or http: URL without a password and without parameters");
-    if (token === undefined && endpoint !== ownEndpoint && endpoint !== GCS_ENDPOINT) {
-      throw fail(
-        `a token from the catalog for its endpoint ${endpoint}, because the broker's own goes only to that of table.store`,
-        "Let the catalog hand out credentials, or set table.store to a folder at that endpoint.",
-      );
-    }
+    if (token === undefined && endpoint !== ownEndpoint && endpoint !== GCS_ENDPOINT) throw failForeignEndpoint(fail, endpoint, "a token");
     const userProject = access["gcs.user-project"] || (token === undefined ? own.access["gcs.user-project"] : undefined);
     if (userProject !== undefined && !isProject(userProject)) throw fail("the id of a project in gcs.user-project");
     const server = { endpoint: endpoint === GCS_ENDPOINT ? undefined : endpoint, userProject };
-    // Tables with the same login share the store of their bucket.
-    const inBucket = parts.join("/");
-    const [prefix, folder] = isKey(inBucket) && inBucket.length <= MAX_FOLDER_BYTES ? ["", inBucket] : [inBucket, ""];
+    const { prefix, folder } = splitFolder(parts);
     return { place: toGcsPlace({ bucket, prefix, ...server }, token), folder, login: JSON.stringify([server, token]) };
   },
   properties: /^gcs\.(?:oauth2\.token(?:-expires-at)?|service\.host|user-project)$/,

@@ -1,10 +1,9 @@
 /** The `oss://` locations of outside Iceberg catalogs, and the properties that come with them. */
-import { isKey } from "../keys.ts";
 import { chooseOssServer, findOssRegion, parseOssBucket } from "../oss/oss-bucket.ts";
 import type { OssKeys } from "../oss/oss-credentials.ts";
 import { toOssPlace } from "./oss-kind.ts";
 import type { StorageAccess } from "./store-kind.ts";
-import type { UriKind } from "./uri-kind.ts";
+import { failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
 /** Id, secret and token, as Iceberg's Java, Rust and Python libraries name them. */
 const KEY_PROPERTIES = [
@@ -12,8 +11,6 @@ const KEY_PROPERTIES = [
   ["oss.access-key-id", "oss.access-key-secret", "oss.security-token"],
   ["s3.access-key-id", "s3.secret-access-key", "s3.session-token"],
 ] as const;
-/** Of a folder that is part of each key, so that the file's own name has room. */
-const MAX_FOLDER_BYTES = 300;
 
 export const OSS_URIS: UriKind = {
   spellings: /^oss:\/\//i,
@@ -30,15 +27,8 @@ export const OSS_URIS: UriKind = {
     const region = ofHost || access["s3.region"] || access["client.region"] || ownRegion;
     const server = chooseOssServer(bucket, { region, endpoint }, (expected) => fail(`${expected} from the catalog or from table.store`));
     const isAlibaba = server.endpoint.startsWith("https:") && findOssRegion(server.endpoint) !== undefined;
-    if (keys === undefined && !isAlibaba && server.endpoint !== ownEndpoint) {
-      throw fail(
-        `credentials from the catalog for its endpoint ${server.endpoint}, because the broker's own go only to that of table.store`,
-        "Let the catalog hand out credentials, or set table.store to a folder at that endpoint.",
-      );
-    }
-    // Tables with the same login share the store of their bucket.
-    const inBucket = parts.join("/");
-    const [prefix, folder] = isKey(inBucket) && inBucket.length <= MAX_FOLDER_BYTES ? ["", inBucket] : [inBucket, ""];
+    if (keys === undefined && !isAlibaba && server.endpoint !== ownEndpoint) throw failForeignEndpoint(fail, server.endpoint);
+    const { prefix, folder } = splitFolder(parts);
     return { place: toOssPlace({ bucket, prefix, ...server }, keys), folder, login: JSON.stringify([server, keys]) };
   },
   properties: /^(?:oss\.endpoint|(?:oss|client)\.(?:access-key-(?:id|secret)|security-token))$/,

@@ -1,17 +1,12 @@
 /** The `s3://` locations of outside Iceberg catalogs, and the properties that come with them. This file must not load the SDK. */
-import { isKey } from "../keys.ts";
 import { isDirectoryBucket, parseS3Bucket } from "../s3/s3-bucket.ts";
 import type { Credentials } from "../s3/s3-credentials.ts";
 import { toS3Place } from "./s3-kind.ts";
 import type { StorageAccess } from "./store-kind.ts";
-import type { UriKind } from "./uri-kind.ts";
-
-type Fail = Parameters<UriKind["locate"]>[3];
+import { type Fail, failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
 /** The SDK reaches it by the region alone. */
 const AWS_ENDPOINT = /^https:\/\/s3(?:\.([a-z]{2}(?:-[a-z]+)+-\d+))?\.amazonaws\.com$/;
-/** Of a folder that is part of each key, so that the file's own name has room. */
-const MAX_FOLDER_BYTES = 300;
 
 export const S3_URIS: UriKind = {
   spellings: /^s3[an]?:\/\//i,
@@ -23,9 +18,7 @@ export const S3_URIS: UriKind = {
     const credentials = readCredentials(access, fail);
     const server = chooseServer(access, own.access, credentials !== undefined, fail);
     const checksum = server.endpoint === readEndpoint(own.access, fail) ? own.checksum : undefined;
-    // Tables with the same login share the store of their bucket.
-    const inBucket = parts.join("/");
-    const [prefix, folder] = isKey(inBucket) && inBucket.length <= MAX_FOLDER_BYTES ? ["", inBucket] : [inBucket, ""];
+    const { prefix, folder } = splitFolder(parts);
     return { place: toS3Place({ bucket, prefix, ...server, checksum }, credentials), folder, login: JSON.stringify([server, credentials]) };
   },
   properties:
@@ -51,12 +44,7 @@ function chooseServer(named: StorageAccess, own: StorageAccess, hasCredentials: 
   const atAws = AWS_ENDPOINT.exec(namedEndpoint ?? "");
   const endpoint = atAws === null ? (namedEndpoint ?? ownEndpoint) : undefined;
   const isOwn = (namedEndpoint ?? ownEndpoint) === ownEndpoint || endpoint === ownEndpoint;
-  if (!isOwn && !hasCredentials) {
-    throw fail(
-      `credentials from the catalog for its endpoint ${namedEndpoint}, because the broker's own go only to that of table.store`,
-      "Let the catalog hand out credentials, or set table.store to a folder at that endpoint.",
-    );
-  }
+  if (!isOwn && !hasCredentials) throw failForeignEndpoint(fail, namedEndpoint);
   const region = named["s3.region"] || named["client.region"] || atAws?.[1] || (isOwn ? own["s3.region"] : undefined);
   // It becomes a part of the host name.
   if (region !== undefined && !/^[\w-]{1,63}$/.test(region)) throw fail("a region of letters, digits and dashes from the catalog");
