@@ -84,7 +84,7 @@ export class Bandwidth {
   }
 
   /** It was full lately, or transfers have queued. Its latency then says nothing about a broker or a bucket. */
-  get isBusy(): boolean {
+  get isCongested(): boolean {
     return this.#clock.monotonicMs() - Math.max(this.#fullMs, this.#queuedMs) < LATELY_MS;
   }
 

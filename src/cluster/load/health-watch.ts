@@ -16,7 +16,7 @@ export interface HealthWatchOptions {
   readonly statedCapacity: number;
   readonly wal: Pick<Wal, "state" | "onStateChange" | "onCommitTime">;
   readonly admission: Pick<Admission, "waitedMs">;
-  readonly bandwidth: Pick<Bandwidth, "isBusy">;
+  readonly bandwidth: Pick<Bandwidth, "isCongested">;
   readonly getWalKind: () => string;
   readonly isUploadFailing: () => boolean;
   /** As in `ClusterStats`. */
@@ -95,7 +95,7 @@ export class HealthWatch {
     const commitP99Ms = this.#commitTimes.endPeriod();
     const isWarm = now.atMs >= this.#warmFromMs;
     // A broker with a busy network is not slower than the others. It has more to do.
-    this.#commitP99Ms = isWarm && !bandwidth.isBusy ? commitP99Ms : undefined;
+    this.#commitP99Ms = isWarm && !bandwidth.isCongested ? commitP99Ms : undefined;
     if (!isWarm && (isBusy || awaited === undefined)) return;
     const strain = isBusy ? "event-loop" : (awaited ?? (this.#waitsForRoom ? "wal-room" : undefined));
     if (isUploadFailing() || isStoreTroubled()) this.#samples = [];
