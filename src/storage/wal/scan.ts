@@ -283,7 +283,6 @@ export class WalScanner {
         lastOffset: entry.lastOffset,
         maxTimestampMs: entry.maxTimestampMs,
         location: { lsn: commit.lsn as Lsn, ringBlock, offset: payloadAt, length: entry.payloadBytes },
-        commitEndLsn: (commit.lsn + commit.blockCount) as Lsn,
       });
       at = payloadAt + entry.payloadBytes;
     }

@@ -23,7 +23,7 @@ export const BATCH_ENTRY_KIND = 0;
 /** A mirror gives up a device that fails or hangs for so long. It is then taken over from its remote side. */
 export const MIRROR_DEVICE_LIMIT_MS = 2_000;
 
-export interface WalEntryInput {
+interface WalEntryFacts {
   readonly stream: StreamId;
   readonly kind: number;
   readonly leaderEpoch: number;
@@ -31,6 +31,9 @@ export interface WalEntryInput {
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly maxTimestampMs: number;
+}
+
+export interface WalEntryInput extends WalEntryFacts {
   /** The payload is source[start, end), never empty; copied before `append` returns. */
   readonly source: Uint8Array;
   readonly start: number;
@@ -70,16 +73,8 @@ export type TakePayload = (index: number, bytes: Uint8Array) => void;
 export type ReadPurpose = "upload" | "catch-up";
 
 /** What the recovery scan found, without its payload (read it with `Wal.read`). */
-export interface RecoveredEntry {
-  readonly stream: StreamId;
-  readonly kind: number;
-  readonly leaderEpoch: number;
-  readonly baseOffset: number;
-  readonly lastOffset: number;
-  readonly maxTimestampMs: number;
+export interface RecoveredEntry extends WalEntryFacts {
   readonly location: WalLocation;
-  /** End (exclusive) of the commit that holds it. */
-  readonly commitEndLsn: Lsn;
 }
 
 /** A break in the chain below what a later commit states to have been durable: lost or flipped blocks, never the end of the log. */

@@ -209,7 +209,7 @@ async function openRecovered(count: number) {
   const recovered = Array.from({ length: count }, (_, offset): RecoveredEntry => {
     const location = { lsn: 0 as Lsn, ringBlock: -1, offset: 100 * offset, length: 100 };
     const batch = { baseOffset: offset, lastOffset: offset, maxTimestampMs: 1, leaderEpoch: 3 };
-    return { ...batch, stream: STREAM_A, kind: BATCH_ENTRY_KIND, location, commitEndLsn: 1 as Lsn };
+    return { ...batch, stream: STREAM_A, kind: BATCH_ENTRY_KIND, location };
   });
   const options: { storage?: { readonly recovered: readonly RecoveredEntry[] } } = { storage: { recovered } };
   const world = await openWorld(Object.assign(options, { streams: [STREAM_A] }));

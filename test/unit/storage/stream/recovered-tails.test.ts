@@ -14,7 +14,7 @@ const WAL = "wal-1";
 
 function entry(stream: StreamId, baseOffset: number, lastOffset: number, lsn: number, leaderEpoch = TERM): RecoveredEntry {
   const location = { lsn: lsn as Lsn, ringBlock: -1, offset: 100, length: 50 };
-  return { stream, kind: 0, leaderEpoch, baseOffset, lastOffset, maxTimestampMs: 1, location, commitEndLsn: (lsn + 1) as Lsn };
+  return { stream, kind: 0, leaderEpoch, baseOffset, lastOffset, maxTimestampMs: 1, location };
 }
 
 function make(entries: readonly RecoveredEntry[], committedEnd: number, gaps: DamageReport["gaps"] = []): RecoveredTails {
