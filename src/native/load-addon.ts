@@ -48,32 +48,15 @@ function findPath(): string {
 
 function makeAddon(raw: RawAddon): Addon {
   return {
+    ...raw,
     version: raw.version(),
-    mapRing: (capacityBytes) => raw.mapRing(capacityBytes),
-    populateRing: (part) => raw.populateRing(part),
-    makeCertificate: (commonName) => raw.makeCertificate(commonName),
     crc32c: linkCrc32c(raw),
     crc64Nvme: (bytes, seed = "0") => raw.crc64Nvme(bytes, seed),
     openDevice: (options) => openNativeDevice(raw, options, new SystemClock()),
-    inspectDevice: (path) => raw.inspectDevice(path),
-    lz4FrameCompress: (bytes) => raw.lz4FrameCompress(bytes),
-    lz4FrameDecompress: (bytes, maxBytes) => raw.lz4FrameDecompress(bytes, maxBytes),
-    snappyCompress: (bytes) => raw.snappyCompress(bytes),
-    snappyDecompress: (bytes, maxBytes) => raw.snappyDecompress(bytes, maxBytes),
-    lz4HighCompress: (bytes, level) => raw.lz4HighCompress(bytes, level),
-    zstdCompressBlocks: raw.zstdCompressBlocks,
     unpackBlock: (stored, isZstd, target) =>
       Math.max(stored.length, target.length) <= SMALL_BLOCK_BYTES
         ? Promise.resolve(raw.unpackBlockNow(stored, isZstd, target))
         : raw.unpackBlock(stored, isZstd, target),
-    copySpans: raw.copySpans,
-    giveWay: raw.giveWay,
-    favourThisThread: raw.favourThisThread,
-    scanRecords: (codec, bytes, count, baseTimestampMs, maxContentBytes) =>
-      raw.scanRecords(codec, bytes, count, baseTimestampMs, maxContentBytes),
-    noteKeys: raw.noteKeys,
-    siftRecords: raw.siftRecords,
-    shiftTimestamps: raw.shiftTimestamps,
   };
 }
 

@@ -1,27 +1,15 @@
 /** The addon's exports as they are (native/src/bindings.rs). Only this module sees them; everybody else has `addon.ts`. */
 import type { GssContext } from "../base/gssapi.ts";
-import type { BlockJobs, UnpackedBlock } from "../base/jobs.ts";
-import type { Certificate, DeviceInspection, KeyTables, OpenDeviceOptions } from "./addon.ts";
+import type { UnpackedBlock } from "../base/jobs.ts";
+import type { Addon, OpenDeviceOptions } from "./addon.ts";
 
-export interface RawAddon extends KeyTables, BlockJobs {
+export interface RawAddon extends Omit<Addon, "version" | "crc32c" | "crc64Nvme" | "openDevice"> {
   version(): string;
   /** In order: crc32c_at (native/src/checksum.rs). */
   functionAddresses(): number[];
   crc64Nvme(bytes: Uint8Array, seed: string): string;
-  mapRing(capacityBytes: number): Uint8Array;
-  populateRing(part: Uint8Array): void;
-  makeCertificate(commonName: string): Certificate;
   openDevice(options: OpenDeviceOptions, ring: () => void): RawDevice;
-  inspectDevice(path: string): DeviceInspection;
-  lz4FrameCompress(bytes: Uint8Array): Uint8Array;
-  lz4FrameDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
-  snappyCompress(bytes: Uint8Array): Uint8Array;
-  snappyDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
-  lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
   unpackBlockNow(stored: Uint8Array, isZstd: boolean, target: Uint8Array): UnpackedBlock;
-  giveWay(): void;
-  favourThisThread(): void;
-  scanRecords(codec: number, bytes: Uint8Array, count: number, baseTimestampMs: number, maxContentBytes: number): number[] | null;
   /** Sets KRB5_CONFIG for the library. */
   setKerberosConfig(path: string): void;
   /** Of a host, or else the default realm. Empty: none is configured. */
