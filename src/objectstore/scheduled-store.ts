@@ -19,7 +19,7 @@ export class ScheduledStore extends StoreDecorator {
     const { operation, options } = call;
     const priority = options?.priority ?? this.#priority;
     const bytes = countMovedBytes(call);
-    const progress = options?.progress ?? this.#bandwidth.watch(priority, bytes);
+    const progress = watchCall(this.#bandwidth, call, priority);
     if (priority === "metadata" || priority === "wal") {
       const answer = await send({ progress });
       if (operation === "createOnce" && bytes <= SMALL_BYTES) this.#bandwidth.wal.noteUsual(progress.ageMs);
@@ -39,7 +39,11 @@ export class ScheduledStore extends StoreDecorator {
   }
 }
 
+/** A decorator above may watch the call already. */
+export const watchCall = (bandwidth: Bandwidth, call: StoreCall, priority: Priority) =>
+  call.options?.progress ?? bandwidth.watch(priority, countMovedBytes(call));
+
 /** The length of a tail is only an upper limit. */
-export function countMovedBytes({ operation, bytes }: Pick<StoreCall, "operation" | "bytes">): number {
+export function countMovedBytes({ operation, bytes }: StoreCall): number {
   return operation === "getTail" ? 0 : bytes;
 }

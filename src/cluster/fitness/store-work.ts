@@ -8,7 +8,7 @@ import type { Progress } from "../../base/network/progress.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { DATA_PREFIX, LOG_PREFIX } from "../../metadata/log/keys.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import { countMovedBytes } from "../../objectstore/scheduled-store.ts";
+import { watchCall } from "../../objectstore/scheduled-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "../../objectstore/store-decorator.ts";
 import { WAL_PREFIX } from "../../storage/wal/sides/bucket-keys.ts";
 
@@ -118,12 +118,12 @@ class WorkingStore extends StoreDecorator {
     this.#work = work;
   }
 
-  protected override pass<Answer>({ operation, key: fullKey, bytes, options }: StoreCall, send: SendCall<Answer>): Promise<Answer> {
+  protected override pass<Answer>(call: StoreCall, send: SendCall<Answer>): Promise<Answer> {
+    const { operation, key: fullKey, bytes, options } = call;
     const key = fullKey.slice(fullKey.indexOf("/") + 1);
     const work = findWork(operation, key);
     if (work === undefined) return send();
-    const progress =
-      options?.progress ?? this.#work.bandwidth.watch(options?.priority ?? "metadata", countMovedBytes({ operation, bytes }));
+    const progress = watchCall(this.#work.bandwidth, call, options?.priority ?? "metadata");
     return this.#work.track(work, { key, bytes, progress }, options?.signal, () => send({ progress }));
   }
 }
