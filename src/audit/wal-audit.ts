@@ -17,7 +17,7 @@ import { listWholeFolder, type ObjectInfo, type ObjectStore } from "../objectsto
 import { withFolder } from "../objectstore/scoped-store.ts";
 import { isFence, parseSideKey, sideHeaderKey, WAL_PREFIX } from "../storage/wal/sides/bucket-keys.ts";
 import { RESCUED_PREFIX } from "../storage/wal/sides/rescued-keys.ts";
-import { CLUSTER_STORE } from "../storage/wal/sides/wal-side.ts";
+import { CLUSTER_STORE, trySideStore } from "../storage/wal/sides/wal-side.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 import { countObject, type ObjectCount, type ReportFinding, SHARED_BUCKET_ADVICE } from "./findings.ts";
 
@@ -102,6 +102,6 @@ async function auditPlace(place: string, store: ObjectStore, summary: WalSummary
 /** A header is durable before the log sees its WAL opened, or lists its side after that. */
 function listHeaderKeys(image: ClusterImage, place: string): Set<string> {
   const needed = [...image.remoteWals()].filter((remoteWal) => isInUse(remoteWal) && image.getWal(remoteWal.walId)?.walEpoch !== 0);
-  const here = needed.filter(({ side }) => side.place.kind === "bucket" && side.place.store === place);
+  const here = needed.filter(({ side }) => trySideStore(side.place) === place);
   return new Set(here.map(({ walId, side }) => sideHeaderKey(walId, side.number)));
 }

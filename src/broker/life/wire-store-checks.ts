@@ -8,6 +8,7 @@ import { StoreChecks } from "../../maintenance/store-checks.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { raceCreates } from "../../objectstore/race-probe.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { trySideStore } from "../../storage/wal/sides/wal-side.ts";
 import type { ServingParts } from "../parts.ts";
 import type { Service } from "../services.ts";
 import { blameWalSetting } from "../start/probe-side-store.ts";
@@ -30,7 +31,7 @@ export function wireStoreChecks(
   const findSideBucket = (): string | undefined => {
     const place = owned.wal.sides?.listed.side.listing.place;
     const stores = listOtherBuckets(config);
-    return config.walRemote?.kind === "express" ? stores.find((each) => place?.kind === "bucket" && place.store === each) : stores[0];
+    return config.walRemote?.kind === "express" ? stores.find((each) => trySideStore(place) === each) : stores[0];
   };
   const probe = async (signal: AbortSignal, races: boolean): Promise<void> => {
     await probeConditionalWrites(folder, world.random, { signal });

@@ -19,7 +19,7 @@ import { listServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
-import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
+import { type SidePlace, tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { hasFitReceiver } from "./receivers.ts";
@@ -85,7 +85,7 @@ export class StoreFitness {
       probe: ({ side, bytes }) => probe.write(side, bytes),
       needsOthers: () => this.#shouldYield,
       needsSlot: () => stalls.find("log") !== undefined || this.#quarantine === undefined,
-      getFirstAskedId: () => (this.#side?.kind === "peer" ? this.#side.nodeId : undefined),
+      getFirstAskedId: () => tryHolderId(this.#side),
       onFound: (ableId) => this.#logFault("broker.cannot-write", this.#describeWrites(), ableId),
     });
     this.#reads = new StoreFault({

@@ -1,7 +1,7 @@
 /** Implements `PeerSides`: makes the peer sides of this broker's WAL, and tells their holders which of them were discarded. */
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import type { SideListing } from "../../storage/wal/sides/wal-side.ts";
+import { type SideListing, tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { encodeReplicaMessage, type ReplicaMessage } from "./replica-frames.ts";
 import type { PeerSide, PeerSides } from "./replicas.ts";
 import { StreamSide, type StreamSideOptions } from "./stream-side.ts";
@@ -32,7 +32,7 @@ export class StreamSides implements PeerSides {
   }
 
   open(listing: SideListing): PeerSide {
-    const holderId = listing.place.kind === "peer" ? listing.place.nodeId : -1;
+    const holderId = tryHolderId(listing.place) ?? -1;
     this.#forgetSuperseded();
     const onDiscarded = (): void => this.#discard(holderId, listing.number);
     const side = new StreamSide({ ...this.#options, listing, discarded: this.#listDiscarded(holderId), onDiscarded });

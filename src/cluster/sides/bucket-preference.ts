@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
-import { CLUSTER_STORE, type SidePlace } from "../../storage/wal/sides/wal-side.ts";
+import { CLUSTER_STORE, type SidePlace, trySideStore } from "../../storage/wal/sides/wal-side.ts";
 import type { SidePreference } from "./side-preference.ts";
 
 export interface WantedBucket {
@@ -92,7 +92,7 @@ export class BucketPreference implements SidePreference {
   }
 
   #find(place: SidePlace): Candidate | undefined {
-    return place.kind === "bucket" ? this.#candidates.find(({ store }) => store === place.store) : undefined;
+    return this.#candidates.find(({ store }) => store === trySideStore(place));
   }
 
   async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {

@@ -10,7 +10,7 @@ import { Trouble } from "../../base/trouble.ts";
 import { MIRROR_WARNING } from "../../protocol/broker-report.ts";
 import type { ChangeStatus, RemoteSides } from "../../storage/wal/sides/remote-sides.ts";
 import { type ChangeCounters, declareMirrorMetrics } from "../../storage/wal/sides/side-metrics.ts";
-import { CLUSTER_STORE, type SideListing, type SidePlace, type WalSide } from "../../storage/wal/sides/wal-side.ts";
+import { CLUSTER_STORE, type SideListing, type SidePlace, trySideStore, type WalSide } from "../../storage/wal/sides/wal-side.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { SidePreference } from "./side-preference.ts";
 import { StallMeter } from "./stall-meter.ts";
@@ -207,5 +207,5 @@ export class SideManager {
 }
 
 function isFallback(place: SidePlace): boolean {
-  return place.kind === "bucket" && place.store === CLUSTER_STORE;
+  return trySideStore(place) === CLUSTER_STORE;
 }

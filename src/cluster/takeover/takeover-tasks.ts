@@ -8,6 +8,7 @@
  * |                        | a free lock, or an attempt that fails or makes no progress | or an uploaded copy all brokers, by a hash    |
  * | is empty or retired    | it has signed off                                          | all brokers, by the same hash                 |
  */
+
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { RecoveringBrokerVerdict } from "../../machine/evacuation-order.ts";
@@ -19,6 +20,7 @@ import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
 import type { MemberInfo } from "../../metadata/record-parts.ts";
 import { getAttemptTimeoutMs, isGivenUp, isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import type { RemoteWal, TakeoverAttempt } from "../../metadata/takeovers/takeover-state.ts";
+import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { countReached, isHeard, isMajority, type PeerReport } from "./failure-detector.ts";
 import type { ObserverClock } from "./observer-clock.ts";
 import { LONG_WAIT_MS, type Suspicions } from "./suspicions.ts";
@@ -180,7 +182,7 @@ export class TakeoverTasks {
     const { side, attempt } = remoteWal;
     const { place } = side;
     const hasFailed = attempt !== undefined && isGivenUp(attempt, broker);
-    const isHolder = place.kind === "peer" && place.nodeId === nodeId;
+    const isHolder = tryHolderId(place) === nodeId;
     const isInBucket = (): boolean => place.kind === "bucket" || uploads.isUploaded(remoteWal);
     if (hasFailed && isInBucket()) return this.#getNextRank(broker, attempt);
     if (place.kind === "bucket") return this.#getHashRank(broker);

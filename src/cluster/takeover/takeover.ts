@@ -7,6 +7,7 @@
  *
  * Neighbours: `failure-detector.ts`, `suspicions.ts` and `takeover-tasks.ts` judge. `recovery/evacuation.ts` runs in the child process.
  */
+
 import { assert } from "../../base/assert.ts";
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -22,6 +23,7 @@ import type { MemberInfo } from "../../metadata/record-parts.ts";
 import { getFullAttemptTimeoutMs } from "../../metadata/takeovers/remote-wals.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
+import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "../membership.ts";
 import { FailureDetector, LATE_MS, listOthers, type PeerReport } from "./failure-detector.ts";
@@ -260,8 +262,7 @@ export class Takeover {
     if (reason === "lock") open.hasTriedLock = true;
     else this.#logStart(open, REASONS[reason]);
     const remoteWal = metadata.image.getRemoteWal(walId);
-    const place = remoteWal?.side.place;
-    const copy = place?.kind === "peer" && place.nodeId === ownId ? await sealReplica(walId) : undefined;
+    const copy = tryHolderId(remoteWal?.side.place) === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
     // An owner that had run since this broker's start would have left the replica. That start may have waited for it already.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;

@@ -8,7 +8,7 @@ import type { BrokerState } from "../../metadata/entities.ts";
 import { EVENTS, FAILURES, listEventKeys } from "../../metadata/events/event-maps.ts";
 import type { ImageDraft } from "../../metadata/image-draft.ts";
 import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
-import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
+import { CLUSTER_STORE, trySideStore } from "../../storage/wal/sides/wal-side.ts";
 import type { Change, Request } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";
 import { type Before, noteStart, noteTakeoverBegun, noteTakeoverEnd } from "./failure-rules.ts";
@@ -152,10 +152,7 @@ function watchSuspicion(writer: EventWriter, nodeId: number): Check {
 /** The cluster's bucket is where a side falls back to. A WAL may also begin there, so leaving it is news only after a fall. */
 function watchSide(writer: EventWriter, { nodeId, walId }: BrokerState): Check {
   const { draft } = writer.editor;
-  const isInClusterBucket = (): boolean => {
-    const place = draft.takeovers.remoteWals.get(walId)?.side.place;
-    return place?.kind === "bucket" && place.store === CLUSTER_STORE;
-  };
+  const isInClusterBucket = (): boolean => trySideStore(draft.takeovers.remoteWals.get(walId)?.side.place) === CLUSTER_STORE;
   return whenChanged(isInClusterBucket, (hasFallen) => {
     if (hasFallen) return writer.add(nodeId, { kind: "wal-degraded" });
     const own = listEventKeys(draft).filter((key) => key.nodeId === nodeId && key.slot >= draft.getBroker(nodeId)!.brokerEpoch);

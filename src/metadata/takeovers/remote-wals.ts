@@ -1,4 +1,5 @@
 /** Questions about WALs with a remote side that the controller, recovering brokers and starting brokers must answer alike. */
+import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { isRunning } from "../broker-status.ts";
 import type { BrokerState } from "../entities.ts";
 import type { RemoteWal, TakeoverAttempt } from "./takeover-state.ts";
@@ -14,9 +15,7 @@ export function isInUse(remoteWal: RemoteWal | undefined): remoteWal is RemoteWa
 
 /** The WALs in use whose listed side is a replica on that broker. */
 export function listHeldBy(remoteWals: Iterable<RemoteWal>, nodeId: number): readonly RemoteWal[] {
-  return [...remoteWals].filter(
-    (remoteWal) => isInUse(remoteWal) && remoteWal.side.place.kind === "peer" && remoteWal.side.place.nodeId === nodeId,
-  );
+  return [...remoteWals].filter((remoteWal) => isInUse(remoteWal) && tryHolderId(remoteWal.side.place) === nodeId);
 }
 
 /** An attempt that has failed signs off, so the registration of the WAL's broker is no longer the attempt's. */

@@ -61,6 +61,11 @@ export interface WalSide {
   close(): void;
 }
 
+/** Undefined: the side is in a bucket, or there is none. */
+export const tryHolderId = (place?: SidePlace): number | undefined => (place?.kind === "peer" ? place.nodeId : undefined);
+/** Undefined: the side is on a broker, or there is none. */
+export const trySideStore = (place?: SidePlace): string | undefined => (place?.kind === "bucket" ? place.store : undefined);
+
 export function describeSide({ number, place }: SideListing): string {
   if (place.kind === "peer") return `side ${number} on broker ${place.nodeId}`;
   return `side ${number} in ${place.store === CLUSTER_STORE ? "the cluster's bucket" : place.store}`;
