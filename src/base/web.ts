@@ -30,7 +30,7 @@ export interface HttpRequest {
 }
 
 /** The message with which `SendHttp` rejects above `maxAnswerBytes`. */
-export const describeLongAnswer = (maxAnswerBytes: number): string => `the answer has more than ${maxAnswerBytes} bytes`;
+export const describeLongAnswer = (maxAnswerBytes: number): string => `the response has more than ${maxAnswerBytes} bytes`;
 
 /** Answers any status, and follows no redirect. Rejects with an Error when there is no whole answer in time. */
 export type SendHttp = (request: HttpRequest) => Promise<{ readonly status: number; readonly body: Uint8Array }>;

@@ -45,6 +45,6 @@ function keepAsName({ walRemote, zoneBuckets }: Pick<Config, "walRemote" | "zone
   if (!choosesZone || zoneBuckets.some(({ zone }) => zone === AUTO_RACK)) {
     return { rack: AUTO_RACK, warning: 'no cloud is found whose zone could be read, so the rack has the name "auto"' };
   }
-  const message = "broker.rack=auto, but no cloud is found, so the WAL's copy could be in this broker's own zone";
+  const message = "broker.rack=auto, but no cloud is found, so the WAL's replica could be in this broker's own zone";
   throw mistake("cloud-no-zone", message, `${REMEDY}, or name the cloud with \`cloud\``);
 }

@@ -30,7 +30,7 @@ export const METADATA_REMEDY = "check `cloud` and `cloud.metadata.url`, or set c
 
 /** It does not repeat the body, which may be a token or the page of any other server. */
 export function badAnswer(path: string, what: string): Trouble {
-  const message = `the metadata service has answered ${path} with ${what}`;
+  const message = `the metadata service has responded to ${path} with ${what}`;
   return new Trouble({ code: "cloud-bad-answer", message, remedy: METADATA_REMEDY, retryable: true });
 }
 

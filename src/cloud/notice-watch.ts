@@ -45,9 +45,9 @@ export class NoticeWatch {
     this.#cloud = cloud;
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
-    this.#failures = metrics.counter("weir_cloud_read_failures_total", "Reads of the cloud's metadata service without a valid answer.");
+    this.#failures = metrics.counter("weir_cloud_read_failures_total", "Reads of the cloud's metadata service without a valid response.");
     for (const kind of NOTICE_KINDS) {
-      const help = "1 while the cloud has a notice of this kind for the machine. It is absent if no notices are read.";
+      const help = "1 while the cloud has an interruption notice of this kind for the machine. It is absent if no notices are read.";
       metrics.observedGauge("weir_cloud_notice", help, () => Number(this.#list().some((notice) => notice.kind === kind)), { kind });
     }
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -101,7 +101,10 @@ export class NoticeWatch {
         : found.map(({ kind, reason, leftMs }) => before.find((old) => old.reason === reason) ?? { kind, reason, endsMs: nowMs + leftMs });
     this.#standing.set(source, after);
     for (const { kind, reason } of before.filter((notice) => !after.includes(notice))) {
-      logger.info("cloud.notice-gone", `this notice is gone: ${reason}`, { cloud: this.#cloud.name, kind });
+      logger.info("cloud.notice-gone", `the cloud's interruption notice for this machine is gone: ${reason}`, {
+        cloud: this.#cloud.name,
+        kind,
+      });
     }
     for (const { kind, reason, endsMs } of after.filter((notice) => !before.includes(notice))) {
       logger.warn("cloud.notice", reason, { cloud: this.#cloud.name, kind, leftMs: Math.max(0, Math.round(endsMs - nowMs)) });
@@ -114,17 +117,18 @@ export class NoticeWatch {
     const cloud = this.#cloud.name;
     if (trouble === undefined) {
       const hasRecovered = this.#failing.delete(source) && this.#failing.size === 0;
-      if (hasRecovered) logger.info("cloud.readable", "notices can be read again", { cloud });
+      if (hasRecovered) logger.info("cloud.readable", "the cloud's interruption notices can be read again", { cloud });
       return;
     }
     const { code, message, remedy } = trouble;
     if (code === NO_NOTICES) {
       this.#absent.add(source);
-      logger.warn("cloud.unreadable", `notices are not read: ${message}`, { cloud, code, remedy });
+      logger.warn("cloud.unreadable", `the cloud's interruption notices are not read: ${message}`, { cloud, code, remedy });
       return;
     }
     this.#failures.add(1);
-    if (this.#failing.size === 0) logger.warn("cloud.unreadable", `notices cannot be read: ${message}`, { cloud, code, remedy });
+    if (this.#failing.size === 0)
+      logger.warn("cloud.unreadable", `the cloud's interruption notices cannot be read: ${message}`, { cloud, code, remedy });
     this.#failing.add(source);
   }
 }

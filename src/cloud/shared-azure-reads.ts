@@ -53,7 +53,12 @@ export class SharedAzureReads {
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       const { code, message, remedy } = error;
-      if (!this.#isFailing) this.#logger.warn("cloud.unreadable", `notices cannot be read: ${message}`, { cloud: "azure", code, remedy });
+      if (!this.#isFailing)
+        this.#logger.warn("cloud.unreadable", `the cloud's interruption notices cannot be read: ${message}`, {
+          cloud: "azure",
+          code,
+          remedy,
+        });
       this.#isFailing = true;
       return { path, status: 502, text: "" };
     }

@@ -15,7 +15,7 @@ export function connectMetadataService(url: string): AskMetadata {
     } catch (error) {
       if (error instanceof Trouble) throw error;
       const [code, what] = signal.aborted
-        ? ["cloud-timeout", `has not answered ${path} within ${timeoutMs} ms`]
+        ? ["cloud-timeout", `has not responded to ${path} within ${timeoutMs} ms`]
         : ["cloud-unreachable", `cannot be reached: ${messageOf(error)}`];
       throw new Trouble({ code, message: `the metadata service at ${origin} ${what}`, remedy: METADATA_REMEDY, retryable: true });
     }

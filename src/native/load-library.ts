@@ -63,5 +63,5 @@ export function createMemoryFile(label: string): number {
     const descriptor = libc.symbols.memfd_create(name, flags);
     if (descriptor >= 0) return descriptor;
   }
-  throw new Error("memfd_create was refused");
+  throw new Error("memfd_create was denied");
 }

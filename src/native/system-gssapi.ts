@@ -175,8 +175,8 @@ function throwFailure(error: unknown): never {
 
 function makeLineError(cause: "full" | "late"): Trouble {
   return cause === "full"
-    ? new Trouble({ code: "kerberos-busy", message: "too many Kerberos logins are waiting", retryable: true })
-    : new Trouble({ code: "kerberos-timeout", message: `no answer within ${DEADLINE_MS} ms`, retryable: true });
+    ? new Trouble({ code: "kerberos-busy", message: "too many Kerberos authentications are waiting", retryable: true })
+    : new Trouble({ code: "kerberos-timeout", message: `no response within ${DEADLINE_MS} ms`, retryable: true });
 }
 
 function unavailable(message: string, remedy: string): Trouble {

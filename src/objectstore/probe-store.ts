@@ -49,7 +49,7 @@ async function probeOnce(store: ObjectStore, random: Random, options?: StoreCall
       store: store.description,
       operation: "probe",
       key,
-      detail: kept ? "a second create of one key was answered with success" : "a second create of one key replaced the first",
+      detail: kept ? "a second create of one key succeeded" : "a second create of one key replaced the first",
     });
   } finally {
     await store.delete([key], { ...options, waitsForKey: true }).catch(() => {});

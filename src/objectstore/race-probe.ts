@@ -56,9 +56,9 @@ async function findBreach(
   winners: readonly number[],
   options?: StoreCallOptions,
 ): Promise<string | undefined> {
-  if (winners.length > 1) return `${winners.length} of ${RACERS} simultaneous creates of one key were answered with success`;
+  if (winners.length > 1) return `${winners.length} of ${RACERS} simultaneous creates of one key succeeded`;
   if (winners.length === 0) return undefined;
   const found = await store.get(key, undefined, options);
   if (found === undefined || found.every((byte) => byte === winners[0])) return undefined;
-  return `a create that was not answered with success has replaced the winner of ${RACERS} simultaneous ones`;
+  return `a create that was reported as failed has replaced the winner of ${RACERS} simultaneous ones`;
 }

@@ -117,7 +117,7 @@ export class WatchedStore extends StoreDecorator {
       store: this.description,
       operation,
       key,
-      detail: `not sent: the store is unavailable, and other requests already check whether it answers again; the last one failed with: ${message}`,
+      detail: `not sent: the store is unavailable, and other requests already check whether it responds again; the last one failed with: ${message}`,
       remedy: code === away.trouble.code ? remedy : undefined,
     });
   }
@@ -127,7 +127,7 @@ export class WatchedStore extends StoreDecorator {
     const away = this.#away;
     if (away === undefined) return;
     this.#away = undefined;
-    this.#logger.info("store.recovered", `${this.description} answers again`, {
+    this.#logger.info("store.recovered", `the object store ${this.description} responds again`, {
       awayMs: Math.round(this.#clock.monotonicMs() - away.sinceMs),
       failedRequests: away.failures,
       heldBackRequests: away.heldBack,

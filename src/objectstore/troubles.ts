@@ -36,7 +36,7 @@ const KINDS = {
     remedy: "Correct the endpoint in object.store, or check that the store is up and that its name and port can be reached from here.",
     retryable: true,
   },
-  "store-timeout": { says: "did not answer in time", remedy: "Check the network and the load of the store.", retryable: true },
+  "store-timeout": { says: "did not respond in time", remedy: "Check the network and the load of the store.", retryable: true },
   "store-outcome-unknown": {
     says: "may or may not have applied the request",
     remedy: "No action is needed: Weir reads the object to find out.",
@@ -97,7 +97,7 @@ const KINDS = {
   },
   "store-full": { says: "is full", remedy: "Free or add space. Writes are retried and continue without a restart.", retryable: true },
   "store-no-conditional-writes": {
-    says: "ignores If-None-Match: *, which Weir needs so that two brokers cannot write the same metadata slot",
+    says: "ignores If-None-Match: *, which Weir needs so that two brokers cannot write the same metadata log entry",
     remedy:
       "Name a store with conditional writes in object.store (Amazon S3, MinIO, and others document it). If this one had them before, undo the change of the bucket, such as versioning.",
     retryable: false,
@@ -114,7 +114,7 @@ const KINDS = {
     retryable: false,
     exitCode: 2,
   },
-  "store-refused": { says: "rejected the request", remedy: "See the store's answer in this line.", retryable: false },
+  "store-refused": { says: "rejected the request", remedy: "See the store's response in this line.", retryable: false },
 } as const satisfies Record<string, Kind>;
 
 export type StoreTroubleCode = keyof typeof KINDS;

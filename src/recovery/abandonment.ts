@@ -153,7 +153,8 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
     await undo.run();
   }
   if (!isClusterLost && awaitsHandOver(metadata.image, nodeId)) {
-    const message = "no other broker has answered; the partitions are offline until a broker starts, or until this command is repeated";
+    const message =
+      "no other broker has responded; the partitions of the abandoned WAL are offline until a broker starts, or until this command is repeated";
     world.logger.warn("recovery.unassigned", message, { nodeId });
   }
   if (!listUnfinished(metadata.image, nodeId).includes(header.walId)) return;

@@ -86,7 +86,7 @@ export async function evacuate(
       if (!(error instanceof Trouble) || !REPEATED_CODES.includes(error.code)) throw error;
       // The recovering broker judges again.
       if (error.code === REGISTRATION_CHANGED && order.verdict !== undefined) throw overtaken(nodeId);
-      const message = `the WAL of broker ${nodeId} is released, and its takeover begins again: ${error.message}`;
+      const message = `the WAL of broker ${nodeId} is released, and its failover begins again: ${error.message}`;
       world.logger.warn("takeover.interrupted", message, { peer: nodeId, code: error.code });
     }
     await world.clock.sleep(ATTEMPT_PAUSE_MS);
@@ -222,7 +222,11 @@ async function handOverAll({ storage, ownership, handOver, metadata }: ActingBro
   const doubtful = goesSingly ? ids.filter((id) => storage.isRecovering(id)) : [];
   const onFailed = (id: StreamId, error: unknown): void => {
     if (error instanceof Trouble && error.exitCode === FENCED_EXIT_CODE) throw error;
-    logger.error("partition.open-failed", `its records cannot be recovered, and it stays offline: ${messageOf(error)}`, { ...id });
+    logger.error(
+      "partition.open-failed",
+      `the partition's records cannot be recovered from the failed broker's WAL, so it stays offline: ${messageOf(error)}`,
+      { ...id },
+    );
   };
   const others = goesSingly ? ids.filter((id) => !storage.isRecovering(id)) : ids;
   const movedCount =
@@ -240,15 +244,15 @@ async function leaveUnassigned({ storage, ownership, metadata }: ActingBroker): 
 }
 
 function overtaken(nodeId: number): Trouble {
-  return mistake(BROKER_LIVES, `broker ${nodeId} has answered, changed sides or registered again; nothing was changed`);
+  return mistake(BROKER_LIVES, `broker ${nodeId} has responded, switched its WAL replica or registered again; nothing was changed`);
 }
 
 function incomplete(nodeId: number, reason: string): Trouble {
   return new Trouble({
     code: "evacuation-incomplete",
-    message: `broker ${nodeId} cannot be ended: ${reason}`,
+    message: `broker ${nodeId} cannot be unregistered: ${reason}`,
     remedy:
-      "check that another broker runs and answers, and see the lines before this one; no record is lost, and the evacuation can be repeated; if one side of a mirror is damaged, start the broker that has the other one; records that no side has are given up by `weir wal abandon --force`",
+      "check that another broker runs and responds, and see the lines before this one; no record is lost, and the evacuation can be repeated; if one WAL replica is damaged, start the broker that has the other one; records that no replica has are given up by `weir wal abandon --force`",
     retryable: true,
   });
 }

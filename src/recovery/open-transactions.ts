@@ -168,7 +168,11 @@ class TransactionFinder {
       if (!(error instanceof Trouble)) throw error;
       if (tries > 1) return await this.#read(id, look, tries - 1);
       const fields = { topic: this.#image.getTopicById(id.topicId)!.name, partition: id.partition, code: error.code };
-      this.#search.world.logger.warn("partition.open-failed", `open transactions may be missing in the list: ${error.message}`, fields);
+      this.#search.world.logger.warn(
+        "partition.open-failed",
+        `a partition cannot be read, so the report of open transactions may be incomplete: ${error.message}`,
+        fields,
+      );
       return undefined;
     }
   }

@@ -42,17 +42,17 @@ export async function findRecoverable(step: RemainsStep, walId: string): Promise
   const found = { walId, nodeId: broker.nodeId, side: describeSide(remoteWal.side) };
   if (image.getWal(walId)?.walEpoch === 0) return found;
   if (place.kind === "peer") {
-    if ((await listUploadedReplicas(cluster.clusterStore, walId, number)).length > 0) return { ...found, side: "its uploaded copy" };
+    if ((await listUploadedReplicas(cluster.clusterStore, walId, number)).length > 0) return { ...found, side: "its uploaded replica" };
     const holder = image.getBroker(place.nodeId);
     if (holder === undefined || !isRunning(holder) || !(await checkFromOutside(world)(holder, image.getMember(holder.nodeId)))) {
-      const message = `the volume of broker ${place.nodeId} has a copy of WAL ${walId}; if that volume still exists, start a broker on it instead`;
+      const message = `the volume of broker ${place.nodeId} has a replica of WAL ${walId}; if that volume still exists, start a broker on it instead`;
       world.logger.warn("broker.keeps-copies", message, { walIds: walId });
       return undefined;
     }
     // A holder that has come back with a blank volume has no copy, and only its log says so.
     if (isForced) return undefined;
-    const remedy = `wait for its takeover; if the log of broker ${holder.nodeId} says that the copy is gone or damaged, use --force`;
-    throw mistake("wal-present", `WAL ${walId} is not lost: broker ${holder.nodeId} runs and is listed with its copy`, remedy);
+    const remedy = `wait for its takeover; if the log of broker ${holder.nodeId} says that the replica is gone or damaged, use --force`;
+    throw mistake("wal-present", `WAL ${walId} is not lost: broker ${holder.nodeId} runs and stores its replica`, remedy);
   }
   const undo = new Undo();
   try {

@@ -72,7 +72,11 @@ export async function sealSources(sources: readonly WalSource[], from: WalPositi
   for (const { source, trouble } of failed) {
     const isNeeded = !isKnown && ((isPatient && trouble.retryable) || (mustSeal && source.claim.kind === "side"));
     if (isNeeded || read.length === 0) throw trouble;
-    world.logger.warn("takeover.side-unreachable", `the WAL is read from its other side: ${trouble.message}`, { code: trouble.code });
+    world.logger.warn(
+      "takeover.side-unreachable",
+      `one replica of the failed broker's WAL is unavailable, so the other one is read: ${trouble.message}`,
+      { code: trouble.code },
+    );
   }
   reportDifferences(read, world);
   return { device: await combineSides(read, from, world), isEndKnown: isKnown };
@@ -86,7 +90,7 @@ function reportDifferences(surveys: readonly SideSurvey[], { logger }: World): v
     const isCut = scan.end.lsn < releasedLsn || (scan.end.lsn < endLsn && scan.remainsEndLsn > scan.end.lsn);
     const lsn = scan.damage?.gaps[0]?.fromLsn ?? (isCut ? scan.end.lsn : undefined);
     if (lsn === undefined) continue;
-    const message = `${side.device.description} is damaged, torn or old from LSN ${lsn} on; what it lacks is read from the other side`;
+    const message = `${side.device.description} is damaged, torn or old from LSN ${lsn} on; the missing records are read from the other WAL replica`;
     logger.warn("wal.side-incomplete", message, { walId: side.header.walId, lsn, endLsn });
   }
 }

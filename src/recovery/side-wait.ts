@@ -46,7 +46,7 @@ export async function awaitOtherSide(reached: readonly WalSource[], step: SideWa
   if (isEndKnown(listSources()) || (await wasAssumed(read, step))) return listSources();
   const isBroken = read.some(({ scan }) => scan.remainsEndLsn > scan.end.lsn);
   const found = isBroken ? "ends with a commit that is torn or damaged" : "may not have the newest records";
-  const message = `the side of WAL ${remoteWal.walId} that is here ${found}; the takeover waits for ${otherSide}`;
+  const message = `the available replica of WAL ${remoteWal.walId} ${found}; the failover waits for ${otherSide}`;
   const getWaitMs = (): number => (!isBroken && isOtherSideGivenUp(step, hasDevice) ? Math.min(mostMs, GIVEN_UP_WAIT_MS) : mostMs);
   world.logger.info("takeover.awaits-side", message, { peer: step.broker.nodeId, waitMs: getWaitMs() });
   while (world.clock.monotonicMs() - startedMs < getWaitMs()) {
@@ -58,7 +58,7 @@ export async function awaitOtherSide(reached: readonly WalSource[], step: SideWa
   }
   if (read.length === 0) throw first.failed[0]!.trouble;
   const risk = isBroken ? "its last commit is torn or damaged, and was perhaps acknowledged" : "an old snapshot would lack records";
-  const warning = `WAL ${remoteWal.walId} is recovered without ${otherSide}, and ${risk}; if that side returns with more records, they are rescued`;
+  const warning = `WAL ${remoteWal.walId} is recovered without ${otherSide}, and ${risk}; if that replica returns with more records, they are rescued into the bucket`;
   world.logger.warn("takeover.end-assumed", warning, { peer: step.broker.nodeId, walId: remoteWal.walId });
   return listSources();
 }

@@ -119,13 +119,13 @@ async function refuseLiving(step: PlanStep): Promise<void> {
 async function suspectAndWait(step: PlanStep): Promise<number> {
   const { world, cluster, broker } = step;
   const { nodeId, brokerEpoch } = broker;
-  const message = `broker ${nodeId} may still run; it is taken over unless it answers within ${STRANGER_WAIT_MS} ms`;
+  const message = `broker ${nodeId} may still run; it is taken over (failed over) unless it responds within ${STRANGER_WAIT_MS} ms`;
   world.logger.info("takeover.waiting", message, { peer: nodeId });
   const slot = await cluster.suspect({ nodeId, brokerEpoch, senderNodeId: nodeId, reachedCount: 0 });
   const isOpen = (): boolean => slot !== undefined && cluster.image.getSuspicion(nodeId)?.slot === slot;
   await watchLog(step, () => (isOpen() ? STRANGER_WAIT_MS : 0));
   if (slot !== undefined && isOpen()) return slot;
-  throw alive(nodeId, "it has answered through the metadata log");
+  throw alive(nodeId, "it has responded through the metadata log");
 }
 
 function alive(nodeId: number, proof: string): Trouble {

@@ -106,14 +106,14 @@ export async function reachReplica({ world, broker, undo }: Omit<SourceStep, "co
   const { devicePlace, offsetBytes, sideNumber } = copy;
   const device = closeOnce(await world.openWalDevice(parseWal(devicePlace, "the holder"), { isReadOnly: true }), undo);
   const region = {
-    description: `the copy at byte ${offsetBytes} of ${device.description}`,
+    description: `the WAL replica at byte ${offsetBytes} of ${device.description}`,
     read: (offset: number, length: number) => device.read(offsetBytes + offset, length),
     close: () => device.close(),
   };
   const read = await readHeader(region, world.crc32c);
   const header = read.kind === "valid" && read.header.walId === broker.walId && hasRemoteSide(read.header) ? read.header : undefined;
   if (header?.side?.number !== sideNumber) {
-    const message = `${region.description} is not side ${sideNumber} of WAL ${broker.walId}`;
+    const message = `${region.description} is not replica ${sideNumber} of WAL ${broker.walId}`;
     throw new Trouble({ code: "wal-not-reachable", message, retryable: false });
   }
   return showReplica(new SealedSide(region, header, world.crc32c), sideNumber);

@@ -242,7 +242,8 @@ export class LocalStorage implements Storage, MovableStorage {
       };
     return {
       kind: "wal-full",
-      reason: trouble === undefined ? "appends wait for uploads" : `appends wait for uploads: ${trouble.message}`,
+      reason:
+        trouble === undefined ? "appends wait for uploads" : `writes to the WAL wait until its records are uploaded: ${trouble.message}`,
     };
   }
 
@@ -315,7 +316,7 @@ export class LocalStorage implements Storage, MovableStorage {
     if (options.committedEndOffset > log.durableEndOffset || options.leaderEpoch < log.leaderEpoch) {
       throw new Trouble({
         code: "stream-not-settled",
-        message: `stream ${key} is committed to ${options.committedEndOffset} under leader epoch ${options.leaderEpoch}, but an earlier tail of it (to ${log.nextOffset}, term ${log.leaderEpoch}) is still being uploaded`,
+        message: `stream ${key} is committed to ${options.committedEndOffset} under leader epoch ${options.leaderEpoch}, but an earlier tail of it (to ${log.nextOffset}, leader epoch ${log.leaderEpoch}) is still being uploaded`,
         retryable: true,
       });
     }

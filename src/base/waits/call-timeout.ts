@@ -48,5 +48,5 @@ export class CallTimeout {
 }
 
 function timeoutError(deadlineMs: number): Error {
-  return new DOMException(`no answer within ${deadlineMs} ms`, "TimeoutError");
+  return new DOMException(`no response within ${deadlineMs} ms`, "TimeoutError");
 }

@@ -99,7 +99,7 @@ function judgeProtection(written: Headers, deleted: Headers, { hasShortLivedObje
   const judge = (check: string, isOn: boolean, flag: string): StoreFinding => {
     if (!isOn) return ok(check, "off");
     if (!hasShortLivedObjects) return ok(check, "on, so blobs are still billed after retention or merging has deleted them");
-    const detail = "deleted WAL objects and parcels are kept and billed, so every produced byte is stored once more";
+    const detail = "deleted WAL objects and relay objects are kept and billed, so every produced byte is stored once more";
     return warning(check, detail, `turn it off with \`az storage account blob-service-properties update ${flag} false\``);
   };
   const isVersioned = written.has("x-ms-version-id");
@@ -107,7 +107,7 @@ function judgeProtection(written: Headers, deleted: Headers, { hasShortLivedObje
   const permanent = isVersioned ? null : deleted.get("x-ms-delete-type-permanent");
   return [
     permanent === null
-      ? unknown("soft delete", "the answer to a deletion does not show it", "check the account's data protection settings")
+      ? unknown("soft delete", "the response to a deletion does not show it", "check the account's data protection settings")
       : judge("soft delete", permanent === "false", "--enable-delete-retention"),
     judge("versioning", isVersioned, "--enable-versioning"),
   ];

@@ -24,7 +24,7 @@ export interface AzureToken {
 export async function fetchToken(identity: Identity): Promise<AzureToken> {
   const found = await makeCredential(identity).getToken(SCOPE);
   // The runtime's error for a bad header would repeat it.
-  if (found === null || !/^[!-~]+$/.test(found.token)) throw new Error("the answer has no usable token");
+  if (found === null || !/^[!-~]+$/.test(found.token)) throw new Error("the response has no usable token");
   return { token: found.token, endMs: found.expiresOnTimestamp };
 }
 

@@ -46,7 +46,7 @@ export async function askWithFile(file: JsonObject, path: string, clock: Clock):
       endMs = tokens.expiry_date;
     });
     const { token } = await client.getAccessToken();
-    if (!isToken(token)) throw new Error("the answer has no token");
+    if (!isToken(token)) throw new Error("the response has no token");
     endMs ??= client.credentials.expiry_date;
     return { token, lifetimeMs: exchange.lifetimeMs ?? (endMs ? endMs - clock.wallMs() : USUAL_LIFETIME_MS) };
   } catch (error) {
@@ -137,12 +137,12 @@ class Exchange {
     const sent = new Headers(headers);
     if (body instanceof URLSearchParams) sent.set("content-type", "application/x-www-form-urlencoded");
     const { status, text } = await sendForToken(url, method, sent.toJSON(), String(body ?? "")).catch((error: unknown) => {
-      this.failure = `${host} did not answer: ${messageOf(error)}`;
+      this.failure = `${host} did not respond: ${messageOf(error)}`;
       this.isPassing = true;
       throw error;
     });
     const answer = tryParseJson(text);
-    if (status >= 300) this.failure = `${host} answered ${status} ${hideSent(describeRefusal(answer) ?? text, body)}`;
+    if (status >= 300) this.failure = `${host} returned ${status} ${hideSent(describeRefusal(answer) ?? text, body)}`;
     this.isPassing = isPassingStatus(status);
     this.lifetimeMs = isObject(answer) && Number(answer.expires_in) > 0 ? 1_000 * Number(answer.expires_in) : undefined;
     return new Response(text, { status, headers: { "content-type": isObject(answer) ? "application/json" : "text/plain" } });

@@ -54,7 +54,7 @@ const CAUSES: readonly (readonly [pattern: RegExp, meaning: Meaning, remedy?: st
     "store-access-denied",
     "Enable the bucket's key, and grant the Cloud Storage service agent roles/cloudkms.cryptoKeyEncrypterDecrypter on it.",
   ],
-  [/^412 orgPolicy/, "store-access-denied", "Change the bucket or the login so that it meets the organization policy in this line."],
+  [/^412 orgPolicy/, "store-access-denied", "Change the bucket or the credentials so that it meets the organization policy in this line."],
 ];
 
 export function judgeGcsAnswer({ operation, status, text }: HttpAnswer): Verdict {

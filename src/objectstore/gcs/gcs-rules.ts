@@ -90,7 +90,7 @@ function judgeSoftDelete(bucket: JsonObject, { hasShortLivedObjects }: StoreUse,
   const days = Math.ceil(Number(toObject(bucket.softDeletePolicy).retentionDurationSeconds ?? 0) / DAY_SECONDS);
   if (days === 0) return ok(check, "deleted objects are not kept");
   const what = hasShortLivedObjects
-    ? "each WAL object and parcel, and each object that was merged"
+    ? "each WAL object and relay object, and each object that was merged"
     : "each object that was merged or has expired";
   const detail = `the bucket keeps and bills deleted objects for ${days} days: ${what}`;
   return { check, verdict: "warning", detail, remedy: `run ${update} --clear-soft-delete` };

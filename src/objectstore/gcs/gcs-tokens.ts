@@ -66,13 +66,13 @@ async function askMetadataServer(url: string): Promise<GoogleToken> {
   const server = `the metadata server at ${URL.parse(url)?.host ?? "GCE_METADATA_HOST"}`;
   const { status, text } = await sendForToken(url, "GET", { "Metadata-Flavor": "Google" }).catch((error: unknown) => {
     const remedy = `Outside Google Cloud: ${NAME_A_FILE} On Google Cloud, no proxy or network policy may block the metadata server.`;
-    throw new TokenError(`no credential file is set, and ${server} did not answer: ${quoteService(messageOf(error))}`, remedy, true);
+    throw new TokenError(`no credential file is set, and ${server} did not respond: ${quoteService(messageOf(error))}`, remedy, true);
   });
   const answer = tryParseJson(text);
   const { access_token: token, expires_in: seconds } = isObject(answer) ? answer : ({} as JsonObject);
   if (status === 200 && isToken(token) && typeof seconds === "number" && seconds > 0) return { token, lifetimeMs: 1_000 * seconds };
   throw new TokenError(
-    `${server} gave no token: ${status === 200 ? "its answer has none" : `status ${status} ${quoteService(text)}`}`,
+    `${server} gave no token: ${status === 200 ? "its response has none" : `status ${status} ${quoteService(text)}`}`,
     `Attach a service account to the machine. On GKE, turn on Workload Identity Federation for the node pool. Elsewhere: ${NAME_A_FILE}`,
     isPassingStatus(status),
   );

@@ -42,7 +42,7 @@ export async function vendGcsCredentials(named: GcsBucket, { role, folder }: Ven
     if (status !== 200) throw new Error(`status ${status} ${text.replaceAll(own.token, "[hidden]")}`);
     const answer = tryParseJson(text);
     const { access_token: token, expires_in: seconds } = isObject(answer) ? answer : ({} as JsonObject);
-    if (!isToken(token)) throw new Error("the answer has no token");
+    if (!isToken(token)) throw new Error("the response has no token");
     // STS gives a lifetime only for service accounts.
     const lifetimeMs = Math.floor(Math.min(own.lifetimeMs, Number(seconds) > 0 ? 1_000 * Number(seconds) : own.lifetimeMs));
     return { access: { "gcs.oauth2.token": token, "gcs.oauth2.token-expires-at": String(Math.floor(askedMs) + lifetimeMs) }, lifetimeMs };

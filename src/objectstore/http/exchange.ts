@@ -80,7 +80,7 @@ export class Exchange<Held extends Expiring> {
     const isCreate = this.#operation === "createOnce";
     if (verdict === undefined) {
       const code = isCreate ? "store-outcome-unknown" : "store-unavailable";
-      return this.#make(code, `HTTP ${status}, but the answer is not the store's. A proxy may have sent it`);
+      return this.#make(code, `HTTP ${status}, but the response is not the store's. A proxy may have sent it`);
     }
     const { meaning, said = "", remedy } = verdict;
     const detail = `HTTP ${status} ${said}`.trim();
@@ -101,7 +101,7 @@ export class Exchange<Held extends Expiring> {
     const isEnded = failure.timedOut || failure.aborted;
     const code = isEnded ? classifyEnded({ ...failure, sent: this.#mayBeApplied }) : classifyNetworkError(failure);
     if (code === undefined) return error;
-    const waited = isEnded && failure.sent && this.#used.length === 0 ? "the source of the credentials has not answered: " : "";
+    const waited = isEnded && failure.sent && this.#used.length === 0 ? "the source of the credentials has not responded: " : "";
     return this.#make(code, waited + describeError(error), isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : undefined);
   };
 
@@ -161,7 +161,7 @@ export async function readText(body: ReadableStream<Uint8Array> | null): Promise
   let lengthBytes = 0;
   for await (const chunk of body ?? []) {
     lengthBytes += chunk.length;
-    if (lengthBytes > MAX_TEXT_BYTES) throw new Error(`the answer is longer than ${MAX_TEXT_BYTES} bytes`);
+    if (lengthBytes > MAX_TEXT_BYTES) throw new Error(`the response is longer than ${MAX_TEXT_BYTES} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString();

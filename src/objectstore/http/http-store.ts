@@ -102,7 +102,7 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     if (info.sizeBytes === 0) return { bytes: new Uint8Array(0), sizeBytes: 0 };
     const tail = await this.#tryTail(call, toRange(info.sizeBytes), lengthBytes);
     if (tail !== "other-bytes") return tail;
-    throw this.calls.makeTrouble("store-unavailable", "getTail", call.key, `the answer is not the end of its ${info.sizeBytes} bytes`);
+    throw this.calls.makeTrouble("store-unavailable", "getTail", call.key, `the response is not the end of its ${info.sizeBytes} bytes`);
   }
 
   /** Returns the keys that the store has not named as deleted. A request for each of them then finds the reason. */

@@ -9,7 +9,7 @@ import { type Fail, failForeignEndpoint, splitFolder, type UriKind } from "./uri
 
 /** Of Azure's public and national clouds. Any other host could be a stranger's. */
 const AUTHORITY = /^([^@]+)@(([^.]+)\.(?:dfs|blob)\.(core\.(?:windows\.net|chinacloudapi\.cn|usgovcloudapi\.net)))$/;
-const SOURCE = "the catalog's answer";
+const SOURCE = "the catalog's response";
 const SAS = /^adls\.sas-token(?:\.|$)/;
 
 export const AZURE_URIS: UriKind = {

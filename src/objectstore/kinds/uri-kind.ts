@@ -39,5 +39,5 @@ export function splitFolder(parts: readonly string[]): { readonly prefix: string
 
 export function failForeignEndpoint(fail: Fail, endpoint: string | undefined, needed = "credentials"): Error {
   const expected = `${needed} from the catalog for its endpoint ${endpoint}, because the broker's own go only to that of table.store`;
-  return fail(expected, "Let the catalog hand out credentials, or set table.store to a folder at that endpoint.");
+  return fail(expected, "Let the catalog vend credentials, or set table.store to a folder at that endpoint.");
 }

@@ -85,7 +85,7 @@ async function assumePodRole(place: OssBucket, read: ReadVariable, clock: Creden
   const { status, text } = await ask(place, "STS", { method: "POST", url, headers }, form.toString());
   const answer = parseObject(text);
   if (status === 200) return toKeys("STS", isObject(answer.Credentials) ? answer.Credentials : {});
-  const said = `STS has answered ${status} ${answer.Code ?? ""}: ${answer.Message ?? ""}`.replaceAll(token, "[hidden]").slice(0, 400);
+  const said = `STS has returned ${status} ${answer.Code ?? ""}: ${answer.Message ?? ""}`.replaceAll(token, "[hidden]").slice(0, 400);
   throw String(answer.Code).startsWith("Throttling") ? unavailable(place, said) : new Error(said);
 }
 
@@ -104,7 +104,7 @@ async function readMachineRole(place: OssBucket, role: string, metadataUrl: stri
   const get = async (method: string, path: string, headers: HttpRequest["headers"]): Promise<string> => {
     const { status, text } = await ask(place, who, { method, url: metadataUrl + path, headers });
     if (status === 200) return text.trim();
-    throw new Error(`${who} has answered ${path} with ${status}${status === 404 ? ". Is this RAM role attached to the instance" : ""}`);
+    throw new Error(`${who} has responded to ${path} with ${status}${status === 404 ? ". Is this RAM role attached to the instance" : ""}`);
   };
   const token = await get("PUT", "/latest/api/token", { "x-aliyun-ecs-metadata-token-ttl-seconds": "60" });
   if (!isKeyText(token)) throw new Error(`${who} has given no token`);
@@ -141,5 +141,5 @@ function toKeys(who: string, { AccessKeyId, AccessKeySecret, SecurityToken, Expi
   if (isKeyText(AccessKeyId) && isKeyText(AccessKeySecret) && isKeyText(SecurityToken) && !Number.isNaN(expiration.getTime())) {
     return { accessKeyId: AccessKeyId, accessKeySecret: AccessKeySecret, securityToken: SecurityToken, expiration };
   }
-  throw new Error(`the answer of ${who} has no credentials`);
+  throw new Error(`the response of ${who} has no credentials`);
 }

@@ -30,7 +30,7 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
 const REMEDY_BY_CODE: ReadonlyMap<string, string> = new Map([
   ["FileImmutable", "Use a bucket without a retention policy, because Weir deletes its own objects."],
   ["InvalidObjectState", "Restore the object, and exclude this prefix from lifecycle rules that move objects to Archive."],
-  ["PublicEndpointForbidden", "Add internal=true to the URL. OSS refuses its public endpoint for this bucket."],
+  ["PublicEndpointForbidden", "Add internal=true to the URL. OSS rejects its public endpoint for this bucket."],
 ]);
 
 /** OSS compresses some types of content when it may, and then names no length. */

@@ -64,7 +64,7 @@ export class OssRules implements RuleReader {
   async #judgeRedundancy(): Promise<Judged> {
     const type = findText(listChildren(await this.#read("bucketInfo", "BucketInfo"), "Bucket")[0], "DataRedundancyType");
     if (type === "ZRS") return { verdict: "ok", detail: "ZRS: objects survive the loss of a zone", remedy: null };
-    if (type !== "LRS") throw new Error("the answer names neither ZRS nor LRS");
+    if (type !== "LRS") throw new Error("the response names neither ZRS nor LRS");
     return { verdict: "warning", detail: "LRS: objects are in one zone, and are lost with it", remedy: "convert the bucket to ZRS" };
   }
 

@@ -170,7 +170,7 @@ export class S3Store extends ServerStore<ServerCall> {
     const output = await this.#client.send(command, { abortSignal });
     // The SDK takes any document with status 200, such as a proxy's page, for an empty listing.
     if ((output.IsTruncated ?? output.KeyCount ?? output.Name ?? output.Contents) === undefined)
-      throw storeTrouble("store-unavailable", this.calls.getContext("list", prefix, "the answer is not a listing"));
+      throw storeTrouble("store-unavailable", this.calls.getContext("list", prefix, "the response is not a listing"));
     const objects = (output.Contents ?? []).map(({ Key = "", Size = 0, LastModified }) => ({
       key: Key.slice(this.calls.keyPrefix.length),
       sizeBytes: Size,

@@ -46,7 +46,7 @@ export async function vendS3Credentials(
   const timeout = new CallTimeout(clock, DEADLINE_MS, undefined);
   try {
     const { Credentials: lent } = await endingWith(timeout.signal, client.send(command, { abortSignal: timeout.signal }));
-    if (!lent?.AccessKeyId || !lent.SecretAccessKey || !lent.SessionToken) throw new Error("the answer has no credentials");
+    if (!lent?.AccessKeyId || !lent.SecretAccessKey || !lent.SessionToken) throw new Error("the response has no credentials");
     const endMs = lent.Expiration?.getTime() ?? clock.wallMs() + 1_000 * LIFETIME_SECONDS;
     const usedRegion = await client.config.region();
     return {

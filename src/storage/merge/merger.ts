@@ -144,11 +144,11 @@ export class Merger {
     this.#options = options;
     this.#damageClearedMs = options.clock.monotonicMs();
     const { metrics } = options;
-    this.#mergedObjects = metrics.counter("weir_merge_objects_total", "Segment objects that were made of smaller ones.");
-    this.#mergedBytes = metrics.counter("weir_merge_object_bytes_total", "Bytes of segment objects that were made of smaller ones.");
+    this.#mergedObjects = metrics.counter("weir_merge_objects_total", "Segment objects written by merging smaller ones.");
+    this.#mergedBytes = metrics.counter("weir_merge_object_bytes_total", "Bytes of segment objects written by merging smaller ones.");
     metrics.observedGauge(
       "weir_merge_damaged_ranges",
-      "Damaged parts of segment objects that merging has met in the last day and left in their place.",
+      "Damaged parts of segment objects that merging found in the last day and skipped.",
       () => [...this.#damaged.values()].reduce((sum, { size }) => sum + size, 0),
     );
   }
@@ -549,7 +549,11 @@ export class Merger {
     if (parts.has(part)) return;
     this.#damaged.set(objectKey, parts.add(part));
     const fields = stream === undefined ? { objectKey } : { partition: part, objectKey };
-    this.#options.logger.error("merge.damaged", `the records stay where they are: ${message}`, fields);
+    this.#options.logger.error(
+      "merge.damaged",
+      `merging of segment objects skips damaged records and leaves them unchanged: ${message}`,
+      fields,
+    );
   }
 }
 

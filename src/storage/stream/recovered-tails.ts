@@ -119,7 +119,7 @@ export class RecoveredTails {
 function logBehind(key: StreamKey, entryLeaderEpoch: number, knownLeaderEpoch: number, lsn: number): Trouble {
   return new Trouble({
     code: "bucket-behind",
-    message: `the WAL holds records of stream ${key} under leader epoch ${entryLeaderEpoch} at LSN ${lsn}, and the metadata log has only come to leader epoch ${knownLeaderEpoch}`,
+    message: `the WAL holds records of stream ${key} under leader epoch ${entryLeaderEpoch} at LSN ${lsn}, but the metadata log has only reached leader epoch ${knownLeaderEpoch}`,
     remedy: "the bucket is an older copy or another one: point object.store at the one that this WAL was used with",
     retryable: false,
     exitCode: 2,

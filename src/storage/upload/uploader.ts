@@ -461,7 +461,7 @@ export class Uploader {
         assert(isSafe, `${log.key} has a new owner, and [${run.baseOffset}, ${run.endOffset}) lies in this WAL alone`);
         this.#options.logger.info(
           "upload.range-gone",
-          `${log.key} [${run.baseOffset}, ${run.endOffset}) was not committed: the partition was deleted or has moved`,
+          `the upload of offsets [${run.baseOffset}, ${run.endOffset}) of partition ${log.key} was not committed: the partition was deleted or has moved`,
           { term: log.leaderEpoch },
         );
       }
@@ -518,7 +518,7 @@ export class Uploader {
     this.#stop(error);
     if (wasClosed) return;
     this.#failure = error;
-    this.#options.logger.error("upload.failed", `uploads have stopped: ${messageOf(error)}`);
+    this.#options.logger.error("upload.failed", `WAL uploads have stopped: ${messageOf(error)}`);
     this.#options.onFailed(error);
   }
 

@@ -108,9 +108,10 @@ export class Confirmations {
   }
 
   #giveUp(waiter: Waiter): void {
-    const message = "this broker cannot confirm that it was not taken over; a request gets a retriable error";
+    const message =
+      "this broker cannot confirm that it was not taken over (fenced by a failover), so a client request gets a retriable error";
     this.#timeouts.add(1);
-    this.#options.logger.warn("broker.unconfirmed", message, { reason: this.#lastFailure ?? `no answer in ${CONFIRM_WITHIN_MS} ms` });
+    this.#options.logger.warn("broker.unconfirmed", message, { reason: this.#lastFailure ?? `no response in ${CONFIRM_WITHIN_MS} ms` });
     waiter.settle(false);
   }
 
@@ -165,8 +166,11 @@ export class Confirmations {
 
 export function declareConfirmationMetrics(metrics: Metrics) {
   return {
-    calls: metrics.counter("weir_confirmations_total", "Checks that this broker's WAL was not taken over, made before answers."),
-    timeouts: metrics.counter("weir_unconfirmed_answers_total", "Answers replaced by a retriable error because that check failed."),
+    calls: metrics.counter("weir_confirmations_total", "Checks before a response that no failover has fenced this broker's WAL."),
+    timeouts: metrics.counter(
+      "weir_unconfirmed_answers_total",
+      "Responses replaced by a retriable error because the broker could not confirm that no failover has fenced it.",
+    ),
   };
 }
 

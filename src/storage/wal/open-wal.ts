@@ -113,7 +113,9 @@ async function readOrFormat(options: OpenWalOptions): Promise<WalHeader> {
   const read = await readHeader(device, crc32c);
   if (read.kind === "valid") {
     if (read.oneCopyDamaged)
-      logger.warn("wal.header-copy-damaged", "one of the two header copies is damaged and is rewritten", { walId: read.header.walId });
+      logger.warn("wal.header-copy-damaged", "one of the two copies of the WAL header is damaged and is rewritten", {
+        walId: read.header.walId,
+      });
     const neededBytes = (read.header.dataStartBlock + read.header.capacityBlocks) * WAL_BLOCK_BYTES;
     if (device.capacityBytes >= neededBytes) return read.header;
     throw new Trouble({
@@ -154,8 +156,8 @@ function assertSlotNotBehind(options: OpenWalOptions, header: WalHeader): void {
   throw bucketBehind(
     options,
     seen.slot > options.metadataSlot
-      ? `WAL ${header.walId} has seen metadata slot ${seen.slot}; the bucket ends at slot ${options.metadataSlot}`
-      : `WAL ${header.walId} has seen another metadata slot ${seen.slot} (hash ${seen.hash}) than the bucket holds (hash ${options.metadataSlotHash})`,
+      ? `WAL ${header.walId} has seen metadata log entry ${seen.slot}; the bucket ends at entry ${options.metadataSlot}`
+      : `WAL ${header.walId} has seen another metadata log entry ${seen.slot} (hash ${seen.hash}) than the bucket holds (hash ${options.metadataSlotHash})`,
   );
 }
 
@@ -250,6 +252,11 @@ function logRecovery(options: OpenWalOptions, header: WalHeader, from: WalPositi
   options.logger.info("wal.recovered", "the WAL is open", fields);
   for (const gap of result.damage?.gaps ?? []) {
     const lost = result.damage?.streams.map((each) => `${each.stream.topicId}-${each.stream.partition}`).join(",") ?? "";
-    options.logger.error("wal.damaged", gap.reason, { walId: header.walId, fromLsn: gap.fromLsn, toLsn: gap.toLsn, streams: lost });
+    options.logger.error("wal.damaged", `the WAL is damaged, and acknowledged records may be lost: ${gap.reason}`, {
+      walId: header.walId,
+      fromLsn: gap.fromLsn,
+      toLsn: gap.toLsn,
+      streams: lost,
+    });
   }
 }

@@ -165,7 +165,7 @@ export class WalScanner {
     const found = await this.#readCommitAt(position.lsn, lastLsn);
     if ("reason" in found) return found;
     if (found.header.predecessorChecksum !== position.predecessorChecksum) return { reason: "the commit names another predecessor" };
-    if (found.header.walEpoch < position.walEpoch) return { reason: "the commit is of an earlier epoch" };
+    if (found.header.walEpoch < position.walEpoch) return { reason: "the commit belongs to an earlier epoch" };
     return found;
   }
 
@@ -175,9 +175,9 @@ export class WalScanner {
     if (lsn >= lastLsn) return { reason: "the whole WAL was scanned" };
     const header = this.#decodeHeader(await this.#blocks(lsn, 1), lsn);
     if (header === undefined) return { reason: "no commit header" };
-    if (header.walId !== wal.walId) return { reason: "the commit is of another WAL" };
-    if (header.lsn !== lsn) return { reason: "the commit is of another lap" };
-    if (header.walEpoch > wal.walEpoch) return { reason: "the commit is of an epoch that this WAL has not reached" };
+    if (header.walId !== wal.walId) return { reason: "the commit belongs to another WAL" };
+    if (header.lsn !== lsn) return { reason: "the commit is left over from an earlier pass over the device" };
+    if (header.walEpoch > wal.walEpoch) return { reason: "the commit belongs to an epoch that this WAL has not reached" };
     const end = lsn + header.blockCount;
     if (!fitsAt(header, lsn % wal.capacityBlocks, wal) || end > lastLsn || header.durableLsn > lsn) {
       return { reason: "the commit header is invalid" };

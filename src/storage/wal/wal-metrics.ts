@@ -20,18 +20,18 @@ export class WalMetrics {
   constructor(metrics: Metrics, gauges: WalGaugeSources) {
     this.writeSeconds = metrics.histogram(
       "weir_wal_write_seconds",
-      "Time from submitting a commit to the device until it is durable",
+      "Time from submitting a WAL commit to the device until it is durable",
       WRITE_SECONDS,
     );
-    this.commitBytes = metrics.histogram("weir_wal_commit_bytes", "Size of a commit as written", COMMIT_BYTES);
-    this.appendedBytes = metrics.counter("weir_wal_appended_bytes_total", "Payload bytes appended");
-    this.failedWrites = metrics.counter("weir_wal_failed_writes_total", "Device writes that failed and were retried");
-    metrics.observedGauge("weir_wal_used_blocks", "Blocks of 4 KiB that are neither trimmed nor free", gauges.usedBlocks);
-    metrics.observedGauge("weir_wal_capacity_blocks", "Blocks of 4 KiB in the data area", gauges.capacityBlocks);
-    metrics.observedGauge("weir_wal_in_flight_writes", "Commits that are being written to the device", gauges.inFlightWrites);
+    this.commitBytes = metrics.histogram("weir_wal_commit_bytes", "Size of a WAL commit as written", COMMIT_BYTES);
+    this.appendedBytes = metrics.counter("weir_wal_appended_bytes_total", "Payload bytes appended to the WAL");
+    this.failedWrites = metrics.counter("weir_wal_failed_writes_total", "WAL device writes that failed and were retried");
+    metrics.observedGauge("weir_wal_used_blocks", "WAL blocks of 4 KiB that are in use", gauges.usedBlocks);
+    metrics.observedGauge("weir_wal_capacity_blocks", "Capacity of the WAL in blocks of 4 KiB", gauges.capacityBlocks);
+    metrics.observedGauge("weir_wal_in_flight_writes", "WAL commits that are being written to the device", gauges.inFlightWrites);
     metrics.observedGauge(
       "weir_wal_waiting_reservations",
-      "Requests that wait for space in the ring or the WAL",
+      "Requests that wait for space in the WAL or its memory buffer",
       gauges.waitingReservations,
     );
   }

@@ -72,7 +72,7 @@ export class OverloadStage {
    */
   get bestRate(): number {
     const holders = this.hosts.all.flatMap(
-      (host) => [...host.log().matchAll(/now mirrored to side \d+ on broker (\d+)/g)].at(-1)?.[1] ?? [],
+      (host) => [...host.log().matchAll(/now mirrored to WAL replica \d+ on broker (\d+)/g)].at(-1)?.[1] ?? [],
     );
     return new Set(holders).size < holders.length ? this.limit : (3 * this.limit) / 2;
   }

@@ -91,7 +91,7 @@ test("the only recovering broker ends its stalled evacuator after 10 s, and trie
   cluster.brokers.lose(cluster.hosts[1]!);
   awaitAttempt(cluster, 2, 1).pause();
   expect(awaitTakeover(cluster, 2)).toBeWithin(9_500, 13_000);
-  expect(listEvents(cluster, "partitions.offline")[0]?.message).toContain("its takeover from side 2 on broker 1 has not ended");
+  expect(listEvents(cluster, "partitions.offline")[0]?.message).toContain("its takeover from WAL replica 2 on broker 1 has not ended");
   expectRecords(cluster);
 });
 

@@ -101,11 +101,11 @@ export class AnswerParser {
     let end = at;
     while (end < chunk.length && chunk[end] !== LF) end++;
     this.#framingBytes += Math.min(end + 1, chunk.length) - at;
-    if (this.#framingBytes > MAX_FRAMING_BYTES) throw new BadAnswer("the headers of the answer are too long");
+    if (this.#framingBytes > MAX_FRAMING_BYTES) throw new BadAnswer("the headers of the response are too long");
     const text = this.#text + chunk.toString("latin1", at, end);
     this.#text = end === chunk.length ? text : "";
     if (end === chunk.length) return end;
-    if (text.charCodeAt(text.length - 1) !== CR) throw new BadAnswer("a line of the answer does not end with CRLF");
+    if (text.charCodeAt(text.length - 1) !== CR) throw new BadAnswer("a line of the response does not end with CRLF");
     this.#takeLine(text.slice(0, -1));
     return end + 1;
   }
@@ -115,7 +115,7 @@ export class AnswerParser {
     else if (this.#expected === "header") this.#takeHeader(line);
     else if (this.#expected === "chunk-size") this.#takeChunkSize(line);
     else if (line === "") this.#expected = this.#expected === "trailer" ? "nothing" : "chunk-size";
-    else if (this.#expected === "chunk-end") throw new BadAnswer("a chunk of the answer is longer than its size");
+    else if (this.#expected === "chunk-end") throw new BadAnswer("a chunk of the response is longer than its size");
   }
 
   #takeStatus(line: string): void {
@@ -123,7 +123,8 @@ export class AnswerParser {
     this.#status = parseDigits(line.slice(9, 12));
     this.#reason = line.slice(13);
     const isHttp = (this.#isReusable || beginsWith(line, "http/1.0 ")) && (line.length === 12 || line[12] === " ");
-    if (!isHttp || !(this.#status >= 100 && this.#status < 600) || this.#status === 101) throw new BadAnswer("the answer is not HTTP/1.1");
+    if (!isHttp || !(this.#status >= 100 && this.#status < 600) || this.#status === 101)
+      throw new BadAnswer("the response is not HTTP/1.1");
     this.#expected = "header";
   }
 
@@ -135,7 +136,7 @@ export class AnswerParser {
     }
     let colon = 0;
     while (colon < line.length && line.charCodeAt(colon) > SPACE && line[colon] !== ":") colon++;
-    if (colon === 0 || line[colon] !== ":") throw new BadAnswer("the answer has a malformed header");
+    if (colon === 0 || line[colon] !== ":") throw new BadAnswer("the response has a malformed header");
     if (this.#status < 200) return;
     if (beginsWith(line, "content-length:")) this.#length = addValue(this.#length, line, colon);
     else if (beginsWith(line, "transfer-encoding:")) this.#encoding = addValue(this.#encoding, line, colon);
@@ -152,15 +153,16 @@ export class AnswerParser {
   #beginBody(length: string | undefined, encoding: string | undefined): void {
     if (this.#status === 204 || this.#status === 304) this.#expected = "nothing";
     else if (encoding !== undefined) {
-      if (length !== undefined || encoding.toLowerCase() !== "chunked") throw new BadAnswer("the answer has an unknown transfer encoding");
+      if (length !== undefined || encoding.toLowerCase() !== "chunked")
+        throw new BadAnswer("the response has an unknown transfer encoding");
       this.#expected = "chunk-size";
     } else if (length === undefined) {
-      if (this.#status < 300) throw new BadAnswer("the answer does not state its length");
+      if (this.#status < 300) throw new BadAnswer("the response does not state its length");
       this.#expected = "close";
       this.#leftBytes = Number.POSITIVE_INFINITY;
     } else {
       this.#leftBytes = parseDigits(length);
-      if (Number.isNaN(this.#leftBytes)) throw new BadAnswer("the answer has a malformed length");
+      if (Number.isNaN(this.#leftBytes)) throw new BadAnswer("the response has a malformed length");
       if (this.#status < 300 && this.#leftBytes === this.#into?.length) this.#body = this.#into;
       this.#makeRoom(this.#leftBytes);
       this.#expected = this.#leftBytes === 0 ? "nothing" : "body";
@@ -169,7 +171,7 @@ export class AnswerParser {
 
   #takeChunkSize(line: string): void {
     const digits = CHUNK_SIZE.exec(line)?.[1];
-    if (digits === undefined) throw new BadAnswer("the answer has a malformed chunk");
+    if (digits === undefined) throw new BadAnswer("the response has a malformed chunk");
     this.#leftBytes = Number.parseInt(digits, 16);
     this.#makeRoom(this.#leftBytes);
     this.#expected = this.#leftBytes === 0 ? "trailer" : "chunk";
@@ -187,7 +189,7 @@ export class AnswerParser {
 
   #makeRoom(moreBytes: number): void {
     const neededBytes = this.#filledBytes + moreBytes;
-    if (neededBytes > this.#maxBodyBytes) throw new BadAnswer(`the answer is longer than ${this.#maxBodyBytes} bytes`);
+    if (neededBytes > this.#maxBodyBytes) throw new BadAnswer(`the response is longer than ${this.#maxBodyBytes} bytes`);
     if (neededBytes <= this.#body.length) return;
     const larger = new Uint8Array(Math.min(this.#maxBodyBytes, Math.max(neededBytes, 2 * this.#body.length)));
     larger.set(this.#body);

@@ -132,7 +132,7 @@ export class HttpConnection {
   }
 
   /** A request that is under way fails with `cause`. What the kernel has not sent yet is dropped. */
-  close(cause: unknown = new Error("the connection was closed before the answer was complete")): void {
+  close(cause: unknown = new Error("the connection was closed before the response was complete")): void {
     if (this.#state === "closed") return;
     const error = this.#state === "connecting" ? new NotConnected("no connection to the store", { cause }) : cause;
     this.#state = "closed";
@@ -214,7 +214,7 @@ export class HttpConnection {
     if (chunk.length >= FREED_CHUNK_BYTES) freeNow(chunk);
     if (answer === undefined) return;
     if (answer.status < 300 && this.#unsent.length > 0) {
-      this.close(new BadAnswer("the answer reports a success before the request was sent in full"));
+      this.close(new BadAnswer("the response reports a success before the request was sent in full"));
       return;
     }
     this.#takeExchange()?.resolve(answer);

@@ -132,7 +132,7 @@ export class ReplicaWriter {
   #findFault(commit: CommitHeader): string | undefined {
     const { header } = this.#options;
     const { lsn, blockCount } = commit;
-    if (commit.walId !== header.walId || commit.walEpoch !== header.walEpoch) return `the commit at LSN ${lsn} is of another WAL`;
+    if (commit.walId !== header.walId || commit.walEpoch !== header.walEpoch) return `the commit at LSN ${lsn} belongs to another WAL`;
     if (lsn !== this.#completeLsn || commit.predecessorChecksum !== this.#chainChecksum) {
       return `the commit at LSN ${lsn} does not follow the one that ended at ${this.#completeLsn}`;
     }

@@ -171,7 +171,7 @@ export class BucketSeal {
     const { store, walId, sideNumber } = this.#place;
     return new Trouble({
       code: "wal-damaged",
-      message: `${commitsKey(walId, sideNumber, lsn)} in ${store.description} is damaged, and it is the last object of its side`,
+      message: `${commitsKey(walId, sideNumber, lsn)} in ${store.description} is damaged, and it is the last object of its WAL replica`,
       remedy: "restore the object, or evacuate the broker's device; if its records are lost for good, use `weir wal abandon --force`",
       retryable: false,
     });

@@ -113,7 +113,7 @@ export class BucketTrimmer {
     this.#retries.wake();
     if (clock.monotonicMs() - this.#reportedMs < REPORT_EVERY_MS) return;
     this.#reportedMs = clock.monotonicMs();
-    const text = `some trimmed objects of the WAL could not be deleted, the deletion is retried: ${message}`;
+    const text = `some WAL objects that are no longer needed could not be deleted from the bucket, and the deletion is retried: ${message}`;
     logger.warn("objects.delete-failed", text, { code, ...counts });
   }
 }

@@ -174,7 +174,7 @@ export class BucketWriter {
     creation.retryTimer?.cancel();
     creation.retryTimer = whenSilent(this.#options.clock, all, silenceMs, () => {
       creation.silenceCount += 1;
-      const message = `${creation.key} has no answer after ${silenceMs} ms`;
+      const message = `${creation.key} has no response after ${silenceMs} ms`;
       this.#report.noteFailure({ code: "store-timeout", message, remedy: "Check the network and the load of the store.", retryable: true });
       this.#send(creation, "retry");
     });

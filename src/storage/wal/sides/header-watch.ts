@@ -91,9 +91,9 @@ export class HeaderWatch {
       if ((await store.head(key, { ...CALL, signal })) !== undefined) return;
       await confirmByLog();
       if (signal.aborted) return;
-      const message = `${description} has lost its header, so no takeover can read it`;
+      const message = `${description} has lost its header, so no failover can recover the WAL from it`;
       const remedy = "check that the bucket keeps its objects, and that no lifecycle rule covers wal/";
-      const next = onLost === undefined ? "it is written again after the next upload" : "the WAL changes to a new side";
+      const next = onLost === undefined ? "it is written again after the next upload" : "the WAL switches to a new replica";
       logger.error("wal.side-lost", `${message}; ${next}`, { key, remedy });
       if (onLost !== undefined) {
         this.close();

@@ -180,7 +180,7 @@ export class RemoteSides {
     const refusal = await propose();
     if (refusal !== undefined) {
       this.#endChange(change.to);
-      return new Trouble({ code: "side-refused", message: `${side.description} was refused: ${refusal}`, retryable: true });
+      return new Trouble({ code: "side-refused", message: `${side.description} was rejected: ${refusal}`, retryable: true });
     }
     const former = this.#listed;
     this.#listed = change.to;

@@ -67,6 +67,6 @@ export const tryHolderId = (place?: SidePlace): number | undefined => (place?.ki
 export const trySideStore = (place?: SidePlace): string | undefined => (place?.kind === "bucket" ? place.store : undefined);
 
 export function describeSide({ number, place }: SideListing): string {
-  if (place.kind === "peer") return `side ${number} on broker ${place.nodeId}`;
-  return `side ${number} in ${place.store === CLUSTER_STORE ? "the cluster's bucket" : place.store}`;
+  if (place.kind === "peer") return `WAL replica ${number} on broker ${place.nodeId}`;
+  return `WAL replica ${number} in ${place.store === CLUSTER_STORE ? "the cluster's bucket" : place.store}`;
 }

@@ -59,18 +59,18 @@ export class VolumeReport {
     this.#options = options;
     this.reads = new DirectionMeters(metrics, "read");
     this.writes = new DirectionMeters(metrics, "write");
-    this.stalledSeconds = metrics.counter("weir_wal_volume_stalled_seconds_total", "Time in which the volume held writes back");
+    this.stalledSeconds = metrics.counter("weir_wal_volume_stalled_seconds_total", "Time in which the WAL's volume throttled writes");
     metrics.observedGauge("weir_wal_volume_limited", "1 if the WAL's volume has limited the broker in the last 30 s", () =>
       this.#relief === undefined ? 0 : 1,
     );
     metrics.observedGauge(
       "weir_wal_volume_limit_iops",
-      "Operations a second that the volume allows, as stated or measured; 0 when unknown",
+      "Operations a second that the WAL's volume allows, as stated or measured; 0 when unknown",
       () => Math.round(operations.known ?? 0),
     );
     metrics.observedGauge(
       "weir_wal_volume_limit_bytes_per_second",
-      "Throughput that the volume allows, as stated or measured; 0 when unknown",
+      "Throughput that the WAL's volume allows, as stated or measured; 0 when unknown",
       () => Math.round(bytes.known ?? 0),
     );
   }

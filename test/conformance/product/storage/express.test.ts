@@ -24,7 +24,7 @@ for (const wal of ["express:", "mirror:file:wal?size=64MiB,express:"]) {
     const values = Array.from({ length: 20 }, (_, index) => `record ${index}`);
     {
       await using first = await WeirProcess.start({ folder: folder.path, settings: { ...settings, wal }, environment });
-      await first.waitForLog("mirrored to side 2 in s3://bucket-b");
+      await first.waitForLog("mirrored to WAL replica 2 in s3://bucket-b");
       using connection = await KafkaConnection.open(first.kafkaPort);
       await createTopicRaw(connection, "orders");
       for (const [index, value] of values.entries()) {
@@ -34,7 +34,7 @@ for (const wal of ["express:", "mirror:file:wal?size=64MiB,express:"]) {
         }
         expect((await produceValues(connection, "orders", 0, [value])).errorCode).toBe(0);
       }
-      expect(first.log()).toMatch(/wal\.side-changed.*mirrored to side \d+ in s3:\/\/bucket-c/);
+      expect(first.log()).toMatch(/wal\.side-changed.*mirrored to WAL replica \d+ in s3:\/\/bucket-c/);
       expect(await first.readMetric("weir_wal_side_fast")).toBe(1);
       await first.kill();
     }

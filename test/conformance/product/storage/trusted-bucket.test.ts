@@ -143,7 +143,7 @@ test(
     };
     s3.intercept = (request) => (foundFree.has(request) && s3.objects.set(request.key, request.body) ? new Response() : undefined);
     expect(await listDoctorsFailures()).toContain("conditional writes");
-    expect(await tryStart("first")).toContain("simultaneous creates of one key were answered with success");
+    expect(await tryStart("first")).toContain("simultaneous creates of one key succeeded");
   },
   TIMEOUT_MS,
 );

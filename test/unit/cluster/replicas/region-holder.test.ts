@@ -77,8 +77,8 @@ describe("writes", () => {
     return commit;
   };
   test.each([
-    ["of another WAL", (chain: CommitChain) => chain.seal(300, { walId: "AAAAAAAAAAAAAAAAAAAAAQ" })],
-    ["of another WAL", (chain: CommitChain) => chain.seal(300, { walEpoch: 2 })],
+    ["belongs to another WAL", (chain: CommitChain) => chain.seal(300, { walId: "AAAAAAAAAAAAAAAAAAAAAQ" })],
+    ["belongs to another WAL", (chain: CommitChain) => chain.seal(300, { walEpoch: 2 })],
     ["does not follow", (chain: CommitChain) => chain.seal(300, { lsn: chain.head.lsn - 1 })],
     ["does not follow", (chain: CommitChain) => chain.seal(300, { predecessorChecksum: 5 })],
     ["does not fit", (chain: CommitChain) => chain.seal(17 * WAL_BLOCK_BYTES)],

@@ -72,8 +72,8 @@ describe("a create", () => {
   test.each([
     [409, "ContainerBeingDeleted", "store-no-bucket", "az storage container create"],
     [409, "BlobImmutableDueToPolicy", "store-refused", "immutability policy"],
-    [409, "SomethingNew", "store-refused", "answer"],
-    [412, "", "store-refused", "answer"],
+    [409, "SomethingNew", "store-refused", "response"],
+    [412, "", "store-refused", "response"],
     [403, "AuthorizationFailure", "store-access-denied", "firewall"],
   ])("cloud way 3: %d %s does not mean that it exists", async (status, said, code, remedy) => {
     script = [refusal(status, said)];

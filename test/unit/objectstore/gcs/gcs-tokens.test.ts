@@ -44,7 +44,7 @@ test.each([...TYPES])("a file of the type %s gives a token with its lifetime", a
 
 test.each([...TYPES])("cloud way 4: the library does not retry for %s", async (type) => {
   tokens.intercept = () => new Response("busy", { status: 503 });
-  expect(await failureOf(tokens.writeFile(type))).toMatchObject({ isPassing: true, message: expect.stringContaining("answered 503 busy") });
+  expect(await failureOf(tokens.writeFile(type))).toMatchObject({ isPassing: true, message: expect.stringContaining("returned 503 busy") });
   expect(tokens.requests.length).toBe(1);
 });
 

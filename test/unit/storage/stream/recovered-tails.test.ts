@@ -84,6 +84,6 @@ describe("entries of the present ownership", () => {
   });
 
   test("one that is newer than the metadata log ends the start: the bucket is an older copy", () => {
-    expect(() => find(entries, { walId: WAL, leaderEpoch: 2 })).toThrow("the metadata log has only come to leader epoch 2");
+    expect(() => find(entries, { walId: WAL, leaderEpoch: 2 })).toThrow("the metadata log has only reached leader epoch 2");
   });
 });

@@ -105,7 +105,7 @@ test("a create whose connection breaks is repeated only by the WAL, which counts
   const dropper = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: (socket) => void socket.end() } });
   await expect(open({ endpoint: `http://127.0.0.1:${dropper.port}` }).createOnce("a", BYTES)).rejects.toMatchObject({
     code: "store-outcome-unknown",
-    message: expect.stringContaining("closed before the answer was complete"),
+    message: expect.stringContaining("closed before the response was complete"),
   });
   dropper.stop(true);
 
