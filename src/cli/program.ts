@@ -14,9 +14,29 @@ import { deferCompiling } from "../machine/compiler.ts";
 import { warnOfDoubtfulNames } from "./doubtful-names.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
 import { addBackupSubcommands } from "./offline/backup-subcommands.ts";
-import type { WalCommandArguments } from "./offline/wal-command.ts";
+import { addBucketSubcommands, addWalSubcommands } from "./offline/storage-subcommands.ts";
 import { parseOutput } from "./output.ts";
-import { addBrokerSubcommands } from "./remote/broker-subcommands.ts";
+import { addAclSubcommands } from "./remote/access/acl-subcommands.ts";
+import { addTokenSubcommands } from "./remote/access/token-subcommands.ts";
+import { addUserSubcommands } from "./remote/access/user-subcommands.ts";
+import { addClusterSubcommands, addConfigSubcommands, addFeatureSubcommands, addTopicSubcommands } from "./remote/broker-subcommands.ts";
+import { addGroupSubcommands, addTransactionSubcommands } from "./remote/groups/group-subcommands.ts";
+import { addLinkSubcommands } from "./remote/links/link-subcommands.ts";
+import { addConsumeSubcommand } from "./remote/records/consume-subcommand.ts";
+import { addProduceSubcommand } from "./remote/records/produce-subcommand.ts";
+import { addSchemaSubcommands } from "./remote/schemas/schema-subcommands.ts";
+import {
+  type ConfigFlags,
+  collect,
+  type Finish,
+  inheritOption,
+  makeRunner,
+  toStartOptions,
+  withConfigOptions,
+  withOutputOption,
+} from "./remote/subcommand-options.ts";
+import { addTableSubcommands } from "./remote/tables/table-subcommands.ts";
+import { addTenantSubcommands } from "./remote/tenants/tenant-subcommands.ts";
 import { warnOfRepeatedOptions } from "./repeated-options.ts";
 import { hideSecretArguments } from "./secret-arguments.ts";
 import { eraseStatusLine } from "./status-line.ts";
@@ -34,24 +54,6 @@ Examples:
 
 Settings come from the file, from KAFKA_* and WEIR_* environment variables, and from --override. The last one wins.`;
 
-const WAL_EXAMPLES = `
-Examples:
-  weir wal format /dev/nvme1n1          format a blank block device that is not mounted
-  weir wal inspect /dev/nvme1n1
-  weir wal verify ./weir-data/wal --output json
-  weir wal bench /dev/nvme1n1           measure durable writes before the device is formatted
-  weir wal abandon WAL-ID               show which records are lost with a write-ahead log`;
-
-const WAL_BENCH_EXAMPLES = `
-Examples:
-  weir wal bench /dev/nvme1n1                       a blank device, which stays blank
-  weir wal bench /var/lib/weir/bench                a temporary file
-  weir wal bench /dev/nvme1n1 --sizes 4KiB --depths 1 --seconds 30 --output json
-  weir wal bench /dev/nvme1n1 --read-only           reads only, also while a broker uses the device
-
-Writes use O_DIRECT and O_DSYNC, as a broker's writes do. Data on a device or in a file is not overwritten without --force, which leaves it blank. The metric
-weir_wal_write_seconds shows the writes of a running broker.`;
-
 const DOCTOR_EXAMPLES = `
 Examples:
   weir doctor                                       check the configuration that weir start uses here
@@ -60,59 +62,18 @@ Examples:
 
 The exit code is 1 if a check failed. Warnings do not change it.`;
 
-const AUDIT_EXAMPLES = `
-Examples:
-  weir audit                                        the bucket that weir start uses here
-  weir audit --config /etc/weir/weir.properties --scrub --rate 200MiB
-  weir audit --output json | jq 'select(.finding == "missing")'
-
-One line for each finding, and a summary as the last line. The exit code is 1 if there are findings. Brokers may run meanwhile. Nothing is written to the bucket.`;
-
-const OBJECT_EXAMPLES = `
-Examples:
-  weir object inspect data/1-gTpyNUKM-7-d9d8a28c7b3cbcf4
-  weir object inspect s3://bucket/prefix/qR8nUu0zT_Op3kCmdHmSuA/data/1-gTpyNUKM-7-d9d8a28c7b3cbcf4
-  weir object repair --config /etc/weir/weir.properties --dry-run`;
-
 const COMPLETION_EXAMPLES = `
 Examples:
   source <(weir completion bash)
   weir completion fish > ~/.config/fish/completions/weir.fish`;
 
-interface StartFlags {
-  readonly config?: string;
-  readonly override: readonly string[];
+interface StartFlags extends ConfigFlags {
   readonly memory: boolean;
   readonly addScram: readonly string[];
   readonly childOf?: number;
   readonly afterNotice?: true;
   readonly inherit?: true;
 }
-interface FormatFlags {
-  readonly force: boolean;
-}
-interface OutputFlags {
-  readonly output: string;
-}
-interface AuditFlags {
-  readonly scrub: boolean;
-  readonly skipLiveBytes: boolean;
-  readonly rate: string;
-  readonly state?: string;
-}
-interface BenchFlags extends FormatFlags, OutputFlags {
-  readonly sizes: string;
-  readonly depths: string;
-  readonly seconds: string;
-  readonly fileSize: string;
-  readonly readOnly: boolean;
-  readonly writeMethod: string;
-}
-
-const collect = (value: string, previous: readonly string[]): readonly string[] => [...previous, value];
-
-const inheritOption = (): Option =>
-  new Option("--inherit", "read the settings of the parent process from stdin").conflicts(["config", "memory", "addScram"]).hideHelp();
 
 /** As commander does it, without the defaults that say nothing: false and []. */
 function describeOption(option: Option): string {
@@ -121,34 +82,13 @@ function describeOption(option: Option): string {
   return isNothing ? description : new Help().optionDescription(option);
 }
 
-/** `finish` gets the exit code of the command that ran. `args`: the command line, whose secrets errors must not repeat. */
-export function buildProgram(finish: (exitCode: number) => void, args: readonly string[] = []): Command {
-  const program = new Command("weir")
-    .description("A Kafka-compatible streaming server in one executable. Its data lives in an object store.")
-    .version(describeVersion(), "-v, --version", "show the version")
-    .helpCommand("help [command]", "show help for a command")
-    .configureHelp({ optionDescription: describeOption })
-    .exitOverride()
-    .showHelpAfterError(false)
-    .configureOutput({
-      writeOut: printNow,
-      writeErr: (text) => writeLine(2, text),
-      outputError: (text, write) =>
-        write(
-          `weir: ${hideSecretArguments(text, args)
-            .replace(/^error: /, "")
-            .trim()
-            .replaceAll("\n", " ")} (usage)\n`,
-        ),
-    });
-  program.addHelpText("after", "\nRun `weir help start` for examples.");
-
+function addStart(program: Command, finish: Finish): void {
   program
     .command("start")
     .description("run a broker, or several (brokers=N)")
     .argument("[file]", "a properties file, the same as --config")
     .option("--config <file>", "a properties file, as Kafka's server.properties")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
+    .option("--override <key=value>", "override one setting; can be repeated", collect, [])
     .option("--memory", "keep the write-ahead log and the objects in memory; all data is lost when the process ends", false)
     .option(
       "--add-scram <user>",
@@ -178,162 +118,19 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
         }),
       );
     });
+}
 
-  const wal = program
-    .command("wal")
-    .description("format, inspect, verify, measure and abandon write-ahead logs")
-    .addHelpText("after", WAL_EXAMPLES);
-  const runWal = async (args: WalCommandArguments): Promise<void> => {
-    const [{ runWalCommand }, { makeWalCommandWorld }] = await Promise.all([
-      import("./offline/wal-command.ts"),
-      import("./offline/wal-worlds.ts"),
-    ]);
-    const result = await runWalCommand(args, makeWalCommandWorld());
-    if (result.stdout !== "") writeLine(1, result.stdout);
-    if (result.stderr !== "") writeLine(2, result.stderr);
-    finish(result.exitCode);
-  };
-  wal
-    .command("format <device>")
-    .description("write the header of an empty write-ahead log")
-    .option("--force", "destroy the data on the device", false)
-    .option("--if-blank", "keep a WAL that is there; --force then destroys only unknown data, and no file system", false)
-    .option("--output <form>", "table or json", "table")
-    .action((device: string, flags: FormatFlags & OutputFlags & { ifBlank: boolean }) =>
-      runWal({ subcommand: "format", device, force: flags.force, ifBlank: flags.ifBlank, output: parseOutput(flags.output) }),
-    );
-  wal
-    .command("inspect <device>")
-    .description("show the header")
-    .option("--output <form>", "table or json", "table")
-    .action((device: string, flags: OutputFlags) => runWal({ subcommand: "inspect", device, output: parseOutput(flags.output) }));
-  wal
-    .command("verify <device>")
-    .description("check the checksum of every commit; the exit code is 0 if all are valid")
-    .option("--output <form>", "table or json", "table")
-    .action((device: string, flags: OutputFlags) => runWal({ subcommand: "verify", device, output: parseOutput(flags.output) }));
-  wal
-    .command("abandon <id>")
-    .description("open the partitions of a lost write-ahead log again, without the records that only it had")
-    .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
-    .option("--force", "continue although it cannot be checked that a broker has ended or that a WAL is gone", false)
-    .option("--config <file>", "the properties file of a broker of the cluster")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
-    .option("--output <form>", "table or json", "table")
-    .action(async (walId: string, flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean; force: boolean }) => {
-      const { runAbandon } = await import("./offline/abandon-command.ts");
-      const output = parseOutput(flags.output);
-      const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
-      finish(await runAbandon({ ...start, walId, isLossAccepted: flags.acceptDataLoss, isForced: flags.force, output }));
-    });
-  wal
-    .command("evacuate")
-    .description("give the partitions of a failed broker to the living ones, with all their records")
-    .option("--device <path>", "its WAL device or file, attached to this machine")
-    .option("--node <id>", "its node.id, if its WAL is in a bucket or at a known path here")
-    .addOption(new Option("--standby", "wait for the order of the broker that has started this process").default(false).hideHelp())
-    .addOption(inheritOption())
-    .option("--config <file>", "the properties file of a broker of the cluster")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
-    .action(
-      async ({ node, device, standby, ...flags }: Omit<StartFlags, "memory"> & { node?: string; device?: string; standby: boolean }) => {
-        useStdoutAsLog();
-        const { runEvacuation } = await import("./offline/evacuate-command.ts");
-        finish(
-          await runEvacuation(
-            { node, device, isStandby: standby },
-            { configFile: flags.config, overrides: flags.override, inMemory: false, inherits: flags.inherit === true },
-          ),
-        );
-      },
-    );
-  wal
-    .command("bench <device>")
-    .description("measure durable writes to a device or a temporary file")
-    .option("--sizes <bytes,...>", "sizes of a write", "4KiB,64KiB,256KiB,1MiB")
-    .option("--depths <n,...>", "concurrent writes", "1,4")
-    .option("--seconds <duration>", "duration of each measurement", "2")
-    .option("--file-size <bytes>", "size of the temporary file", "256MiB")
-    .option("--write-method <method>", "auto, aio or threads, as the setting wal.write.method", "auto")
-    .option("--read-only", "measure reads instead", false)
-    .option("--force", "destroy the data on the device or in the file", false)
-    .option("--output <form>", "table or json", "table")
-    .addHelpText("after", WAL_BENCH_EXAMPLES)
-    .action(async (device: string, { output, ...flags }: BenchFlags) => {
-      const form = parseOutput(output);
-      const [{ runWalBench }, { makeWalBenchWorld }] = await Promise.all([
-        import("./offline/wal-bench.ts"),
-        import("./offline/wal-worlds.ts"),
-      ]);
-      const result = await runWalBench({ device, ...flags, output: form }, makeWalBenchWorld(), (line) => writeLine(2, line));
-      if (result.stdout !== "") writeLine(1, result.stdout);
-      if (result.stderr !== "") writeLine(2, result.stderr);
-      finish(result.exitCode);
-    });
-
-  addBrokerSubcommands(program, finish);
-  program
-    .command("doctor")
-    .description("check what a broker with this configuration needs: device, bucket, clock, permissions, addresses")
-    .option("--config <file>", "the properties file of the broker")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
-    .option("--output <form>", "table or json", "table")
+function addDoctor(program: Command, finish: Finish): void {
+  withOutputOption(withConfigOptions(program.command("doctor"), "the broker"))
+    .description("check a broker's configuration: device, bucket, clock, permissions, addresses")
     .addHelpText("after", DOCTOR_EXAMPLES)
-    .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags) => {
+    .action(async (flags: ConfigFlags & { readonly output: string }) => {
       const output = parseOutput(flags.output);
-      const { runDoctor } = await import("./doctor/doctor-command.ts");
-      finish(await runDoctor({ configFile: flags.config, overrides: flags.override, inMemory: false }, output));
+      finish(await (await import("./doctor/doctor-command.ts")).runDoctor(toStartOptions(flags), output));
     });
-  addBackupSubcommands(program, finish);
-  program
-    .command("audit")
-    .description("compare the bucket with the metadata: missing, orphaned and corrupt objects")
-    .option("--scrub", "read all objects and verify their checksums; continues where the last run ended", false)
-    .option("--skip-live-bytes", "do not count live bytes, which takes a request for each object", false)
-    .option("--rate <bytes>", "how many bytes --scrub reads a second", "50MiB")
-    .option("--state <file>", "where --scrub saves its progress (default: weir-scrub-CLUSTER.json in the current folder)")
-    .option("--config <file>", "the properties file of a broker of the cluster")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
-    .option("--output <form>", "table or json", "table")
-    .addHelpText("after", AUDIT_EXAMPLES)
-    .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags & AuditFlags) => {
-      const { runAudit } = await import("./offline/audit-command.ts");
-      const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
-      const { scrub: isScrubbed, rate, state: stateFile } = flags;
-      const countsLiveBytes = !flags.skipLiveBytes;
-      finish(await runAudit({ ...start, isScrubbed, countsLiveBytes, rate, stateFile, output: parseOutput(flags.output) }));
-    });
-  const object = program
-    .command("object")
-    .description("explain and repair the objects in the bucket")
-    .addHelpText("after", OBJECT_EXAMPLES);
-  object
-    .command("inspect <key>")
-    .description(
-      "show who wrote a segment object, what is in it, what of that is in use, and whether its checksums are valid; also for keys below wal/ and parcels/",
-    )
-    .option("--config <file>", "the properties file of a broker of the cluster")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
-    .option("--output <form>", "table or json", "table")
-    .action(async (key: string, flags: Omit<StartFlags, "memory"> & OutputFlags) => {
-      const { inspectObject } = await import("./offline/object-command.ts");
-      const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
-      finish(await inspectObject(key, start, parseOutput(flags.output)));
-    });
-  object
-    .command("repair")
-    .description("rebuild the pages that weir audit finds missing or corrupt, from the objects that they listed; brokers may run meanwhile")
-    .option("--dry-run", "only show what would be done", false)
-    .option("--accept-data-loss", "cut out the offsets whose objects are not found; consumers then skip them", false)
-    .option("--config <file>", "the properties file of a broker of the cluster")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
-    .option("--output <form>", "table or json", "table")
-    .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean; dryRun: boolean }) => {
-      const { runRepair } = await import("./offline/repair-command.ts");
-      const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
-      await runRepair({ ...start, isLossAccepted: flags.acceptDataLoss, isDryRun: flags.dryRun, output: parseOutput(flags.output) });
-      finish(0);
-    });
+}
+
+function addGeneral(program: Command, finish: Finish): void {
   program
     .command("completion <shell>")
     .description("print a completion script for bash, zsh or fish")
@@ -350,6 +147,43 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
       writeLine(1, describeVersion());
       finish(0);
     });
+  program.helpCommand("help [command]", "show help for a command");
+}
+
+/** `finish` gets the exit code of the command that ran. `args`: the command line, whose secrets errors must not repeat. */
+export function buildProgram(finish: (exitCode: number) => void, args: readonly string[] = []): Command {
+  const program = new Command("weir")
+    .description("A Kafka-compatible streaming server in one executable. Its data lives in an object store.")
+    .version(describeVersion(), "-v, --version", "show the version")
+    .configureHelp({ optionDescription: describeOption })
+    .exitOverride()
+    .showHelpAfterError(false)
+    .configureOutput({
+      writeOut: printNow,
+      writeErr: (text) => writeLine(2, text),
+      outputError: (text, write) =>
+        write(
+          `weir: ${hideSecretArguments(text, args)
+            .replace(/^error: /, "")
+            .trim()
+            .replaceAll("\n", " ")} (usage)\n`,
+        ),
+    });
+  program.addHelpText("after", "\nRun `weir help start` for examples.");
+
+  const run = makeRunner(finish);
+  const addGroup = <Runner>(heading: string, runner: Runner, adders: readonly ((program: Command, runner: Runner) => void)[]): void => {
+    program.commandsGroup(`${heading}:`);
+    for (const add of adders) add(program, runner);
+  };
+  addGroup("Running a broker", finish, [addStart, addDoctor]);
+  addGroup("Topics and records", run, [addTopicSubcommands, addProduceSubcommand, addConsumeSubcommand]);
+  addGroup("Groups and transactions", run, [addGroupSubcommands, addTransactionSubcommands]);
+  addGroup("Schemas and Iceberg tables", run, [addSchemaSubcommands, addTableSubcommands]);
+  addGroup("Cluster", run, [addClusterSubcommands, addConfigSubcommands, addFeatureSubcommands, addLinkSubcommands]);
+  addGroup("Security and tenants", run, [addUserSubcommands, addAclSubcommands, addTokenSubcommands, addTenantSubcommands]);
+  addGroup("General", finish, [addGeneral]);
+  addGroup("Storage, backup and recovery", finish, [addBucketSubcommands, addWalSubcommands, addBackupSubcommands]);
   warnOfRepeatedOptions(program);
   program.hook("preAction", (_, command) => warnOfDoubtfulNames(command));
   return program;

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { invalidValue, usage } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
 import { parseOutput } from "../output.ts";
-import { collect, type Finish, parseDuration } from "../remote/subcommand-options.ts";
+import { type ConfigFlags, type Finish, parseDuration, toStartOptions, withConfigOptions } from "../remote/subcommand-options.ts";
 
 const BACKUP_EXAMPLES = `
 Examples:
@@ -29,10 +29,6 @@ interface PlaceFlags {
   readonly buffer?: number;
   readonly output: string;
 }
-interface ConfigFlags {
-  readonly config?: string;
-  readonly override: readonly string[];
-}
 
 const load = () => import("./backup-command.ts");
 const toPlace = (url: string, { profile, buffer, output }: PlaceFlags) => ({
@@ -41,7 +37,6 @@ const toPlace = (url: string, { profile, buffer, output }: PlaceFlags) => ({
   bufferBytes: buffer,
   output: parseOutput(output),
 });
-const toStart = ({ config, override }: ConfigFlags) => ({ configFile: config, overrides: override, inMemory: false });
 
 /** Elsewhere a bare number counts milliseconds. Here `--keep 86400` would then delete all points but the newest. */
 function parseWithUnit(name: string): (text: string) => number {
@@ -73,16 +68,14 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
     .command("backup")
     .description("copy a running cluster to another bucket, and check the copy")
     .addHelpText("after", BACKUP_EXAMPLES);
-  withCopyOptions(backup.command("create <url>"))
+  withCopyOptions(withConfigOptions(backup.command("create <url>")))
     .description("add a point; only new objects are copied")
     .option("--keep <duration>", "then delete the points that are older, such as 30d, but never the newest", parseWithUnit("--keep"))
     .option("--every <duration>", "add a point so often, such as 15min, until SIGTERM; a failed one is reported", parseWithUnit("--every"))
     .option("--repair", "read back all that the point needs, and copy again what is missing or damaged", false)
-    .option("--config <file>", "the properties file of a broker of the cluster")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
     .action(async (url: string, flags: PlaceFlags & ConfigFlags & { keep?: number; every?: number; repair: boolean }) => {
       const schedule = { keepMs: flags.keep, everyMs: flags.every, repairs: flags.repair };
-      finish(await (await load()).runCreate(toPlace(url, flags), toStart(flags), schedule));
+      finish(await (await load()).runCreate(toPlace(url, flags), toStartOptions(flags), schedule));
     });
   withPlaceOptions(backup.command("list <url>"))
     .description("show the points")
@@ -97,7 +90,7 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
       finish(await (await load()).runVerify(toPlace(url, flags), flags.at));
     });
 
-  withCopyOptions(program.command("restore"))
+  withCopyOptions(withConfigOptions(program.command("restore"), "the new broker"))
     .description("restore a cluster from its bucket after its machines were lost, or from a backup")
     .option("--from <url>", "a backup; it is copied to the empty object.store of the configuration")
     .option("--at <time>", `with --from: ${AT_HELP}`)
@@ -107,17 +100,20 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
       "continue although it cannot be checked that a broker has ended or that a WAL is gone; with --from, although the backup lacks objects",
       false,
     )
-    .option("--config <file>", "the properties file of the new broker")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
     .addHelpText("after", RESTORE_EXAMPLES)
     .action(async (flags: PlaceFlags & ConfigFlags & { from?: string; at?: string; acceptDataLoss: boolean; force: boolean }) => {
-      const options = { ...toStart(flags), isLossAccepted: flags.acceptDataLoss, isForced: flags.force, output: parseOutput(flags.output) };
+      const options = {
+        ...toStartOptions(flags),
+        isLossAccepted: flags.acceptDataLoss,
+        isForced: flags.force,
+        output: parseOutput(flags.output),
+      };
       if (flags.from !== undefined) {
         const { runRestoreFrom } = await import("./restore-from-command.ts");
         return finish(await runRestoreFrom(toPlace(flags.from, flags), flags.at, options));
       }
-      const stray = (["at", "profile", "buffer"] as const).find((name) => flags[name] !== undefined);
-      if (stray !== undefined) throw usage(`--${stray} needs a backup`, "name it with --from");
+      const needless = (["at", "profile", "buffer"] as const).find((name) => flags[name] !== undefined);
+      if (needless !== undefined) throw usage(`--${needless} needs a backup`, "name it with --from");
       const { runRestore } = await import("./restore-command.ts");
       finish(await runRestore(options));
     });

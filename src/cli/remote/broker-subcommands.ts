@@ -1,21 +1,11 @@
-/** The subcommands that talk to a broker: their options and help. What they do is loaded when one is run. */
+/** `weir topic`, `config`, `features` and `cluster`: their options and help. An implementation is loaded only when it runs. */
 
 import { type Command, Option } from "commander";
 import { usage } from "../../base/trouble.ts";
 import { PLAIN_DECODERS } from "../../client/records/plain-decoders.ts";
-import { addAclSubcommands } from "./access/acl-subcommands.ts";
-import { addTokenSubcommands } from "./access/token-subcommands.ts";
-import { addUserSubcommands } from "./access/user-subcommands.ts";
 import type { BrokerFlags } from "./broker-session.ts";
-import { addGroupSubcommands, addTransactionSubcommands } from "./groups/group-subcommands.ts";
-import { addLinkSubcommands } from "./links/link-subcommands.ts";
-import { addConsumeSubcommand } from "./records/consume-subcommand.ts";
 import type { DeleteKeyOptions, EmptyOptions } from "./records/deletion-commands.ts";
-import { addProduceSubcommand } from "./records/produce-subcommand.ts";
-import { addSchemaSubcommands } from "./schemas/schema-subcommands.ts";
-import { collect, type Finish, makeRunner, parseCount, parseNumber, withBrokerOptions } from "./subcommand-options.ts";
-import { addTableSubcommands } from "./tables/table-subcommands.ts";
-import { addTenantSubcommands } from "./tenants/tenant-subcommands.ts";
+import { addRemote, collect, parseCount, parseNumber, type Run, withBrokerOptions } from "./subcommand-options.ts";
 import type { DeleteOptions } from "./topic-command.ts";
 
 const TOPIC_EXAMPLES = `
@@ -46,13 +36,12 @@ interface ForkFlags extends BrokerFlags {
   readonly config: readonly string[];
 }
 
-function addTopicSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addTopicSubcommands(program: Command, run: Run): void {
   const topic = program
     .command("topic")
     .description("list, create, describe, fork, empty, delete, undelete topics")
     .addHelpText("after", TOPIC_EXAMPLES);
-  withBrokerOptions(topic.command("list").description("list topics with partitions, ids, records and cleanup policy"))
+  addRemote(topic, "list", "list topics with partitions, ids, records and cleanup policy")
     .option("--internal", "include internal topics", false)
     .addOption(new Option("--deleted", "list what can be undeleted instead, the newest first").default(false).conflicts("internal"))
     .action((flags: BrokerFlags & { readonly internal: boolean; readonly deleted: boolean }) =>
@@ -62,7 +51,7 @@ function addTopicSubcommands(program: Command, finish: Finish): void {
           : (await import("./topic-command.ts")).listTopics(session, flags.internal),
       ),
     );
-  withBrokerOptions(topic.command("create <name>").description("create a topic"))
+  addRemote(topic, "create <name>", "create a topic")
     .option("--partitions <count>", "number of partitions (default: num.partitions of the broker)", parseCount("--partitions"))
     .option(
       "--replication-factor <count>",
@@ -83,14 +72,11 @@ function addTopicSubcommands(program: Command, finish: Finish): void {
         }),
       ),
     );
-  withBrokerOptions(
-    topic.command("describe [names...]").description("show leaders and offsets of all partitions (default: of all topics)"),
-  ).action((names: readonly string[], flags: BrokerFlags) =>
-    run(flags, async (session) => (await import("./topic-command.ts")).describeTopics(session, names)),
+  addRemote(topic, "describe [names...]", "show leaders and offsets of all partitions (default: of all topics)").action(
+    (names: readonly string[], flags: BrokerFlags) =>
+      run(flags, async (session) => (await import("./topic-command.ts")).describeTopics(session, names)),
   );
-  withBrokerOptions(
-    topic.command("fork <source> <name>").description("create a topic that begins with the log of another one, without copying it"),
-  )
+  addRemote(topic, "fork <source> <name>", "create a topic that begins with the log of another one, without copying it")
     .option("--at <place>", "where it begins: latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS", "latest")
     .option("--with-group <group>", "copy this group's committed offsets or start offsets of the source; can be repeated", collect, [])
     .option("--config <key=value>", "a setting of the new topic, instead of the source's; can be repeated", collect, [])
@@ -100,11 +86,7 @@ function addTopicSubcommands(program: Command, finish: Finish): void {
         return (await import("./fork-command.ts")).forkTopic(session, { source, name, at, groups, configs, isUncleaned: false });
       }),
     );
-  withBrokerOptions(
-    topic
-      .command("restore-uncleaned <source> <name>")
-      .description("fork a topic with the records that log compaction has removed recently"),
-  )
+  addRemote(topic, "restore-uncleaned <source> <name>", "fork a topic with the records that log compaction has removed recently")
     .option("--with-group <group>", "copy this group's committed offsets or start offsets of the source; can be repeated", collect, [])
     .option("--config <key=value>", "a setting of the new topic, which otherwise keeps all records; can be repeated", collect, [])
     .action((source: string, name: string, flags: Omit<ForkFlags, "at">) =>
@@ -113,9 +95,9 @@ function addTopicSubcommands(program: Command, finish: Finish): void {
         return (await import("./fork-command.ts")).forkTopic(session, { source, name, at: "latest", groups, configs, isUncleaned: true });
       }),
     );
-  addDeletionSubcommands(topic, finish);
-  addRecordDeletionSubcommands(topic, finish);
-  withBrokerOptions(topic.command("add-partitions <name>").description("increase the number of partitions"))
+  addDeletionSubcommands(topic, run);
+  addRecordDeletionSubcommands(topic, run);
+  addRemote(topic, "add-partitions <name>", "increase the number of partitions")
     .requiredOption("--total <count>", "new number of partitions", parseCount("--total"))
     .action((name: string, flags: BrokerFlags & { readonly total: number }) =>
       run(flags, async (session) => (await import("./topic-command.ts")).addPartitions(session, name, flags.total)),
@@ -132,9 +114,8 @@ interface UndeleteFlags extends BrokerFlags {
   readonly config: readonly string[];
 }
 
-function addDeletionSubcommands(topic: Command, finish: Finish): void {
-  const run = makeRunner(finish);
-  withBrokerOptions(topic.command("delete <names...>").description("delete topics with all their records and their tables"))
+function addDeletionSubcommands(topic: Command, run: Run): void {
+  addRemote(topic, "delete <names...>", "delete topics with all their records and their tables")
     .option("--if-exists", "do not fail if a topic does not exist", false)
     .option("--purge", "keep nothing for undelete: remove the topic, if it exists, and all deleted ones of its name", false)
     .option("--accept-data-loss", "also if a table has the only copy of rows, and the deletion cannot be undone", false)
@@ -145,7 +126,7 @@ function addDeletionSubcommands(topic: Command, finish: Finish): void {
       if (!purge || names.length > 1) throw usage("--id needs --purge and one name", "write `weir topic delete NAME --purge --id ID`");
       return run(flags, async (session) => (await import("./undelete-command.ts")).purgeOne(session, names[0]!, id, flags.acceptDataLoss));
     });
-  withBrokerOptions(topic.command("undelete <name>").description("bring back a deleted topic, or what a shortened retention has deleted"))
+  addRemote(topic, "undelete <name>", "bring back a deleted topic, or what a shortened retention has deleted")
     .option("--as <name>", "name of the new topic (default: the old name)")
     .option("--id <id>", "which of `weir topic list --deleted` (default: the newest of that name)")
     .option("--config <key=value>", "a setting of the new topic, instead of the old one's; can be repeated", collect, [])
@@ -157,16 +138,15 @@ function addDeletionSubcommands(topic: Command, finish: Finish): void {
     );
 }
 
-function addRecordDeletionSubcommands(topic: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+function addRecordDeletionSubcommands(topic: Command, run: Run): void {
   const load = () => import("./records/deletion-commands.ts");
-  withBrokerOptions(topic.command("empty <name>").description("delete all records of a topic; this cannot be undone"))
+  addRemote(topic, "empty <name>", "delete all records of a topic; this cannot be undone")
     .option("--dry-run", "only count the records", false)
     .option("--accept-data-loss", "do not ask on a terminal, and also empty a topic that has a table", false)
     .action((name: string, flags: BrokerFlags & EmptyOptions) =>
       run(flags, async (session) => (await load()).emptyTopic(session, name, flags)),
     );
-  withBrokerOptions(topic.command("delete-key <name> <key>").description("write a tombstone to each partition that has the key"))
+  addRemote(topic, "delete-key <name> <key>", "write a tombstone to each partition that has the key")
     .addOption(
       new Option("--key-decoder <decoder>", "how the key is written; schema takes JSON")
         .choices([...PLAIN_DECODERS, "schema"])
@@ -209,17 +189,12 @@ interface ChangeFlags extends BrokerFlags {
   readonly acceptDataLoss: boolean;
 }
 
-function addConfigSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addConfigSubcommands(program: Command, run: Run): void {
   const config = program
     .command("config")
     .description("show and change settings of topics, brokers and groups")
     .addHelpText("after", CONFIG_EXAMPLES);
-  withBrokerOptions(
-    config
-      .command("describe <kind> <name>")
-      .description("show settings; <kind> is topic, broker or group; `broker all` is the default of all brokers"),
-  )
+  addRemote(config, "describe <kind> <name>", "show settings; <kind> is topic, broker or group; `broker all` is the default of all brokers")
     .option("--all", "include defaults", false)
     .action((kind: string, name: string, flags: BrokerFlags & { readonly all: boolean }) =>
       run(flags, async (session) => (await import("./config-command.ts")).describeConfig(session, kind, name, flags.all)),
@@ -232,15 +207,13 @@ function addConfigSubcommands(program: Command, finish: Finish): void {
     isDryRun: flags.dryRun,
     isLossAccepted: flags.acceptDataLoss,
   });
-  withBrokerOptions(
-    config.command("set <kind> <name> <settings...>").description("set KEY=VALUE without a restart; durations and sizes take units"),
-  )
+  addRemote(config, "set <kind> <name> <settings...>", "set KEY=VALUE without a restart; durations and sizes take units")
     .option("--dry-run", dryRun, false)
     .option("--accept-data-loss", acceptLoss, false)
     .action((kind: string, name: string, settings: readonly string[], flags: ChangeFlags) =>
       run(flags, async (session) => (await import("./config-command.ts")).setConfigs(session, toRequest(kind, name, flags), settings)),
     );
-  withBrokerOptions(config.command("unset <kind> <name> <keys...>").description("return settings to their defaults"))
+  addRemote(config, "unset <kind> <name> <keys...>", "return settings to their defaults")
     .option("--dry-run", dryRun, false)
     .option("--accept-data-loss", acceptLoss, false)
     .action((kind: string, name: string, keys: readonly string[], flags: ChangeFlags) =>
@@ -252,20 +225,15 @@ interface LevelFlags extends BrokerFlags {
   readonly dryRun: boolean;
 }
 
-function addFeatureSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addFeatureSubcommands(program: Command, run: Run): void {
   const features = program
     .command("features")
     .description("show and change the feature levels of the cluster")
     .addHelpText("after", FEATURE_EXAMPLES);
-  withBrokerOptions(
-    features.command("describe").description("show the levels of the features and the cluster format, and those that the broker supports"),
-  ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./features-command.ts")).describeFeatures(session)));
-  withBrokerOptions(
-    features
-      .command("upgrade [levels...]")
-      .description("raise levels, given as FEATURE=LEVEL, all or none; takes effect without a restart"),
-  )
+  addRemote(features, "describe", "show the levels of the features and the cluster format, and those that the broker supports").action(
+    (flags: BrokerFlags) => run(flags, async (session) => (await import("./features-command.ts")).describeFeatures(session)),
+  );
+  addRemote(features, "upgrade [levels...]", "raise levels, given as FEATURE=LEVEL, all or none; takes effect without a restart")
     .option("--latest", "raise every feature to the highest level that the broker supports", false)
     .option("--dry-run", "check whether it is allowed, without a change", false)
     .action((levels: readonly string[], flags: LevelFlags & { readonly latest: boolean }) => {
@@ -278,9 +246,7 @@ function addFeatureSubcommands(program: Command, finish: Finish): void {
         }),
       );
     });
-  withBrokerOptions(
-    features.command("downgrade <levels...>").description("lower levels, given as FEATURE=LEVEL, all or none; level 0 disables a feature"),
-  )
+  addRemote(features, "downgrade <levels...>", "lower levels, given as FEATURE=LEVEL, all or none; level 0 disables a feature")
     .option("--unsafe", "allow a downgrade that can lose data (never for metadata.version)", false)
     .option("--dry-run", "check whether it is allowed, without a change", false)
     .action((levels: readonly string[], flags: LevelFlags & { readonly unsafe: boolean }) =>
@@ -306,8 +272,7 @@ Examples:
 
 The commands wait until the partitions have moved. Producers and consumers follow by themselves.`;
 
-function addClusterSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addClusterSubcommands(program: Command, run: Run): void {
   const cluster = program
     .command("cluster")
     .description("show the cluster and its brokers, and move partitions between them")
@@ -315,23 +280,20 @@ function addClusterSubcommands(program: Command, finish: Finish): void {
   withBrokerOptions(
     cluster.command("describe", { isDefault: true }).description("show brokers, features, health and what needs attention (the default)"),
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).describeCluster(session)));
-  withBrokerOptions(
-    cluster.command("brokers").description("show state, partitions and WAL of each broker, and what the WAL survives"),
-  ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session)));
-  withBrokerOptions(cluster.command("events").description("show what has happened to the brokers: starts, stops, failures and takeovers"))
+  addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and what the WAL survives").action((flags: BrokerFlags) =>
+    run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session)),
+  );
+  addRemote(cluster, "events", "show what has happened to the brokers: starts, stops, failures and takeovers")
     .option("--last <count>", "how many of the newest events to show", parseNumber("--last"), 50)
     .option("--broker <id>", "only those of this broker", parseNumber("--broker"))
     .action((flags: BrokerFlags & { readonly last: number; readonly broker?: number }) =>
       run(flags, async (session) => (await import("./events-command.ts")).listEvents(session, { limit: flags.last, broker: flags.broker })),
     );
-  withBrokerOptions(
-    cluster.command("forget <id>").description("remove a broker that has left or was taken over from the list, and end its warning"),
-  ).action((id: string, flags: BrokerFlags) =>
-    run(flags, async (session) => (await import("./events-command.ts")).forgetLeftBroker(session, parseNumber("<id>")(id))),
+  addRemote(cluster, "forget <id>", "remove a broker that has left or was taken over from the list, and end its warning").action(
+    (id: string, flags: BrokerFlags) =>
+      run(flags, async (session) => (await import("./events-command.ts")).forgetLeftBroker(session, parseNumber("<id>")(id))),
   );
-  withBrokerOptions(
-    cluster.command("cost").description("show what the object store and the traffic between zones cost, per GB and month, and by topic"),
-  )
+  addRemote(cluster, "cost", "show what the object store and the traffic between zones cost, per GB and month, and by topic")
     .addOption(new Option("--by <rows>", "one row for each topic, or for each tenant").choices(["topic", "tenant"]).default("topic"))
     .action((flags: BrokerFlags & { readonly by: string }) =>
       run(flags, async (session) => {
@@ -339,45 +301,23 @@ function addClusterSubcommands(program: Command, finish: Finish): void {
         return flags.by === "tenant" ? showTenantCosts(session) : showCost(session);
       }),
     );
-  withBrokerOptions(
-    cluster.command("move <partitions...>").description("move partitions, given as TOPIC or TOPIC:PARTITION,..., to another broker"),
-  )
+  addRemote(cluster, "move <partitions...>", "move partitions, given as TOPIC or TOPIC:PARTITION,..., to another broker")
     .requiredOption("--to <id>", "node.id of the new owner", parseNumber("--to"))
     .action((names: readonly string[], flags: BrokerFlags & { readonly to: number }) =>
       run(flags, async (session) => (await import("./move-command.ts")).movePartitions(session, names, flags.to)),
     );
-  withBrokerOptions(cluster.command("drain <id>").description("move all partitions of a broker to the others"))
+  addRemote(cluster, "drain <id>", "move all partitions of a broker to the others")
     .option("--keep-empty", "give it no partitions until undrain or its restart, unless no other broker can take them", false)
     .action((id: string, flags: BrokerFlags & { readonly keepEmpty: boolean }) =>
       run(flags, async (session) => (await import("./move-command.ts")).drainBroker(session, parseNumber("<id>")(id), flags.keepEmpty)),
     );
-  withBrokerOptions(
-    cluster.command("undrain <id>").description("let a broker that is kept empty, or had a fault, receive partitions again"),
-  ).action((id: string, flags: BrokerFlags) =>
-    run(flags, async (session) => (await import("./balance-command.ts")).undrainBroker(session, parseNumber("<id>")(id))),
+  addRemote(cluster, "undrain <id>", "let a broker that is kept empty, or had a fault, receive partitions again").action(
+    (id: string, flags: BrokerFlags) =>
+      run(flags, async (session) => (await import("./balance-command.ts")).undrainBroker(session, parseNumber("<id>")(id))),
   );
-  withBrokerOptions(cluster.command("balance").description("show the work and the use of each broker, and how many brokers are wanted"))
+  addRemote(cluster, "balance", "show the work and the use of each broker, and how many brokers are wanted")
     .option("--explain", "also show the next round of moves, and the rules that hold moves back", false)
     .action((flags: BrokerFlags & { readonly explain: boolean }) =>
       run(flags, async (session) => (await import("./balance-command.ts")).showBalance(session, flags.explain)),
     );
-}
-
-/** `finish` gets the exit code of the command that ran. */
-export function addBrokerSubcommands(program: Command, finish: Finish): void {
-  addTopicSubcommands(program, finish);
-  addProduceSubcommand(program, finish);
-  addConsumeSubcommand(program, finish);
-  addSchemaSubcommands(program, finish);
-  addTableSubcommands(program, finish);
-  addGroupSubcommands(program, finish);
-  addTransactionSubcommands(program, finish);
-  addConfigSubcommands(program, finish);
-  addFeatureSubcommands(program, finish);
-  addClusterSubcommands(program, finish);
-  addTenantSubcommands(program, finish);
-  addLinkSubcommands(program, finish);
-  addUserSubcommands(program, finish);
-  addAclSubcommands(program, finish);
-  addTokenSubcommands(program, finish);
 }

@@ -1,18 +1,41 @@
-/** What the declarations of the subcommands that talk to a broker share. */
-import type { Command } from "commander";
+/** Options and value parsers that several subcommands share. */
+import { type Command, Option } from "commander";
 import { invalidValue } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
 import type { BrokerFlags, BrokerSession, RegistryUse } from "./broker-session.ts";
 
 export type Finish = (exitCode: number) => void;
-type Body = (session: BrokerSession) => Promise<number>;
+/** Connects to the cluster, and runs the subcommand. */
+export type Run = (flags: BrokerFlags, work: (session: BrokerSession) => Promise<number>, use?: RegistryUse) => Promise<void>;
+
+export interface ConfigFlags {
+  readonly config?: string;
+  readonly override: readonly string[];
+}
 
 /** A time so far ahead is still exact in a number. */
 const LONGEST_MS = 10 ** 15;
 
 export const collect = (value: string, previous: readonly string[]): readonly string[] => [...previous, value];
 
-/** The options that every one of them takes. */
+export const withOutputOption = (command: Command): Command => command.option("--output <form>", "table or json", "table");
+
+/** For the subcommands that read a broker's configuration as `weir start` does. */
+export function withConfigOptions(command: Command, whose = "a broker of the cluster"): Command {
+  return command
+    .option("--config <file>", `the properties file of ${whose}`)
+    .option("--override <key=value>", "override one setting; can be repeated", collect, []);
+}
+
+export const toStartOptions = ({ config, override }: ConfigFlags) => ({ configFile: config, overrides: override, inMemory: false });
+
+export const inheritOption = (): Option =>
+  new Option("--inherit", "read the settings of the parent process from stdin").conflicts(["config", "memory", "addScram"]).hideHelp();
+
+/** Adds a subcommand that connects to a broker. */
+export const addRemote = (parent: Command, usage: string, description: string): Command =>
+  withBrokerOptions(parent.command(usage).description(description));
+
 export function withBrokerOptions(command: Command): Command {
   return command
     .option("--bootstrap-server <host:port,...>", "brokers to connect to first (default: 127.0.0.1:9092, or bootstrap.servers of the file)")
@@ -38,11 +61,8 @@ export function parseDuration(name: string, leastMs: number): (text: string) => 
   };
 }
 
-export function makeRunner(finish: Finish): (flags: BrokerFlags, body: Body, use?: RegistryUse) => Promise<void> {
-  return async (flags, body, use) => {
-    const { withBroker } = await import("./broker-session.ts");
-    finish(await withBroker(flags, body, use));
-  };
+export function makeRunner(finish: Finish): Run {
+  return async (flags, work, use) => finish(await (await import("./broker-session.ts")).withBroker(flags, work, use));
 }
 
 export function parseNumber(name: string): (text: string) => number {

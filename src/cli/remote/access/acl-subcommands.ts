@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { ROLES } from "../../../security/roles.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, type Run, withBrokerOptions } from "../subcommand-options.ts";
 import type { AclWords } from "./acl-command.ts";
 import type { RoleWords } from "./role-command.ts";
 
@@ -64,8 +64,7 @@ function withScopeOptions(command: Command): Command {
     .option("--transactional-id-prefix <prefix>", "all transactional ids that begin with it", collect, []);
 }
 
-export function addAclSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addAclSubcommands(program: Command, run: Run): void {
   const acl = program.command("acl").description("add, list, remove permissions of users (ACLs)").addHelpText("after", ACL_EXAMPLES);
   withScopeOptions(acl.command("grant <role>").description("give a user the ACLs of a role"))
     .addHelpText("after", ROLES_HELP)
@@ -76,7 +75,7 @@ export function addAclSubcommands(program: Command, finish: Finish): void {
     (role: string, flags: BrokerFlags & RoleWords) =>
       run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
   );
-  withBrokerOptions(acl.command("roles").description("list the roles of users"))
+  addRemote(acl, "roles", "list the roles of users")
     .option("--user <name>", "only those of this user or Group:NAME; can be repeated", collect, [])
     .action((flags: BrokerFlags & RoleWords) =>
       run(flags, async (session) => (await import("./role-command.ts")).showRoles(session, flags)),

@@ -1,7 +1,7 @@
 /** `weir token`: its options and help. What the subcommands do is loaded when one is run. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, parseDuration, type Run } from "../subcommand-options.ts";
 import type { TokenRequest } from "./token-command.ts";
 
 const TOKEN_EXAMPLES = `
@@ -16,10 +16,9 @@ A client logs in with the id as its name and the HMAC as its password. The broke
 /** A duration, or Kafka's -1 for the broker's own. */
 const parsePeriod = (name: string) => (text: string) => (text === "-1" ? -1 : parseDuration(name, 1)(text));
 
-export function addTokenSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addTokenSubcommands(program: Command, run: Run): void {
   const token = program.command("token").description("create, list, renew, remove delegation tokens").addHelpText("after", TOKEN_EXAMPLES);
-  withBrokerOptions(token.command("create").description("create a token, with which programs can log in as its owner"))
+  addRemote(token, "create", "create a token, with which programs can log in as its owner")
     .option("--owner-principal <principal>", "whose token it is, as User:NAME (default: yours)", collect, [])
     .option("--renewer-principal <principal>", "who can renew and remove it besides the owner; can be repeated", collect, [])
     .option(
@@ -30,17 +29,17 @@ export function addTokenSubcommands(program: Command, finish: Finish): void {
     .action((flags: BrokerFlags & TokenRequest) =>
       run(flags, async (session) => (await import("./token-command.ts")).createToken(session, flags)),
     );
-  withBrokerOptions(token.command("list").description("list tokens that you own, have requested, can renew, or may describe"))
+  addRemote(token, "list", "list tokens that you own, have requested, can renew, or may describe")
     .option("--owner-principal <principal>", "only those of this user; can be repeated", collect, [])
     .action((flags: BrokerFlags & TokenRequest) =>
       run(flags, async (session) => (await import("./token-command.ts")).listTokens(session, flags.ownerPrincipal)),
     );
-  withBrokerOptions(token.command("renew <id>").description("set a new expiry time for a token"))
+  addRemote(token, "renew <id>", "set a new expiry time for a token")
     .option("--renew-time-period <duration>", "how long from now (default: that of the broker)", parsePeriod("--renew-time-period"))
     .action((id: string, flags: BrokerFlags & { readonly renewTimePeriod?: number }) =>
       run(flags, async (session) => (await import("./token-command.ts")).renewToken(session, id, flags.renewTimePeriod)),
     );
-  withBrokerOptions(token.command("remove <id>").description("remove a token and close its connections")).action(
-    (id: string, flags: BrokerFlags) => run(flags, async (session) => (await import("./token-command.ts")).removeToken(session, id)),
+  addRemote(token, "remove <id>", "remove a token and close its connections").action((id: string, flags: BrokerFlags) =>
+    run(flags, async (session) => (await import("./token-command.ts")).removeToken(session, id)),
   );
 }

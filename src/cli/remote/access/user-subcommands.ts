@@ -2,7 +2,7 @@
 import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, parseCount, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, parseCount, type Run, withBrokerOptions } from "../subcommand-options.ts";
 import type { Creation, PasswordRequest, Removal } from "./user-command.ts";
 
 const USER_EXAMPLES = `
@@ -41,15 +41,14 @@ function withPasswordOptions(command: Command): Command {
     });
 }
 
-export function addUserSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addUserSubcommands(program: Command, run: Run): void {
   const load = () => import("./user-command.ts");
   const user = program
     .command("user")
     .description("list, create, delete users, and set their passwords")
     .addHelpText("after", USER_EXAMPLES);
-  withBrokerOptions(user.command("list").description("list the users that have a password, with their roles")).action(
-    (flags: BrokerFlags) => run(flags, async (session) => (await load()).listUsers(session)),
+  addRemote(user, "list", "list the users that have a password, with their roles").action((flags: BrokerFlags) =>
+    run(flags, async (session) => (await load()).listUsers(session)),
   );
   withPasswordOptions(user.command("create <name>").description("create a user with a password"))
     .option("--if-not-exists", "do not fail if the user exists; its password stays", false)
@@ -60,7 +59,7 @@ export function addUserSubcommands(program: Command, finish: Finish): void {
     (name: string, flags: BrokerFlags & PasswordRequest) =>
       run(flags, async (session) => (await load()).changePassword(session, name, flags)),
   );
-  withBrokerOptions(user.command("delete <names...>").description("delete users, and end their connections and tokens; ACLs stay"))
+  addRemote(user, "delete <names...>", "delete users, and end their connections and tokens; ACLs stay")
     .option("--if-exists", "do not fail if a user does not exist", false)
     .option("--force", "also delete the user as whom this command logs in", false)
     .action((names: readonly string[], flags: BrokerFlags & Removal) =>

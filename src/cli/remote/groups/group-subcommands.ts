@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import type { NewGroupType } from "../../../client/admin/groups/offset-plan.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, parseNumber, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, parseNumber, type Run, withBrokerOptions } from "../subcommand-options.ts";
 import type { MakeChange, OffsetFlags } from "./offsets-command.ts";
 import type { TransactionPlace } from "./transaction-command.ts";
 
@@ -23,13 +23,12 @@ Examples:
 
 The flags of kafka-consumer-groups.sh work too, except for resetting offsets.`;
 
-export function addGroupSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addGroupSubcommands(program: Command, run: Run): void {
   const group = program
     .command("group")
     .description("list, describe, create, copy, reset, delete consumer groups, share groups and streams groups")
     .addHelpText("after", GROUP_EXAMPLES);
-  withBrokerOptions(group.command("list").description("list groups with their states and lag")).action((flags: BrokerFlags) =>
+  addRemote(group, "list", "list groups with their states and lag").action((flags: BrokerFlags) =>
     run(flags, async (session) => (await import("./group-command.ts")).listGroups(session)),
   );
   withBrokerOptions(
@@ -42,8 +41,8 @@ export function addGroupSubcommands(program: Command, finish: Finish): void {
       (await import("./group-command.ts")).describeGroup(session, groupId, { members: flags.members === true }),
     ),
   );
-  addOffsetSubcommands(group, finish);
-  withBrokerOptions(group.command("delete <groups...>").description("delete groups that have no members, and their offsets")).action(
+  addOffsetSubcommands(group, run);
+  addRemote(group, "delete <groups...>", "delete groups that have no members, and their offsets").action(
     (groupIds: readonly string[], flags: BrokerFlags) =>
       run(flags, async (session) => (await import("./group-command.ts")).deleteGroups(session, groupIds)),
   );
@@ -62,13 +61,12 @@ function parseType(text: string): NewGroupType {
   throw invalidValue("--type", text, "use consumer or share");
 }
 
-function addOffsetSubcommands(group: Command, finish: Finish): void {
+function addOffsetSubcommands(group: Command, run: Run): void {
   type Flags<Own> = BrokerFlags & OffsetFlags & Readonly<Own>;
-  const run = makeRunner(finish);
   const change = (groupId: string, flags: Flags<object>, makeChange: MakeChange) =>
     run(flags, async (session) => (await import("./offsets-command.ts")).changeOffsets(session, groupId, flags, makeChange));
   const addSubcommand = (name: string, description: string, topics: string) =>
-    withBrokerOptions(group.command(name).description(description))
+    addRemote(group, name, description)
       .option("--topic <topic>", `TOPIC or TOPIC:PARTITION,...; can be repeated ${topics}`, collect, [])
       .option("--dry-run", "show the offsets before and after, without a change", false);
   const expectTopics = ({ topic }: OffsetFlags): void => {
@@ -119,19 +117,18 @@ function parseOffset(text: string): number {
   throw invalidValue("--offset", text, "use the first offset that weir transaction list shows");
 }
 
-export function addTransactionSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addTransactionSubcommands(program: Command, run: Run): void {
   const load = () => import("./transaction-command.ts");
   const transaction = program
     .command("transaction")
     .description("list and abort open transactions")
     .addHelpText("after", TRANSACTION_EXAMPLES);
-  withBrokerOptions(transaction.command("list").description("list the transactions that are open in partitions"))
+  addRemote(transaction, "list", "list the transactions that are open in partitions")
     .option("--topic <topic>", "only those of this topic")
     .action((flags: BrokerFlags & { readonly topic?: string }) =>
       run(flags, async (session) => (await load()).listTransactions(session, flags.topic)),
     );
-  withBrokerOptions(transaction.command("abort").description("abort the open transaction that begins at an offset"))
+  addRemote(transaction, "abort", "abort the open transaction that begins at an offset")
     .requiredOption("--topic <topic>", "a topic that it has written to")
     .requiredOption("--partition <number>", "a partition that it has written to", parseNumber("--partition"))
     .requiredOption("--offset <offset>", "its first offset there", parseOffset)

@@ -3,7 +3,7 @@ import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { LinkDefinition } from "../../../protocol/links/link-call.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, parseDuration, type Run, withBrokerOptions } from "../subcommand-options.ts";
 
 const LINK_EXAMPLES = `
 Examples:
@@ -91,8 +91,6 @@ interface LossFlags {
 
 const readLoss = ({ acceptDataLoss }: LossFlags) => (acceptDataLoss ? ({ acceptsLoss: true } as const) : {});
 
-type Runner = ReturnType<typeof makeRunner>;
-
 function readDefinition({ from, topic, exclude, forward, acls }: DefinitionFlags): LinkDefinition {
   return {
     ...(from !== undefined && { from }),
@@ -137,7 +135,7 @@ function addDefiningSubcommand(command: Command, verb: "create" | "update", run:
 }
 
 function addStatusSubcommand(link: Command, run: Runner): void {
-  withBrokerOptions(link.command("status [name]").description("show states, lag and problems (default: of all links)"))
+  addRemote(link, "status [name]", "show states, lag and problems (default: of all links)")
     .option("--wait", "show the progress until every topic is following", false)
     .option("--timeout <duration>", "end the wait after this time", parseDuration("--timeout", 1))
     .addHelpText("after", STATUS_EXAMPLES)
@@ -212,8 +210,7 @@ function addReturnSubcommand(link: Command, run: Runner): void {
     });
 }
 
-export function addLinkSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addLinkSubcommands(program: Command, run: Run): void {
   const link = program
     .command("link")
     .description("copy topics from another cluster with their offsets, and switch to the copies")
@@ -228,7 +225,7 @@ export function addLinkSubcommands(program: Command, finish: Finish): void {
   addVerifySubcommand(link, run);
   addSwitchSubcommands(link, run);
   addReturnSubcommand(link, run);
-  withBrokerOptions(link.command("delete <name>").description("delete a link; promoted topics stay"))
+  addRemote(link, "delete <name>", "delete a link; promoted topics stay")
     .option("--delete-topics", "also delete the topics that are still copies", false)
     .option("--accept-data-loss", "also if they cannot be undeleted, and the source may lack their records", false)
     .action((name: string, flags: BrokerFlags & LossFlags & { readonly deleteTopics: boolean }) => {

@@ -10,7 +10,7 @@ import { warn } from "../../terminal.ts";
 import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
 import type { ChoiceFlags } from "../schemas/chosen-schemas.ts";
 import { withRegistryOption } from "../schemas/schema-options.ts";
-import { collect, type Finish, makeRunner, parseCount, parseDuration, parseNumber, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, parseCount, parseDuration, parseNumber, type Run } from "../subcommand-options.ts";
 import type { Format, Rendering } from "./print-records.ts";
 
 const EXAMPLES = `
@@ -206,13 +206,12 @@ function readRendering(topic: string, flags: ConsumeFlags): Rendering {
   };
 }
 
-export function addConsumeSubcommand(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addConsumeSubcommand(program: Command, run: Run): void {
   const collectPartition = (text: string, previous: readonly number[]): readonly number[] => [
     ...previous,
     parseNumber("--partition")(text),
   ];
-  const verb = withBrokerOptions(program.command("consume <topic>").description("print records to stdout"))
+  const verb = addRemote(program, "consume <topic>", "print records to stdout")
     .option("--partition <number>", "read this partition; can be repeated (default: all)", collectPartition, [])
     .option("--from <place>", "where to start: beginning, latest, an offset, a time, -1h, or @MILLISECONDS (default: latest)")
     .option("--to <place>", "exit before this place, or at the end; the start is then beginning by default")

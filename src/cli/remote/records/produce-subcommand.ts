@@ -7,7 +7,7 @@ import type { RecordHeader } from "../../../protocol/records.ts";
 import { warn } from "../../terminal.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { type RecordSchemaFlags, readRecordSchemas, withRecordSchemaOptions } from "../schemas/schema-options.ts";
-import { collect, type Finish, makeRunner, parseDuration, parseNumber, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, parseDuration, parseNumber, type Run } from "../subcommand-options.ts";
 import type { InputArguments } from "./produce-input.ts";
 
 const EXAMPLES = `
@@ -117,9 +117,8 @@ function readSchemas(flags: ProduceFlags): InputArguments["schemas"] {
   return schema === undefined && format === "text" && !raw ? "default" : undefined;
 }
 
-export function addProduceSubcommand(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
-  const command = withBrokerOptions(program.command("produce <topic>").description("write a record for each line of stdin"))
+export function addProduceSubcommand(program: Command, run: Run): void {
+  const command = addRemote(program, "produce <topic>", "write a record for each line of stdin")
     .option("--format <form>", "text, or json for the lines of weir consume --format json and of the console's export", "text")
     .option(
       "--split <how>",

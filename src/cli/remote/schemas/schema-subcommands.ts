@@ -1,7 +1,7 @@
 /** `weir schema`: its options and help. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
-import { type Finish, makeRunner, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, type Run, withBrokerOptions } from "../subcommand-options.ts";
 import type { DeleteRequest } from "./change-commands.ts";
 import type { ImportRequest } from "./import-command.ts";
 import { type FileFlags, toSchemaFile, withFileOptions, withRegistryOption } from "./schema-options.ts";
@@ -24,8 +24,7 @@ type SchemaFlags = BrokerFlags & FileFlags & { readonly normalize: boolean };
 
 const withOptions = (command: Command): Command => withRegistryOption(withBrokerOptions(command));
 
-function addShowSubcommands(schema: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+function addShowSubcommands(schema: Command, run: Run): void {
   withOptions(schema.command("list").description("list subjects with their latest versions"))
     .option("--prefix <text>", "only subjects that begin with it")
     .option("--deleted", "include soft-deleted subjects", false)
@@ -54,8 +53,7 @@ function addShowSubcommands(schema: Command, finish: Finish): void {
   });
 }
 
-function addChangeSubcommands(schema: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+function addChangeSubcommands(schema: Command, run: Run): void {
   const verbs = [
     ["check", "checkSchema", "check a file or stdin by the level of SUBJECT, or against SUBJECT:VERSION"],
     ["register", "registerSchema", "add a file or stdin as the next version, unless the subject has it"],
@@ -92,18 +90,14 @@ function addChangeSubcommands(schema: Command, finish: Finish): void {
     );
 }
 
-export function addSchemaSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addSchemaSubcommands(program: Command, run: Run): void {
   const schema = program
     .command("schema")
     .description("list, compare, register, delete and import schemas")
     .addHelpText("after", SCHEMA_EXAMPLES);
-  addShowSubcommands(schema, finish);
-  addChangeSubcommands(schema, finish);
-  withRegistryOption(
-    withBrokerOptions(schema.command("import").description("copy another registry with its ids; can be repeated to catch up")),
-    "the brokers' own",
-  )
+  addShowSubcommands(schema, run);
+  addChangeSubcommands(schema, run);
+  withRegistryOption(addRemote(schema, "import", "copy another registry with its ids; can be repeated to catch up"), "the brokers' own")
     .requiredOption("--from <url>", "the registry to copy; it is only read")
     .option("--from-config <file>", "a properties file for it: basic.auth.user.info, bearer.auth.token, ssl.*")
     .option("--dry-run", "only show the changes and the conflicts", false)
@@ -112,9 +106,7 @@ export function addSchemaSubcommands(program: Command, finish: Finish): void {
     .action((flags: BrokerFlags & ImportRequest) =>
       run(flags, async (session) => (await import("./import-command.ts")).importRegistry(session, flags), "by-option"),
     );
-  withBrokerOptions(
-    schema.command("adopt").description("let Weir's registry write the topic _schemas of another one, which must be stopped"),
-  )
+  addRemote(schema, "adopt", "let Weir's registry write the topic _schemas of another one, which must be stopped")
     .option("--release", "give the topic back, so that Weir only reads it", false)
     .action((flags: BrokerFlags & { readonly release: boolean }) =>
       run(flags, async (session) => (await import("./setting-commands.ts")).adoptTopic(session, flags.release)),

@@ -1,7 +1,7 @@
 /** `weir table`: its options and help. What the subcommands do is loaded when one is run. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
-import { type Finish, makeRunner, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, type Run } from "../subcommand-options.ts";
 
 const TABLE_EXAMPLES = `
 Examples:
@@ -12,27 +12,24 @@ Examples:
 
 While weir.table is on, a dropped table is built again from the topic. To remove it for good, set weir.table=off first.`;
 
-export function addTableSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addTableSubcommands(program: Command, run: Run): void {
   const load = () => import("./table-command.ts");
   const table = program
     .command("table")
     .description("show, resume and drop the Iceberg tables of topics")
     .addHelpText("after", TABLE_EXAMPLES);
-  withBrokerOptions(table.command("list").description("show the state, the lag and the size of each table")).action((flags: BrokerFlags) =>
+  addRemote(table, "list", "show the state, the lag and the size of each table").action((flags: BrokerFlags) =>
     run(flags, async (session) => (await load()).showTables(session)),
   );
-  withBrokerOptions(
-    table.command("describe <topic>").description("show a table's state, errors, gaps and columns, and how to query it"),
-  ).action((topic: string, flags: BrokerFlags) => run(flags, async (session) => (await load()).showTable(session, topic)));
-  withBrokerOptions(
-    table.command("resume <topic>").description("let an upsert table go on that has stopped at missed records or changed keys"),
-  )
+  addRemote(table, "describe <topic>", "show a table's state, errors, gaps and columns, and how to query it").action(
+    (topic: string, flags: BrokerFlags) => run(flags, async (session) => (await load()).showTable(session, topic)),
+  );
+  addRemote(table, "resume <topic>", "let an upsert table go on that has stopped at missed records or changed keys")
     .option("--accept-data-loss", "go on, although the table may keep rows that were changed or deleted", false)
     .action((topic: string, flags: BrokerFlags & { readonly acceptDataLoss: boolean }) =>
       run(flags, async (session) => (await load()).continueTable(session, topic, flags.acceptDataLoss)),
     );
-  withBrokerOptions(table.command("drop <topic>").description("delete the table of a topic; the topic stays"))
+  addRemote(table, "drop <topic>", "delete the table of a topic; the topic stays")
     .option("--dry-run", "show what is lost, without a change", false)
     .option("--accept-data-loss", "also drop a table with rows that the topic no longer has", false)
     .action((topic: string, flags: BrokerFlags & { readonly dryRun: boolean; readonly acceptDataLoss: boolean }) =>

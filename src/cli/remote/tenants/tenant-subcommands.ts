@@ -1,7 +1,7 @@
 /** The options and the help of `weir tenant`. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, type Run, withBrokerOptions } from "../subcommand-options.ts";
 import type { TenantFlags } from "./tenant-command.ts";
 
 const EXAMPLES = `
@@ -19,8 +19,7 @@ function withSettings(command: Command): Command {
     .option("--request-percentage <percent>", "its share of each broker's request time, or none");
 }
 
-export function addTenantSubcommands(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
+export function addTenantSubcommands(program: Command, run: Run): void {
   const load = () => import("./tenant-command.ts");
   const tenant = program.command("tenant").description("create, list, change and close tenants").addHelpText("after", EXAMPLES);
   withSettings(tenant.command("create <name>").description("create a tenant, which has all names that begin with NAME and a dot"))
@@ -28,7 +27,7 @@ export function addTenantSubcommands(program: Command, finish: Finish): void {
     .action((name: string, flags: BrokerFlags & TenantFlags) =>
       run(flags, async (session) => (await load()).createTenant(session, name, flags)),
     );
-  withBrokerOptions(tenant.command("list").description("list tenants with their use and limits")).action((flags: BrokerFlags) =>
+  addRemote(tenant, "list", "list tenants with their use and limits").action((flags: BrokerFlags) =>
     run(flags, async (session) => (await load()).listTenants(session)),
   );
   withSettings(tenant.command("set <name>").description("change the limits and administrators of a tenant"))
@@ -40,7 +39,7 @@ export function addTenantSubcommands(program: Command, finish: Finish): void {
     ["close", "end all logins of a tenant's members; its data and its name stay"],
     ["reopen", "let the members of a closed tenant log in again"],
   ] as const) {
-    withBrokerOptions(tenant.command(`${verb} <name>`).description(description)).action((name: string, flags: BrokerFlags) =>
+    addRemote(tenant, `${verb} <name>`, description).action((name: string, flags: BrokerFlags) =>
       run(flags, async (session) => (await load()).setClosed(session, name, verb === "close")),
     );
   }
