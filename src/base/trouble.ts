@@ -53,6 +53,11 @@ export function unlessTrouble<Value>(work: Promise<Value>, code: string): Promis
   });
 }
 
+/** A failure that a retry does not fix: exit code 1. */
+export function nonRetryable(code: string, message: string, remedy?: string): Trouble {
+  return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false });
+}
+
 /** The command or the configuration is wrong, and would be at each repetition: exit code 2. */
 export function mistake(code: string, message: string, remedy?: string): Trouble {
   return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false, exitCode: 2 });

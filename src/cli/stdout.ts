@@ -4,7 +4,7 @@
  * Control characters in a string are escaped, whoever has chosen them. Bytes are written as they are.
  */
 import { fstatSync, readFileSync, readlinkSync, writeSync } from "node:fs";
-import { codeOf, messageOf, Trouble } from "../base/trouble.ts";
+import { codeOf, messageOf, nonRetryable, type Trouble } from "../base/trouble.ts";
 import { escapeOutput } from "./output.ts";
 import { eraseStatusLine } from "./status-line.ts";
 
@@ -70,10 +70,9 @@ export function isStdoutClosed(): boolean {
 /** Why the output is incomplete, unless its reader has only gone. */
 export function getOutputTrouble(): Trouble | undefined {
   if (failure === undefined || READER_IS_GONE.includes(codeOf(failure.error) ?? "")) return undefined;
-  return new Trouble({
-    code: "output-failed",
-    message: `cannot write to stdout: ${messageOf(failure.error).replace(/, write$/, "")}`,
-    remedy: "the output is incomplete, and changes that the command has made are not undone",
-    retryable: false,
-  });
+  return nonRetryable(
+    "output-failed",
+    `cannot write to stdout: ${messageOf(failure.error).replace(/, write$/, "")}`,
+    "the output is incomplete, and changes that the command has made are not undone",
+  );
 }

@@ -10,7 +10,7 @@ import type { Clock } from "../base/clock.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
 import type { ClientTls, Transport, TransportConnection } from "../base/transport.ts";
-import { keepTrouble, messageOf, Trouble } from "../base/trouble.ts";
+import { keepTrouble, messageOf, nonRetryable, Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -188,12 +188,11 @@ export class ClientConnection {
     const max = Math.min(bounds.max ?? api.maxVersion, api.maxVersion, served?.maxVersion ?? -1);
     if (served !== undefined && max >= Math.max(bounds.min ?? 0, api.minVersion, served.minVersion)) return max;
     const has = served === undefined ? "does not serve it" : `serves versions ${served.minVersion} to ${served.maxVersion}`;
-    throw new Trouble({
-      code: "broker-too-old",
-      message: `${formatPlace(this.place)} and this client have no common version of ${api.name}: the broker ${has}`,
-      remedy: "use the client of the broker's release",
-      retryable: false,
-    });
+    throw nonRetryable(
+      "broker-too-old",
+      `${formatPlace(this.place)} and this client have no common version of ${api.name}: the broker ${has}`,
+      "use the client of the broker's release",
+    );
   }
 
   close(): void {

@@ -1,7 +1,7 @@
 /** Logs a connection in by SASL, before its first other request, and again before the session ends (KIP-368). */
 
 import type { Random } from "../base/random.ts";
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable } from "../base/trouble.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newSaslAuthenticateRequest, saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
@@ -23,12 +23,11 @@ export async function logIn(connection: LoginConnection, login: ClientLogin, ran
   const { mechanism } = login;
   const { errorCode, mechanisms } = await connection.request(saslHandshakeApi, newSaslHandshakeRequest({ mechanism }), { min: 1 });
   if (errorCode === ErrorCodes.ILLEGAL_SASL_STATE) {
-    throw new Trouble({
-      code: "illegal-sasl-state",
-      message: "the broker's listener asks for no login",
-      remedy: "use security.protocol=PLAINTEXT or SSL, or the port of another listener",
-      retryable: false,
-    });
+    throw nonRetryable(
+      "illegal-sasl-state",
+      "the broker's listener asks for no login",
+      "use security.protocol=PLAINTEXT or SSL, or the port of another listener",
+    );
   }
   expectNone(errorCode, `login with ${mechanism}`, mechanisms.length === 0 ? undefined : `the listener has ${mechanisms.join(", ")}`);
   const as = login.user === undefined ? ` with ${mechanism === "GSSAPI" ? "Kerberos" : "a token"}` : ` as ${login.user}`;

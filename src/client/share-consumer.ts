@@ -3,7 +3,7 @@
  * before a round when one is due. A member that was removed meanwhile joins again. It renews no locks.
  */
 import { randomUuid } from "../base/random.ts";
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable, Trouble } from "../base/trouble.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../protocol/messages/share-group-heartbeat.ts";
@@ -140,10 +140,9 @@ export class ShareConsumer {
 }
 
 function sharingIsOff(): Trouble {
-  return new Trouble({
-    code: "unsupported-version",
-    message: "the cluster does not serve share groups",
-    remedy: "`weir features upgrade --latest` raises share.version",
-    retryable: false,
-  });
+  return nonRetryable(
+    "unsupported-version",
+    "the cluster does not serve share groups",
+    "`weir features upgrade --latest` raises share.version",
+  );
 }

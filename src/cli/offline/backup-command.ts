@@ -6,7 +6,7 @@ import { type Pruned, pruneBackup } from "../../backup/pruning.ts";
 import { verifyPoint } from "../../backup/verify-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
-import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { renderJson, renderLines, renderTable } from "../output.ts";
 import { readConfig, type StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
@@ -92,7 +92,7 @@ export function runList(where: BackupPlace, maxAgeMs: number | undefined): Promi
     if (maxAgeMs === undefined || Math.abs(ageMs) <= maxAgeMs) return 0;
     const state = ageMs < 0 ? `is ${showElapsed(-ageMs)} ahead of the clock` : `is ${showElapsed(ageMs)} old`;
     const message = newest === undefined ? "the backup has no point" : `the newest point ${state}`;
-    throw new Trouble({ code: "backup-too-old", message, remedy: "see the output of `weir backup create`", retryable: false });
+    throw nonRetryable("backup-too-old", message, "see the output of `weir backup create`");
   });
 }
 
@@ -106,11 +106,6 @@ export function runVerify(where: BackupPlace, at: string | undefined): Promise<n
     const json = { ...toJson(point), verifiedObjects: objects, verifiedBytes: bytes, faultCount, faults };
     await printAll(where.output === "json" ? renderJson(json) : renderLines([...faults, summary]));
     if (faultCount === 0) return 0;
-    throw new Trouble({
-      code: "backup-damaged",
-      message: `point ${point.number} is not complete`,
-      remedy: REPAIR_REMEDY,
-      retryable: false,
-    });
+    throw nonRetryable("backup-damaged", `point ${point.number} is not complete`, REPAIR_REMEDY);
   });
 }

@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Random } from "../../base/random.ts";
-import { mistake, Trouble } from "../../base/trouble.ts";
+import { mistake } from "../../base/trouble.ts";
 import type { DeviceInspection } from "../../native/addon.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
 import { formatWal } from "../../storage/wal/open-wal.ts";
@@ -70,13 +70,11 @@ export async function runWalCommand(args: WalCommandArguments, world: WalCommand
 function inspectPresent(path: string, world: WalCommandWorld): DeviceInspection {
   const inspection = world.inspectDevice(path);
   if (inspection.exists && inspection.kind !== "other") return inspection;
-  throw new Trouble({
-    code: inspection.exists ? "wal-device-unsuitable" : "wal-device-missing",
-    message: inspection.exists ? `${path} is neither a block device nor a regular file` : `${path} does not exist`,
-    remedy: "name a block device, or the file of a broker with wal=file:PATH",
-    retryable: false,
-    exitCode: 2,
-  });
+  throw mistake(
+    inspection.exists ? "wal-device-unsuitable" : "wal-device-missing",
+    inspection.exists ? `${path} is neither a block device nor a regular file` : `${path} does not exist`,
+    "name a block device, or the file of a broker with wal=file:PATH",
+  );
 }
 
 async function format(args: WalCommandArguments, inspection: DeviceInspection, world: WalCommandWorld): Promise<CommandResult> {

@@ -1,6 +1,6 @@
 /** `weir topic fork` and `restore-uncleaned`: a new topic that begins with the log of another one and shares its objects. The fork itself is made by `client/admin/fork.ts`. */
 
-import { invalidValue, Trouble } from "../../base/trouble.ts";
+import { invalidValue, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { createFork, type Fork, type Offsets } from "../../client/admin/fork.ts";
 import { readCommitted } from "../../client/admin/groups/committed-offsets.ts";
 import { alterShareStarts, readShareStarts } from "../../client/admin/groups/share-offsets.ts";
@@ -61,7 +61,7 @@ export async function forkTopic({ client, output, print, warn }: BrokerSession, 
 async function forkAsAsked(client: KafkaClient, { source, name, at, configs, isUncleaned }: ForkArguments, point: Place): Promise<Fork> {
   const settings = configs.map(parseTopicConfig);
   const [topic] = await client.topics([source]);
-  if (topic === undefined) throw new Trouble({ code: "unknown-topic", message: `there is no topic ${source}`, retryable: false });
+  if (topic === undefined) throw nonRetryable("unknown-topic", `there is no topic ${source}`);
   if (point.kind === "offset") {
     const last = [...(await readOffsets(client, topic, LATEST)).values()].reduce((most, end) => (end > most ? end : most), 0n);
     refuseTimeAsOffset("--at", point, [last]);
@@ -87,7 +87,7 @@ async function copyOffsets(client: KafkaClient, groupId: string, source: string,
   if (partitions.length === 0) {
     if (await copyShareStarts(client, groupId, source, name, forkedAt)) return;
     const message = `topic ${name} was forked, but group ${groupId} has no offsets of topic ${source} to copy`;
-    throw new Trouble({ code: "no-offsets", message, retryable: false });
+    throw nonRetryable("no-offsets", message);
   }
   const coordinator = await client.coordinator(groupId);
   const request = newOffsetCommitRequest({ groupId, topics: [newOffsetCommitRequestTopic({ name, partitions })] });
@@ -117,10 +117,5 @@ async function copyShareStarts(client: KafkaClient, groupId: string, source: str
 
 function groupIsActive(groupId: string, name: string): Trouble {
   const message = `topic ${name} was forked, but the offsets of group ${groupId} were not copied, because the group has members`;
-  return new Trouble({
-    code: "group-active",
-    message,
-    remedy: "stop its consumers, delete the fork and repeat the command",
-    retryable: false,
-  });
+  return nonRetryable("group-active", message, "stop its consumers, delete the fork and repeat the command");
 }

@@ -1,6 +1,6 @@
 /** `weir cluster move` and `weir cluster drain`: reassigns partitions as Kafka's tools do, and waits until the new owners serve them. */
 
-import { invalidValue, Trouble } from "../../base/trouble.ts";
+import { invalidValue, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { orderMark } from "../../client/admin/brokers.ts";
 import { type LedTopic, type Move, prepareDrain, submitMoves } from "../../client/admin/moves.ts";
 import { expectNone } from "../../client/client-troubles.ts";
@@ -62,12 +62,11 @@ export async function drainBroker(session: BrokerSession, nodeId: number, isKept
     await moveAll(session, moves, true);
     moved += moves.length;
   }
-  throw new Trouble({
-    code: "drain-incomplete",
-    message: `broker ${nodeId} receives new partitions as fast as they are moved away`,
-    remedy: "stop the broker: it hands its partitions over before it ends",
-    retryable: false,
-  });
+  throw nonRetryable(
+    "drain-incomplete",
+    `broker ${nodeId} receives new partitions as fast as they are moved away`,
+    "stop the broker: it hands its partitions over before it ends",
+  );
 }
 
 /** How many partitions the broker still has when it owns none of `visible`. Metadata leaves out the topics that this user may not describe. */
@@ -84,12 +83,11 @@ async function countRemaining(client: KafkaClient, nodeId: number, visible: read
 }
 
 function hiddenTrouble(nodeId: number, hidden: number, moved: number): Trouble {
-  return new Trouble({
-    code: "drain-incomplete",
-    message: `broker ${nodeId} still has ${count(hidden)} of topics that ACLs hide from this user; ${count(moved)} moved`,
-    remedy: "repeat the command as a user with DESCRIBE on all topics, or stop the broker: it hands its partitions over before it ends",
-    retryable: false,
-  });
+  return nonRetryable(
+    "drain-incomplete",
+    `broker ${nodeId} still has ${count(hidden)} of topics that ACLs hide from this user; ${count(moved)} moved`,
+    "repeat the command as a user with DESCRIBE on all topics, or stop the broker: it hands its partitions over before it ends",
+  );
 }
 
 /** "orders" or "orders:0,3". Throws Trouble "usage". */
@@ -142,12 +140,11 @@ async function listUnderWay({ client }: BrokerSession): Promise<ReadonlySet<stri
 const nameOf = ({ topic, partition }: Omit<Move, "to">): string => `${topic}:${partition}`;
 
 function droppedTrouble({ topic, partition, to }: Move, leftCount: number): Trouble {
-  return new Trouble({
-    code: "move-ended",
-    message: `${count(leftCount)} did not move, the first is ${topic}:${partition}: the move was cancelled, or broker ${to} has stopped`,
-    remedy: "`weir cluster brokers` shows which brokers serve; then try again",
-    retryable: false,
-  });
+  return nonRetryable(
+    "move-ended",
+    `${count(leftCount)} did not move, the first is ${topic}:${partition}: the move was cancelled, or broker ${to} has stopped`,
+    "`weir cluster brokers` shows which brokers serve; then try again",
+  );
 }
 
 function count(partitions: number): string {

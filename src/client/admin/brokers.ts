@@ -1,6 +1,6 @@
 /** The brokers of a cluster: their reports, their balance and their marks. */
 
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { BALANCE_CALL, type BalanceReport, MARK_ORDER, type MarkOrder } from "../../protocol/balance-report.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
 import {
@@ -51,10 +51,9 @@ export async function orderMark(client: KafkaClient, order: MarkOrder): Promise<
 }
 
 export function unsupported(what: string): Trouble {
-  return new Trouble({
-    code: "server-unsupported",
-    message: `the server cannot ${what}: it is an earlier release of Weir, or another product`,
-    remedy: "upgrade the brokers",
-    retryable: false,
-  });
+  return nonRetryable(
+    "server-unsupported",
+    `the server cannot ${what}: it is an earlier release of Weir, or another product`,
+    "upgrade the brokers",
+  );
 }

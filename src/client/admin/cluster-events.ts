@@ -1,6 +1,6 @@
 /** What has happened in a cluster: its events, and the failures of its brokers. */
 
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable } from "../../base/trouble.ts";
 import {
   type BrokerReportFields,
   EVENTS_CALL,
@@ -57,10 +57,10 @@ export async function forgetBroker(client: KafkaClient, brokerId: number): Promi
   const reported = await describeBrokers(client);
   const failures = (await readClusterEvents(client, { limit: 0 }))?.failures ?? [];
   const broker = [...reported, ...listRemoved(reported, failures)].find(({ id }) => id === brokerId);
-  if (broker === undefined) throw new Trouble({ code: "broker-not-found", message: `there is no broker ${brokerId}`, retryable: false });
+  if (broker === undefined) throw nonRetryable("broker-not-found", `there is no broker ${brokerId}`);
   if (broker.state !== "left" || broker.partitions) {
     const message = `broker ${brokerId} cannot be forgotten before it has stopped and other brokers have its partitions`;
-    throw new Trouble({ code: "broker-in-use", message, retryable: false });
+    throw nonRetryable("broker-in-use", message);
   }
   const answer = await (await client.any()).request(unregisterBrokerApi, newUnregisterBrokerRequest({ brokerId }));
   expectNone(answer.errorCode, `broker ${brokerId} cannot be forgotten`, answer.errorMessage);

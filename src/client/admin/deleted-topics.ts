@@ -1,6 +1,6 @@
 /** Lists, undeletes and purges deleted topics. Each function tries once, and rejects with a Trouble. The broker's part is in `api/topics/topic-undelete.ts`. */
 
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, Trouble } from "../../base/trouble.ts";
 import { FORK_INHERITED, UNDELETE_ID, UNDELETE_PAST_RETENTION, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { DELETED_TOPICS_CALL, type DeletedTopic, type DeletedTopics } from "../../protocol/deleted-topics.ts";
 import type { KafkaClient } from "../kafka-client.ts";
@@ -50,7 +50,7 @@ export async function findDeleted(client: KafkaClient, { name, topicId }: Delete
   });
   const what = topicId === undefined ? name : `${name} with id ${topicId}`;
   const remedy = obstacle?.replace(/\.$/, "") ?? "`weir topic list --deleted` shows what can be undeleted";
-  throw new Trouble({ code: "unknown-topic-or-partition", message: `there is no deleted topic ${what}`, remedy, retryable: false });
+  throw nonRetryable("unknown-topic-or-partition", `there is no deleted topic ${what}`, remedy);
 }
 
 export interface Undeleted {
@@ -98,10 +98,5 @@ export function purgeDeleted(client: KafkaClient, { name, topicId }: DeletedTopi
 /** The usual remedy is to delete the existing topic, which would then be the one that comes back. */
 function replaceRemedy(error: unknown): never {
   if (!(error instanceof Trouble) || error.code !== "topic-already-exists") throw error;
-  throw new Trouble({
-    code: error.code,
-    message: error.message,
-    remedy: "choose another name, with --as on the command line",
-    retryable: false,
-  });
+  throw nonRetryable(error.code, error.message, "choose another name, with --as on the command line");
 }

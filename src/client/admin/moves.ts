@@ -1,6 +1,6 @@
 /** Plans the drain of a broker, and asks for moves of partitions. */
 
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable } from "../../base/trouble.ts";
 import { BROKERS_CALL } from "../../protocol/broker-report.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import {
@@ -148,12 +148,11 @@ export function planDrain(
       .filter(([id]) => receivers.includes(id))
       .sort(([leftId, left], [rightId, right]) => left - right || leftId - rightId);
     if (fewest === undefined)
-      throw new Trouble({
-        code: "no-other-broker",
-        message: `no other broker is running that could take the partitions of broker ${nodeId}`,
-        remedy: "start another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
-        retryable: false,
-      });
+      throw nonRetryable(
+        "no-other-broker",
+        `no other broker is running that could take the partitions of broker ${nodeId}`,
+        "start another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
+      );
     const [to, held] = fewest;
     counts.set(to, held + 1);
     return { ...partition, to };

@@ -1,6 +1,6 @@
 /** Lists, describes and drops Iceberg tables, for `weir table` and the console. Each function tries once, and rejects with a Trouble. */
 import { toShellWord } from "../../base/text/shell-word.ts";
-import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import {
   DROP_TABLE_CALL,
@@ -39,7 +39,7 @@ export async function describeTable(client: KafkaClient, topic: string): Promise
   const refusal = await client.topics([topic]).then(() => undefined, keepTrouble);
   if (refusal !== undefined) throw (await tryExplainTableName(client, topic, refusal)) ?? refusal;
   const remedy = answer.obstacle?.replace(/\.$/, "") ?? `set ${TABLE_SETTING} of the topic to append, upsert or debezium`;
-  throw new Trouble({ code: "no-table", message: `topic ${topic} has no table`, remedy, retryable: false });
+  throw nonRetryable("no-table", `topic ${topic} has no table`, remedy);
 }
 
 /** For a user who has given the name of a table instead of its topic. */
@@ -49,7 +49,7 @@ async function tryExplainTableName(client: KafkaClient, given: string, { code }:
   const table = tables.find(({ namespace, name }) => given === name || given === `${namespace}.${name}`);
   if (table === undefined) return undefined;
   const remedy = `run \`weir table describe ${toShellWord(table.topic)}\``;
-  return new Trouble({ code, message: `${given} is the table of topic ${table.topic}`, remedy, retryable: false });
+  return nonRetryable(code, `${given} is the table of topic ${table.topic}`, remedy);
 }
 
 /** Resolves with what had stopped the table. A dry run changes nothing. */

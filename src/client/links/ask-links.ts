@@ -1,5 +1,5 @@
 /** Asks any broker one of the questions of `weir link`. */
-import { escapeControls, Trouble } from "../../base/trouble.ts";
+import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { LINK_CALL, type LinkAnswer, type LinkQuestion } from "../../protocol/links/link-call.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
@@ -28,7 +28,7 @@ export async function askLinks<Question extends LinkQuestion>(
   const answer = await askBroker(await client.any(), LINK_CALL, question, `link ${question.verb}`, extraWaitMs);
   if (answer === undefined) {
     const remedy = "use the address of a Weir cluster, and upgrade its brokers if they are older";
-    throw new Trouble({ code: "links-unsupported", message: "the server has no links", remedy, retryable: false });
+    throw nonRetryable("links-unsupported", "the server has no links", remedy);
   }
   if (answer.kind === "refused") {
     const { code, message, remedy } = answer.problem;

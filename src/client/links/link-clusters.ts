@@ -1,6 +1,6 @@
 /** What verification and the way back work with. */
 import type { Clock } from "../../base/clock.ts";
-import { escapeControls, Trouble } from "../../base/trouble.ts";
+import { escapeControls, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import type { LinkedGroupStatus, LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import type { Both, ClusterView } from "./cluster-view.ts";
@@ -28,7 +28,7 @@ export function findGroupState(status: LinkedGroupStatus | undefined, topic: str
 }
 
 export function refusal(code: string, message: string, remedy: string): Trouble {
-  return new Trouble({ code, message: escapeControls(message), remedy: escapeControls(remedy), retryable: false });
+  return nonRetryable(code, escapeControls(message), escapeControls(remedy));
 }
 
 export function noTopicMatches(link: string, patterns: readonly string[]): Trouble {

@@ -1,6 +1,6 @@
 /** Reads a range of one partition batch by batch, and holds one fetch at a time. Batches without records are left out. */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { messageOf, Trouble } from "../../base/trouble.ts";
+import { messageOf, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { type BlockCodecs, decompress } from "../../protocol/compression.ts";
 import {
   BASE_SEQUENCE_AT,
@@ -97,11 +97,7 @@ export class LogCursor {
 
   #trouble(code: string, what: string): Trouble {
     const { topic, partition } = this.#range;
-    return new Trouble({
-      code,
-      message: `${this.#view.title} ${what} at offset ${this.#position} of ${topic}-${partition}`,
-      retryable: false,
-    });
+    return nonRetryable(code, `${this.#view.title} ${what} at offset ${this.#position} of ${topic}-${partition}`);
   }
 }
 

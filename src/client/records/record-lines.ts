@@ -16,7 +16,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { isObject, type JsonObject } from "../../base/text/json.ts";
-import { escapeControls, messageOf, Trouble } from "../../base/trouble.ts";
+import { escapeControls, messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { findMistypedKey } from "../../config/sources/nearest-key.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
@@ -123,7 +123,7 @@ export function describeMissingPartition(topic: string, count: number, partition
   return `topic ${topic} has ${count === 1 ? "only the partition 0" : `the partitions 0 to ${count - 1}`}, not ${partition}`;
 }
 
-const invalid = (message: string): Trouble => new Trouble({ code: "invalid-record", message: escapeControls(message), retryable: false });
+const invalid = (message: string): Trouble => nonRetryable("invalid-record", escapeControls(message));
 
 /** Without space, and without the byte order marks that joined files have in any line. An empty result is no record. */
 export function trimLine(line: Uint8Array): Buffer {

@@ -1,7 +1,7 @@
 /** What a schema registry answers. It may be of any make and age, so each answer is checked, and newer fields are optional. */
 import { z } from "zod";
 import { type JsonObject, tryParseJson } from "../../base/text/json.ts";
-import { escapeControls, Trouble } from "../../base/trouble.ts";
+import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { type RegistryAnswer, RegistryErrorCodes } from "../../protocol/registry-request.ts";
 
 export interface Reference {
@@ -115,7 +115,7 @@ export function readAnswer<Shape extends z.ZodType>(registry: string, answer: Re
   const [issue] = result.error.issues;
   const reason = value === undefined ? "is not JSON" : `has another shape at "${escapeControls(issue?.path.join(".") ?? "")}"`;
   const message = `the answer of ${registry} ${reason}`;
-  throw new Trouble({ code: "registry-bad-answer", message, remedy: ADDRESS_REMEDY, retryable: false });
+  throw nonRetryable("registry-bad-answer", message, ADDRESS_REMEDY);
 }
 
 /** Undefined for an answer with one of the statuses. */

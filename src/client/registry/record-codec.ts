@@ -2,7 +2,7 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { tryParseJson } from "../../base/text/json.ts";
-import { escapeControls, keepTrouble, mistake, Trouble } from "../../base/trouble.ts";
+import { escapeControls, keepTrouble, mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { describeAmbiguity, isLikelyId, pickMessage } from "../../schema/chosen-schema.ts";
 import type { SchemaSource, SchemaType } from "../../schema/schema.ts";
 import type { Converted, SchemaDecoder } from "../../schema/schema-decoder.ts";
@@ -86,11 +86,10 @@ const FAILURE_KEPT_MS = 10_000;
 const MAX_RECORDS_OF_A_SLICE = 2_000;
 const MAX_BYTES_OF_A_SLICE = 2 * 1024 ** 2;
 
-const TOO_MANY_MISSES = new Trouble({
-  code: "schema-invalid",
-  message: `it was not looked up, because ${MAX_MISSES_OF_A_CALL} other ids of these records are unknown`,
-  retryable: false,
-});
+const TOO_MANY_MISSES = nonRetryable(
+  "schema-invalid",
+  `it was not looked up, because ${MAX_MISSES_OF_A_CALL} other ids of these records are unknown`,
+);
 
 function isOutage(trouble: Trouble): boolean {
   if (trouble instanceof RegistryRefusal) return trouble.retryable || trouble.status === 401 || trouble.errorCode === 404;

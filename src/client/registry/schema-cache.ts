@@ -1,6 +1,6 @@
 /** Reads schemas with all that they refer to, and keeps the recent ones. */
 import { LruCache } from "../../base/collections/lru-cache.ts";
-import { escapeControls, Trouble } from "../../base/trouble.ts";
+import { escapeControls, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { MAX_REFERENCED_BYTES, MAX_REFERENCES } from "../../schema/limits.ts";
 import { walkReferences } from "../../schema/references.ts";
 import { SCHEMA_TYPES, type SchemaSource } from "../../schema/schema.ts";
@@ -19,7 +19,7 @@ const MAX_CHARACTERS = 16 * 1024 ** 2;
 
 export const makeCache = <Value>(): LruCache<Value> => new LruCache(MAX_CHARACTERS, { maxEntries: MAX_ENTRIES });
 
-const invalid = (message: string): Trouble => new Trouble({ code: "schema-invalid", message, retryable: false });
+const invalid = (message: string): Trouble => nonRetryable("schema-invalid", message);
 
 /** Its methods reject with a Trouble. What it keeps was read with the permissions of its client, so it serves one user. */
 export class SchemaCache {

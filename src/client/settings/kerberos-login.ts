@@ -1,6 +1,6 @@
 /** The client's side of GSSAPI (RFC 4752), and its settings. `security/sasl/gssapi-exchange.ts` shows the messages. */
 import type { Gssapi, TicketSource } from "../../base/gssapi.ts";
-import { escapeControls, ignoreTrouble, keepTrouble, Trouble, usage } from "../../base/trouble.ts";
+import { escapeControls, ignoreTrouble, keepTrouble, nonRetryable, type Trouble, usage } from "../../base/trouble.ts";
 import type { JaasEntry } from "../../config/security/jaas-syntax.ts";
 import {
   chooseServiceName,
@@ -96,7 +96,7 @@ async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, se
 }
 
 function refuse(message: string): Trouble {
-  return new Trouble({ code: "kerberos-failed", message, retryable: false });
+  return nonRetryable("kerberos-failed", message);
 }
 
 function explain(trouble: Trouble, source: TicketSource["kind"], target: string): Trouble {
@@ -106,5 +106,5 @@ function explain(trouble: Trouble, source: TicketSource["kind"], target: string)
 }
 
 function fail(message: string, remedy: string): Trouble {
-  return new Trouble({ code: "kerberos-login-failed", message: escapeControls(message), remedy, retryable: false });
+  return nonRetryable("kerberos-login-failed", escapeControls(message), remedy);
 }

@@ -5,7 +5,7 @@
 import { createHash, createHmac } from "node:crypto";
 import type { DefaultProviderInit } from "@aws-sdk/credential-provider-node";
 import { hideSecrets } from "../../base/hide-secrets.ts";
-import { messageOf, Trouble, usage } from "../../base/trouble.ts";
+import { messageOf, nonRetryable, usage } from "../../base/trouble.ts";
 import { type ClientLogin, tokenLogin } from "../client-mechanisms.ts";
 import type { Take } from "./client-dialects.ts";
 import type { LoginContext } from "./token-source.ts";
@@ -75,14 +75,13 @@ function makeCredentialChain(profile: string | undefined, region: string): () =>
       return await chain();
     } catch (error) {
       const isRoleDenied = error instanceof Error && error.name === "AccessDenied";
-      throw new Trouble({
-        code: "no-token",
-        message: `there are no AWS credentials for IAM: ${hideSecrets(messageOf(error))}`,
-        remedy: isRoleDenied
+      throw nonRetryable(
+        "no-token",
+        `there are no AWS credentials for IAM: ${hideSecrets(messageOf(error))}`,
+        isRoleDenied
           ? "allow sts:AssumeRole, or sts:AssumeRoleWithWebIdentity, in the role's trust policy"
           : "give this machine a role, or set awsProfileName in sasl.jaas.config",
-        retryable: false,
-      });
+      );
     }
   };
 }

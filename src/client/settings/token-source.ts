@@ -7,7 +7,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Gssapi } from "../../base/gssapi.ts";
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
-import { messageOf, Trouble, usage } from "../../base/trouble.ts";
+import { messageOf, nonRetryable, usage } from "../../base/trouble.ts";
 import type { AskWeb } from "../../base/web.ts";
 import type { ProviderWorld } from "../../config/sources/providers.ts";
 import type { ReadFile } from "../../security/certificates.ts";
@@ -68,12 +68,7 @@ export function readTokenSource(
     } catch (error) {
       const general = isFile ? "check the file" : `check ${URL_KEY}, and the client's id and secret`;
       const remedy = isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : general;
-      throw new Trouble({
-        code: "no-token",
-        message: `there is no token from ${hideSecrets(url)}: ${messageOf(error)}`,
-        remedy,
-        retryable: false,
-      });
+      throw nonRetryable("no-token", `there is no token from ${hideSecrets(url)}: ${messageOf(error)}`, remedy);
     }
   };
 }

@@ -1,6 +1,6 @@
 /** `weir user list|create|set-password|delete`. */
 import { toShellWord } from "../../../base/text/shell-word.ts";
-import { escapeControls, ignoreTrouble, invalidValue, keepTrouble, Trouble, usage } from "../../../base/trouble.ts";
+import { escapeControls, ignoreTrouble, invalidValue, keepTrouble, nonRetryable, type Trouble, usage } from "../../../base/trouble.ts";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
 import { deleteUser, readUsers, type ScramUser, setPassword } from "../../../client/admin/users.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
@@ -55,7 +55,7 @@ export async function createUser(session: BrokerSession, given: string, request:
   if ((await readUsers(client, name)).length > 0) {
     const message = `user ${escapeControls(name)} exists already`;
     const remedy = `\`weir user set-password ${word}\` changes its password`;
-    if (!request.ifNotExists) throw new Trouble({ code: "user-already-exists", message, remedy, retryable: false });
+    if (!request.ifNotExists) throw nonRetryable("user-already-exists", message, remedy);
     await print(output === "json" ? renderJson({ user: name, created: false }) : `${message}\n`);
     return 0;
   }
@@ -147,5 +147,5 @@ async function readUser(client: KafkaClient, name: string): Promise<ScramUser> {
   const [user] = await readUsers(client, name);
   if (user !== undefined) return user;
   const message = `there is no user ${JSON.stringify(name)}`;
-  throw new Trouble({ code: "user-not-found", message, remedy: "`weir user list` shows the users", retryable: false });
+  throw nonRetryable("user-not-found", message, "`weir user list` shows the users");
 }

@@ -1,6 +1,6 @@
 /** `weir transaction list|abort`: the transactions that are open in partitions. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
-import { escapeControls, mistake, Trouble } from "../../../base/trouble.ts";
+import { escapeControls, mistake, nonRetryable, type Trouble } from "../../../base/trouble.ts";
 import { describeOpenTransaction } from "../../../client/admin/lag-attention.ts";
 import { abortTransaction, type OpenTransaction, readOpenTransactions } from "../../../client/admin/open-transactions.ts";
 import { renderJson, renderTable } from "../../output.ts";
@@ -61,12 +61,7 @@ export async function abortOpenTransaction(session: BrokerSession, place: Transa
   const outcome = isDryRun ? undefined : await abortTransaction(client, open, find);
   if (outcome === "committed") {
     const message = `${what}, was not aborted, because its producer has committed it`;
-    throw new Trouble({
-      code: "transaction-committed",
-      message,
-      remedy: "its records stay, and no longer hold consumers back",
-      retryable: false,
-    });
+    throw nonRetryable("transaction-committed", message, "its records stay, and no longer hold consumers back");
   }
   if (outcome === "unknown")
     warn("the transaction has ended, but its broker cannot confirm that it was not committed just before the abort");

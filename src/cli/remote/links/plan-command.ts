@@ -1,7 +1,7 @@
 /** `weir link create` and `update`, and their dry runs. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
-import { Trouble } from "../../../base/trouble.ts";
+import { nonRetryable } from "../../../base/trouble.ts";
 import type { LinkQuestion } from "../../../protocol/links/link-call.ts";
 import type { LinkPlan } from "../../../protocol/links/link-reports.ts";
 import { renderFields, renderTable } from "../../output.ts";
@@ -18,7 +18,7 @@ export async function planLink({ client, output, print }: BrokerSession, questio
   for (const obstacle of plan.obstacles) reportFailure(obstacle);
   if (!isApplied && (plan.obstacles.length > 0 || !isDryRun)) {
     const message = `link ${name} ${isDryRun ? "cannot be" : "was not"} ${verb}d`;
-    throw new Trouble({ code: "link-obstructed", message, remedy: "remove the obstacles and repeat the command", retryable: false });
+    throw nonRetryable("link-obstructed", message, "remove the obstacles and repeat the command");
   }
   if (output === "table") {
     if (isApplied) await print(`${verb}d link ${name}\n${renderNext(`weir link status ${name} --wait`)}`);

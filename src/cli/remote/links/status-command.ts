@@ -1,7 +1,7 @@
 /** `weir link status`, and its wait until every topic is following. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
-import { escapeControls, Trouble } from "../../../base/trouble.ts";
+import { escapeControls, nonRetryable } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askLinks } from "../../../client/links/ask-links.ts";
 import { isSwitched } from "../../../client/links/link-clusters.ts";
@@ -40,7 +40,7 @@ export async function awaitFollowing(session: BrokerSession, name: string | null
     const links = await readLinks(session.client, name);
     if (links.length === 0) {
       const remedy = "`weir link create` creates one";
-      throw new Trouble({ code: "link-unknown", message: "there is no link to wait for", remedy, retryable: false });
+      throw nonRetryable("link-unknown", "there is no link to wait for", remedy);
     }
     const stuck = links.flatMap(({ topics }) => topics.filter(isStuck));
     const nowMs = clock.monotonicMs();
@@ -50,7 +50,7 @@ export async function awaitFollowing(session: BrokerSession, name: string | null
       if (stuck.length > 0) return 1;
       if (links.every(isFollowing)) return 0;
       const message = `not every topic is following after ${renderSeconds(timeoutMs / 1000)}`;
-      throw new Trouble({ code: "wait-timed-out", message, remedy: "the link goes on; repeat the command", retryable: false });
+      throw nonRetryable("wait-timed-out", message, "the link goes on; repeat the command");
     }
     const text = links.map(renderWait).join("");
     if (hasStatusLine()) drawStatusLine(text);

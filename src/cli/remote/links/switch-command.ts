@@ -1,5 +1,5 @@
 /** `weir link promote`, `failover`, `resync` and `delete`: the subcommands whose answer has a result for each topic. */
-import { Trouble } from "../../../base/trouble.ts";
+import { nonRetryable } from "../../../base/trouble.ts";
 import type { TopicResult } from "../../../protocol/links/link-call.ts";
 import { type Cell, lossNotAccepted, renderTable } from "../../output.ts";
 import { showWait } from "../../progress.ts";
@@ -53,7 +53,7 @@ export async function switchTopics({ client, output, print }: BrokerSession, que
   for (const { topic, problem } of refused) reportFailure(problem ?? { code: "refused", message: `${question.verb} was refused` }, topic);
   if (question.verb !== "delete" && topics.length === 0) {
     const message = `link ${question.name} has no topic to ${question.verb} that matches ${question.topics.join(" or ")}`;
-    throw new Trouble({ code: "link-no-match", message, remedy: "`weir link status` shows its topics", retryable: false });
+    throw nonRetryable("link-no-match", message, "`weir link status` shows its topics");
   }
   if (question.verb === "failover" && !question.acceptsLoss) throw lossNotAccepted("the source is lost");
   if (refused.length > 0) return 1;

@@ -1,7 +1,7 @@
 /** `weir link verify`. The comparison is in `client/links/verify-link.ts`. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
-import { escapeControls, Trouble } from "../../../base/trouble.ts";
+import { escapeControls, nonRetryable } from "../../../base/trouble.ts";
 import { type Verification, type VerifyProgress, verifyLink } from "../../../client/links/verify-link.ts";
 import { renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
@@ -29,12 +29,11 @@ export async function reportVerification(session: BrokerSession, result: Verific
   const [first = result.unread[0]!] = result.differences;
   const isDifferent = result.differences.length > 0;
   const summary = isDifferent ? `${counted(result.differences.length, "difference")}, the first` : "not everything could be compared";
-  throw new Trouble({
-    code: isDifferent ? "link-differs" : "link-unverified",
-    message: escapeControls(`${`${summary} ${describeSubject(first)}`.trim()}: ${first.message}`),
-    remedy: isDifferent ? `\`weir link status ${result.link}\` shows whether the link is following` : "fix that, and repeat the command",
-    retryable: false,
-  });
+  throw nonRetryable(
+    isDifferent ? "link-differs" : "link-unverified",
+    escapeControls(`${`${summary} ${describeSubject(first)}`.trim()}: ${first.message}`),
+    isDifferent ? `\`weir link status ${result.link}\` shows whether the link is following` : "fix that, and repeat the command",
+  );
 }
 
 function renderProgress({ partitions, donePartitions, offsets, doneOffsets, bytes }: VerifyProgress): string {

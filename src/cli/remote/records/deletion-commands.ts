@@ -1,5 +1,5 @@
 /** `weir topic empty` and `weir topic delete-key`. */
-import { escapeControls, mistake, Trouble, usage } from "../../../base/trouble.ts";
+import { escapeControls, mistake, nonRetryable, Trouble, usage } from "../../../base/trouble.ts";
 import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import * as emptying from "../../../client/admin/topics/empty-topic.ts";
@@ -79,12 +79,7 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
     const remedy = otherDecoder
       ? `it has one as ${otherDecoder}, so add --key-decoder ${otherDecoder}`
       : "for a binary key or one with a schema, add --key-decoder";
-    throw new Trouble({
-      code: "key-not-found",
-      message: `topic ${name} has no record with this key as ${keyDecoder}`,
-      remedy,
-      retryable: false,
-    });
+    throw nonRetryable("key-not-found", `topic ${name} has no record with this key as ${keyDecoder}`, remedy);
   }
 
   const tombstones = holders.list();
@@ -119,12 +114,11 @@ function makeSelection(session: BrokerSession, topic: string, text: string, deco
       const result = keys[at]!;
       if (result.kind !== "problem" || !isUndecoded(result, key)) return result.kind === "decoded" && isKey(result.json);
       if (result.outage !== undefined) throw result.outage;
-      throw new Trouble({
-        code: "not-decoded",
-        message: `nothing was written, because the key at partition ${partition}, offset ${offset} cannot be decoded, and may be this one: ${escapeControls(result.problem)}`,
-        remedy: "name the bytes of the key with --key-decoder hex",
-        retryable: false,
-      });
+      throw nonRetryable(
+        "not-decoded",
+        `nothing was written, because the key at partition ${partition}, offset ${offset} cannot be decoded, and may be this one: ${escapeControls(result.problem)}`,
+        "name the bytes of the key with --key-decoder hex",
+      );
     });
   };
 }

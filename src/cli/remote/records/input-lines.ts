@@ -1,7 +1,7 @@
 /** The lines of `weir produce`, from text as editors and shells save it. Bytes that are not text pass unchanged. */
 import { isUtf8 } from "node:buffer";
 import { tryParseJson } from "../../../base/text/json.ts";
-import { messageOf, Trouble, usage } from "../../../base/trouble.ts";
+import { messageOf, nonRetryable, usage } from "../../../base/trouble.ts";
 import { trySplitArray } from "../../../client/records/json-pieces.ts";
 import { trimLine } from "../../../client/records/record-lines.ts";
 
@@ -21,7 +21,7 @@ export async function* readInput(open: () => Chunks): AsyncGenerator<Uint8Array>
   try {
     yield* open();
   } catch (error) {
-    throw new Trouble({ code: "input-failed", message: `cannot read stdin: ${messageOf(error).replace(/, \w+$/, "")}`, retryable: false });
+    throw nonRetryable("input-failed", `cannot read stdin: ${messageOf(error).replace(/, \w+$/, "")}`);
   }
 }
 

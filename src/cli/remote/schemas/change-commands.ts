@@ -1,5 +1,5 @@
 /** `weir schema check`, `register` and `delete`. */
-import { escapeControls, invalidValue, Trouble, usage } from "../../../base/trouble.ts";
+import { escapeControls, invalidValue, nonRetryable, type Trouble, usage } from "../../../base/trouble.ts";
 import { RegistryRefusal, type Schema, unlessRefused } from "../../../client/registry/answers.ts";
 import { readEach } from "../../../client/registry/import/read-registry.ts";
 import type { RegistryClient, Verdict, VersionName } from "../../../client/registry/registry-client.ts";
@@ -20,7 +20,7 @@ function renderVerdict({ output }: BrokerSession, subject: string, { isCompatibl
 function incompatible(subject: string): Trouble {
   const message = `the schema is not compatible with ${escapeControls(subject)}`;
   const remedy = "change the schema, or the subject's level with `weir schema config`";
-  return new Trouble({ code: "incompatible-schema", message, remedy, retryable: false });
+  return nonRetryable("incompatible-schema", message, remedy);
 }
 
 async function judge(registry: RegistryClient, subject: string, schema: Schema, version: VersionName | undefined, normalize: boolean) {

@@ -1,5 +1,5 @@
 /** `weir consume --value-schema` and `--key-schema`: records without a schema id are decoded by a subject. */
-import { Trouble } from "../../../base/trouble.ts";
+import { nonRetryable } from "../../../base/trouble.ts";
 import type { ChosenSchema, RecordCodec } from "../../../client/registry/record-codec.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import type { BrokerSession } from "../broker-session.ts";
@@ -39,10 +39,9 @@ export async function withChosenSchemas<Result>(
   const part = rawCounts.value > 0 ? "value" : "key";
   const count = rawCounts[part];
   if (count === 0) return result;
-  throw new Trouble({
-    code: "not-decoded",
-    message: `${count === 1 ? `1 ${part} does` : `${count} ${part}s do`} not fit --${part}-schema`,
-    remedy: "choose the subject, version and message that wrote them, or select records with --header, --from or --to",
-    retryable: false,
-  });
+  throw nonRetryable(
+    "not-decoded",
+    `${count === 1 ? `1 ${part} does` : `${count} ${part}s do`} not fit --${part}-schema`,
+    "choose the subject, version and message that wrote them, or select records with --header, --from or --to",
+  );
 }

@@ -1,5 +1,5 @@
 /** `weir schema import`. The report goes to stdout, and the progress to stderr. */
-import { escapeControls, Trouble, usage } from "../../../base/trouble.ts";
+import { escapeControls, nonRetryable, usage } from "../../../base/trouble.ts";
 import type { Progress } from "../../../client/registry/import/read-registry.ts";
 import { type PreparedImport, prepareImport, runImport } from "../../../client/registry/import/registry-import.ts";
 import { renderFields, renderJson, renderTable } from "../../output.ts";
@@ -74,10 +74,9 @@ export async function importRegistry(session: BrokerSession, request: ImportRequ
   }
   await session.print(renderReport(session, prepared, request.dryRun ? "dry run" : isRefused ? "refused" : "verified"));
   if (!isRefused) return 0;
-  throw new Trouble({
-    code: "import-conflict",
-    message: `nothing was changed, because of ${conflicts.length} ${conflicts.length === 1 ? "conflict" : "conflicts"}`,
-    remedy: "delete the target's conflicting versions permanently, or leave the source's out with --skip-conflicts",
-    retryable: false,
-  });
+  throw nonRetryable(
+    "import-conflict",
+    `nothing was changed, because of ${conflicts.length} ${conflicts.length === 1 ? "conflict" : "conflicts"}`,
+    "delete the target's conflicting versions permanently, or leave the source's out with --skip-conflicts",
+  );
 }

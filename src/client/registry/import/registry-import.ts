@@ -1,5 +1,5 @@
 /** Copies a registry into another one, with its ids. Each run compares the two first, so it can be repeated at any point. */
-import { escapeControls, Trouble } from "../../../base/trouble.ts";
+import { escapeControls, nonRetryable, Trouble } from "../../../base/trouble.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
 import { getContextScope, type RegistryClient } from "../registry-client.ts";
 import { type ImportPlan, isStorable, planImport } from "./plan-import.ts";
@@ -66,7 +66,7 @@ export async function runImport(options: ImportOptions, prepared: PreparedImport
 }
 
 function explain({ code, message, remedy = AGAIN }: Trouble, what: string): Trouble {
-  return new Trouble({ code, message: `${escapeControls(what)}: ${message}`, remedy, retryable: false });
+  return nonRetryable(code, `${escapeControls(what)}: ${message}`, remedy);
 }
 
 async function writeChanges({ target, progress }: ImportOptions, plan: ImportPlan, isStopped: () => boolean): Promise<void> {
@@ -74,7 +74,7 @@ async function writeChanges({ target, progress }: ImportOptions, plan: ImportPla
   let done = 0;
   const write = async (what: string, change: () => Promise<unknown>): Promise<void> => {
     if (isStopped()) {
-      throw new Trouble({ code: "interrupted", message: `stopped after ${done} of ${total} changes`, remedy: AGAIN, retryable: false });
+      throw nonRetryable("interrupted", `stopped after ${done} of ${total} changes`, AGAIN);
     }
     await change().catch((error: unknown) => {
       throw error instanceof Trouble ? explain(error, `cannot ${what}`) : error;
@@ -101,10 +101,9 @@ async function verify(options: ImportOptions, prepared: PreparedImport, changedS
   ].filter((what) => !skipped.has(what));
   if (differences.length === 0) return;
   const more = differences.length > 1 ? ` and in ${differences.length - 1} more` : "";
-  throw new Trouble({
-    code: "import-differs",
-    message: escapeControls(`after the import, the target differs from the source in ${differences[0]}${more}`),
-    remedy: "--dry-run shows the differences",
-    retryable: false,
-  });
+  throw nonRetryable(
+    "import-differs",
+    escapeControls(`after the import, the target differs from the source in ${differences[0]}${more}`),
+    "--dry-run shows the differences",
+  );
 }
