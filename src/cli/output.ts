@@ -44,6 +44,11 @@ export function renderFields(fields: readonly (readonly [string, Cell])[]): stri
   return fields.map(([name, value]) => `${name.padEnd(width)}  ${show(value)}\n`).join("");
 }
 
+/** "1 topic", "2 topics". */
+export function counted(count: number | bigint, noun: string): string {
+  return `${count} ${noun}${Number(count) === 1 ? "" : "s"}`;
+}
+
 /** "$12.50", "$0.0031", "-$4.00"; "-" for null. */
 export function renderDollars(dollars: number | null): string {
   if (dollars === null) return "-";

@@ -7,7 +7,7 @@ import { verifyPoint } from "../../backup/verify-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
-import { renderJson, renderLines, renderTable } from "../output.ts";
+import { counted, renderJson, renderLines, renderTable } from "../output.ts";
 import { readConfig, type StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { eraseStatusLine } from "../status-line.ts";
@@ -45,7 +45,7 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const reason =
         pruned instanceof Trouble
           ? blame(pruned).message
-          : pruned?.refused && `${pruned.refused.objects} objects stay: ${pruned.refused.reason}`;
+          : pruned?.refused && `${counted(pruned.refused.objects, "object")} could not be deleted: ${pruned.refused.reason}`;
       if (reason !== undefined)
         writeLine(2, `weir: warning: the point was added, but pruning is incomplete and will be repeated: ${reason}`);
     };
@@ -67,13 +67,15 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
 }
 
 function describeCreated({ point, copiedObjects, copiedBytes }: CreatedPoint): string {
-  const size = `${point.topics} topics, ${renderBytes(point.bytes)}`;
-  const copied = `copied ${copiedObjects} objects (${renderBytes(copiedBytes)})`;
+  const size = `${counted(point.topics, "topic")}, ${renderBytes(point.bytes)}`;
+  const copied = `copied ${counted(copiedObjects, "object")} (${renderBytes(copiedBytes)})`;
   return `point ${point.number} of ${showTime(point.timeMs)}: ${size}; ${copied}\n${describePartial(point.partialTransactions)}`;
 }
 
 function describePruned(pruned: Pruned | undefined): string {
-  return pruned === undefined ? "" : `pruned ${pruned.points} points: deleted ${pruned.objects} objects (${renderBytes(pruned.bytes)})\n`;
+  return pruned === undefined
+    ? ""
+    : `pruned ${counted(pruned.points, "point")}: deleted ${counted(pruned.objects, "object")} (${renderBytes(pruned.bytes)})\n`;
 }
 
 export function runList(where: BackupPlace, maxAgeMs: number | undefined): Promise<number> {
@@ -82,7 +84,7 @@ export function runList(where: BackupPlace, maxAgeMs: number | undefined): Promi
     const { points, damaged } = await backup.list();
     const rows = points.map(({ number, timeMs, topics, objects, bytes, partialTransactions: { length } }) => [
       ...[number, showTime(timeMs), topics, objects, renderBytes(bytes)],
-      length === 0 ? null : `transactions of ${length} producers may be partial`,
+      length === 0 ? null : `transactions of ${counted(length, "producer")} may be partial`,
     ]);
     const table = () => renderTable(["point", "time", "topics", "objects", "bytes", "note"], rows);
     await printAll(where.output === "json" ? renderJson(points.map(toJson)) : table());
@@ -102,7 +104,7 @@ export function runVerify(where: BackupPlace, at: string | undefined): Promise<n
     const backup = await Backup.open(await openBackup(true), world);
     const point = await backup.find(atMs);
     const { objects, bytes, faultCount, faults } = await verifyPoint(backup, point, world);
-    const summary = `point ${point.number} of ${showTime(point.timeMs)}: ${objects} objects (${renderBytes(bytes)}) verified, ${faultCount} missing or damaged`;
+    const summary = `point ${point.number} of ${showTime(point.timeMs)}: ${counted(objects, "object")} (${renderBytes(bytes)}) verified, ${faultCount} missing or damaged`;
     const json = { ...toJson(point), verifiedObjects: objects, verifiedBytes: bytes, faultCount, faults };
     await printAll(where.output === "json" ? renderJson(json) : renderLines([...faults, summary]));
     if (faultCount === 0) return 0;

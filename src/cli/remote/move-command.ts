@@ -12,7 +12,7 @@ import {
   listPartitionReassignmentsApi,
   newListPartitionReassignmentsRequest,
 } from "../../protocol/messages/list-partition-reassignments.ts";
-import { renderJson } from "../output.ts";
+import { counted, renderJson } from "../output.ts";
 import { showWait } from "../progress.ts";
 import { hasStatusLine } from "../status-line.ts";
 import { writeLine } from "../terminal.ts";
@@ -147,6 +147,4 @@ function droppedTrouble({ topic, partition, to }: Move, leftCount: number): Trou
   );
 }
 
-function count(partitions: number): string {
-  return `${partitions} ${partitions === 1 ? "partition" : "partitions"}`;
-}
+const count = (partitions: number): string => counted(partitions, "partition");

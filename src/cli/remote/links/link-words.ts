@@ -8,10 +8,6 @@ import { renderTrouble, writeLine } from "../../terminal.ts";
 /** Of one kind of findings. JSON has all. */
 const MAX_LINES = 50;
 
-export function counted(count: number | bigint, noun: string): string {
-  return `${count} ${noun}${Number(count) === 1 ? "" : "s"}`;
-}
-
 /** "0.4 s", "42 s", "5 min", "2 h 10 min". */
 export function renderSeconds(seconds: number): string {
   if (seconds < 10) return `${Math.ceil(seconds * 10) / 10} s`;

@@ -4,10 +4,10 @@ import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { nonRetryable } from "../../../base/trouble.ts";
 import type { LinkQuestion } from "../../../protocol/links/link-call.ts";
 import type { LinkPlan } from "../../../protocol/links/link-reports.ts";
-import { renderFields, renderTable } from "../../output.ts";
+import { counted, renderFields, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { askChange } from "./ask-change.ts";
-import { counted, renderLinkJson, renderNext, renderProblem, renderSeconds, reportFailure } from "./link-words.ts";
+import { renderLinkJson, renderNext, renderProblem, renderSeconds, reportFailure } from "./link-words.ts";
 
 type PlanQuestion = Extract<LinkQuestion, { readonly verb: "create" | "update" }>;
 

@@ -1,8 +1,8 @@
 /** `weir link return`. The work is in `client/links/return-link.ts`. */
 import { type Return, returnGroup, returnTopics } from "../../../client/links/return-link.ts";
-import { renderTable } from "../../output.ts";
+import { counted, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { counted, renderFindings, renderLinkJson, renderNext } from "./link-words.ts";
+import { renderFindings, renderLinkJson, renderNext } from "./link-words.ts";
 import { type SourceRequest, showProgress, withClusters } from "./open-clusters.ts";
 
 /** `topics` are patterns. */

@@ -6,11 +6,11 @@ import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askLinks } from "../../../client/links/ask-links.ts";
 import { isSwitched } from "../../../client/links/link-clusters.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkStatus } from "../../../protocol/links/link-reports.ts";
-import { type Cell, renderFields, renderTable } from "../../output.ts";
+import { type Cell, counted, renderFields, renderTable } from "../../output.ts";
 import { drawStatusLine, hasStatusLine } from "../../status-line.ts";
 import { writeLine } from "../../terminal.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { counted, renderLinkJson, renderNext, renderProblem, renderSeconds, renderShare, reportFailure } from "./link-words.ts";
+import { renderLinkJson, renderNext, renderProblem, renderSeconds, renderShare, reportFailure } from "./link-words.ts";
 
 const POLL_MS = 500;
 /** The least time between two lines of progress. */

@@ -3,10 +3,10 @@
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls, nonRetryable } from "../../../base/trouble.ts";
 import { type Verification, type VerifyProgress, verifyLink } from "../../../client/links/verify-link.ts";
-import { renderTable } from "../../output.ts";
+import { counted, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { parseTime } from "../records/positions.ts";
-import { counted, describeSubject, renderFindings, renderLinkJson, renderNext, renderShare } from "./link-words.ts";
+import { describeSubject, renderFindings, renderLinkJson, renderNext, renderShare } from "./link-words.ts";
 import { type SourceRequest, showProgress, withClusters } from "./open-clusters.ts";
 
 export interface VerifyArguments extends SourceRequest {

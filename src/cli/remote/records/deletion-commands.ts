@@ -12,7 +12,7 @@ import type { PlainDecoder } from "../../../client/records/plain-decoders.ts";
 import { isUndecoded } from "../../../client/registry/record-codec.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import { confirm, isInteractive } from "../../confirm.ts";
-import { lossNotAccepted, renderJson, renderLines } from "../../output.ts";
+import { counted, lossNotAccepted, renderJson, renderLines } from "../../output.ts";
 import { makeProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { checkRowLosses } from "../outcomes.ts";
@@ -33,7 +33,7 @@ export async function emptyTopic(session: BrokerSession, name: string, { dryRun,
   const { deleted, kept, tableLoss } = plan;
   const asks = !dryRun && !acceptDataLoss && deleted > 0n && isInteractive();
   checkRowLosses(session, [tableLoss], dryRun || acceptDataLoss || asks);
-  const records = `${deleted} ${deleted === 1n ? "record" : "records"} of topic ${name}`;
+  const records = `${counted(deleted, "record")} of topic ${name}`;
   if (asks && !(await confirm(`Delete ${records}? This cannot be undone.`))) throw lossNotAccepted("those records are not needed");
   if (!dryRun) await client.retrying(() => emptying.emptyTopic(client, plan));
   await print(

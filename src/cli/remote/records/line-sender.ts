@@ -1,16 +1,14 @@
 /** Sends the records of `weir produce` and counts them, so that a failure can name its line and say what is stored. */
+
 import { Trouble } from "../../../base/trouble.ts";
 import { isTooLarge, type Producer, splitBySize } from "../../../client/producer.ts";
-import type { RecordHeader, RecordInput } from "../../../protocol/records.ts";
+import type { GivenRecord } from "../../../client/records/record-lines.ts";
+import type { RecordInput } from "../../../protocol/records.ts";
 
-export interface LineRecord {
+export interface LineRecord extends GivenRecord {
   /** From 1. */
   readonly line: number;
   readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
-  readonly headers?: readonly RecordHeader[] | undefined;
-  readonly partition?: number | undefined;
-  readonly timestamp?: bigint | undefined;
 }
 
 export interface BadLine {

@@ -2,7 +2,7 @@
 import { escapeControls, nonRetryable, usage } from "../../../base/trouble.ts";
 import type { Progress } from "../../../client/registry/import/read-registry.ts";
 import { type PreparedImport, prepareImport, runImport } from "../../../client/registry/import/registry-import.ts";
-import { renderFields, renderJson, renderTable } from "../../output.ts";
+import { counted, renderFields, renderJson, renderTable } from "../../output.ts";
 import { makeProgress } from "../../progress.ts";
 import { onStopSignal } from "../../stop-signals.ts";
 import { type BrokerSession, readSettingsOf } from "../broker-session.ts";
@@ -76,7 +76,7 @@ export async function importRegistry(session: BrokerSession, request: ImportRequ
   if (!isRefused) return 0;
   throw nonRetryable(
     "import-conflict",
-    `nothing was changed, because of ${conflicts.length} ${conflicts.length === 1 ? "conflict" : "conflicts"}`,
+    `nothing was changed, because of ${counted(conflicts.length, "conflict")}`,
     "delete the target's conflicting versions permanently, or leave the source's out with --skip-conflicts",
   );
 }
