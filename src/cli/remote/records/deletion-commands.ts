@@ -1,15 +1,18 @@
 /** `weir topic empty` and `weir topic delete-key`. */
-import { escapeControls, mistake, nonRetryable, Trouble, usage } from "../../../base/trouble.ts";
+
+import { escapeControls, ignoreTrouble, mistake, nonRetryable, Trouble, usage } from "../../../base/trouble.ts";
 import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import * as emptying from "../../../client/admin/topics/empty-topic.ts";
 import { type ConsumedRecord, Consumer, EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
+import { askLinks } from "../../../client/links/ask-links.ts";
 import { Producer } from "../../../client/producer.ts";
 import { isOneOf, type KeyForm, listKeyForms, makeDecodedKeyTest } from "../../../client/records/key-filter.ts";
 import { explainUncompacted, KeyHolders, pickKeyHeaders } from "../../../client/records/key-holders.ts";
 import type { PlainDecoder } from "../../../client/records/plain-decoders.ts";
 import { isUndecoded } from "../../../client/registry/record-codec.ts";
+import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import { confirm, isInteractive } from "../../confirm.ts";
 import { counted, lossNotAccepted, renderJson, renderLines } from "../../output.ts";
@@ -30,6 +33,7 @@ export interface EmptyOptions {
 export async function emptyTopic(session: BrokerSession, name: string, { dryRun, acceptDataLoss }: EmptyOptions): Promise<number> {
   const { client, output, print, warn } = session;
   const plan = await client.retrying(() => emptying.planEmptying(client, name));
+  if (dryRun) await rejectIfProtected(client, name, "empty");
   const { deleted, kept, tableLoss } = plan;
   const asks = !dryRun && !acceptDataLoss && deleted > 0n && isInteractive();
   checkRowLosses(session, [tableLoss], dryRun || acceptDataLoss || asks);
@@ -59,7 +63,7 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
   const select = makeSelection(session, name, key, keyDecoder);
   const topic = (await client.retrying(() => client.topics([name])))[0]!;
   if (topic.isInternal) throw mistake("invalid-topic-exception", `topic ${name} is internal`, "delete groups or offsets instead");
-  const policy = await readCleanupPolicy(client, name);
+  const policy = await readSetting(client, name, "cleanup.policy");
   const doubt = explainUncompacted(name, policy);
   if (doubt !== undefined && policy !== null && !force && !dryRun)
     throw mistake("topic-not-compacted", doubt, "if its consumers or its table act on tombstones, add --force");
@@ -83,6 +87,7 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
   }
 
   const tombstones = holders.list();
+  if (dryRun && tombstones.length > 0) await rejectIfProtected(client, name, "write");
   const addon = loadAddon();
   const crc32c = (bytes: Uint8Array, start: number, end: number) => addon.crc32c(bytes, start, end);
   const producer = new Producer({ client, topic: name, acks: -1, isIdempotent: true, codec: 0, blocks: addon, crc32c });
@@ -96,6 +101,20 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
   if (output === "json") await print(renderJson({ topic: name, tombstones, dryRun }));
   else if (tombstones.length === 0) await print(renderLines([`the key is deleted already in topic ${name}`]));
   return 0;
+}
+
+/** Fails a dry run where the broker would reject the real one. It passes if this user may not see the reason. */
+async function rejectIfProtected(client: KafkaClient, name: string, change: "empty" | "write"): Promise<void> {
+  const reject = (reason: string, remedy: string) =>
+    nonRetryable("policy-violation", `topic ${name} ${reason}, so the broker would reject this`, remedy);
+  if (name === SCHEMAS_TOPIC && (await readSetting(client, name, REGISTRY_SETTING))?.trim().toLowerCase() === "true")
+    throw reject("belongs to the schema registry", "delete schemas with `weir schema delete`");
+  for (const link of (await askLinks(client, { verb: "status", name: null }).catch(ignoreTrouble))?.links ?? []) {
+    const state = link.topics.find(({ topic }) => topic === name)?.state;
+    const isForwarded = change === "write" && link.forwards;
+    if (state === "stopped" || ((state === "copying" || state === "following") && !isForwarded))
+      throw reject(`is a copy that cluster link ${link.name} writes`, "run the command on the source cluster");
+  }
 }
 
 type Select = (records: readonly ConsumedRecord[]) => Promise<readonly ConsumedRecord[]>;
@@ -124,10 +143,10 @@ function makeSelection(session: BrokerSession, topic: string, text: string, deco
 }
 
 /** Null without DESCRIBE_CONFIGS, which the roles producer and consumer lack. */
-async function readCleanupPolicy(client: KafkaClient, topic: string): Promise<string | null> {
+async function readSetting(client: KafkaClient, topic: string, setting: string): Promise<string | null> {
   try {
     const configs = await client.retrying(() => readConfigs(client, topicResource(topic)));
-    return configs.find(({ name }) => name === "cleanup.policy")?.value ?? null;
+    return configs.find(({ name }) => name === setting)?.value ?? null;
   } catch (error) {
     if (error instanceof Trouble && error.code === "topic-authorization-failed") return null;
     throw error;

@@ -369,6 +369,10 @@ check("emptying needs DELETE and spares internal topics and schemas, and the pol
   });
   expect(registered.status).toBe(200);
   expect((await call("POST /topics/_schemas/empty", {})).body.code).toBe("policy-violation");
+  expect(await attempt("topic empty _schemas --dry-run")).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining("(policy-violation)"),
+  });
   expect((await must<TopicDetail>("GET /topics/_schemas")).allowed).toMatchObject({ empty: false, delete: false, write: false });
 });
 
