@@ -87,7 +87,7 @@ function addStart(program: Command, finish: Finish): void {
     .command("start")
     .description("run a broker, or several (brokers=N)")
     .argument("[file]", "a properties file, the same as --config")
-    .option("--config <file>", "a properties file, as Kafka's server.properties")
+    .option("--config <file>", "a properties file, like Kafka's server.properties")
     .option("--override <key=value>", "override one setting; can be repeated", collect, [])
     .option("--memory", "keep the write-ahead log and the objects in memory; all data is lost when the process ends", false)
     .option(
@@ -96,8 +96,8 @@ function addStart(program: Command, finish: Finish): void {
       collect,
       [],
     )
-    .addOption(new Option("--child-of <process-id>", "ends with its supervisor").argParser(Number).hideHelp())
-    .addOption(new Option("--after-notice", "waits until the cloud has had no notice for a minute").hideHelp())
+    .addOption(new Option("--child-of <process-id>", "exit when the supervisor exits").argParser(Number).hideHelp())
+    .addOption(new Option("--after-notice", "wait until the cloud has had no termination notice for a minute").hideHelp())
     .addOption(inheritOption())
     .addHelpText("after", START_EXAMPLES)
     .action(async (file: string | undefined, flags: StartFlags) => {

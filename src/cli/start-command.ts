@@ -49,7 +49,7 @@ export async function runStart(options: StartOptions): Promise<number> {
   const writeOut = (line: string): void => writeLine(1, line);
   const auditPath = config.get("audit.log");
   const onFailure = (reason: string): void =>
-    logger.error("audit.log-failed", "the audit log cannot be written; its lines are here until it can", { path: auditPath, reason });
+    logger.error("audit.log-failed", "the audit log cannot be written; audit entries go to this log until it is writable again", { path: auditPath, reason });
   const commonFields = { broker: config.isSet("node.id") || config.isSet("broker.id") ? config.nodeId : undefined };
   const onNodeId = (nodeId: number): void => {
     commonFields.broker = nodeId;
@@ -86,7 +86,7 @@ export async function runStart(options: StartOptions): Promise<number> {
   };
   const signals = new SignalWatch(isChild, (hasStarted) => {
     const early = `stopped by a signal before the broker was started${mayNeedDevice ? "; records may stay in the WAL, so keep it" : ""}`;
-    logger.info("broker.stopped", hasStarted ? "stopped by a second signal without waiting for the drain" : early);
+    logger.info("broker.stopped", hasStarted ? "the broker was stopped by a second signal, without waiting for its partitions to move" : early);
     logger.flush();
     process.exit(Number(hasStarted || mayNeedDevice));
   });
@@ -118,7 +118,7 @@ export async function runStart(options: StartOptions): Promise<number> {
   if (signals.isDraining) return 0;
   logger.flush();
   runAgain();
-  writeLine(2, `weir: the broker has left after a notice, and its program cannot be run again`);
+  writeLine(2, `weir: the broker stopped after a cloud termination notice, and could not be restarted`);
   return 1;
 }
 

@@ -228,7 +228,7 @@ export class ClientConnection {
       await this.#logIn(login);
     } catch (error) {
       // Whoever reconnects receives the reason, if it is more than a lost connection.
-      this.#end(`the login could not be renewed: ${messageOf(error)}`);
+      this.#end(`re-authentication failed: ${messageOf(error)}`);
       this.#socket?.close();
     }
     const held = this.#held;
@@ -270,7 +270,7 @@ export class ClientConnection {
       if (isUnsupported && version !== 0) continue;
       const answer = this.#decode(apiVersionsApi, version, frame, correlationId);
       if (answer.errorCode === ErrorCodes.NONE) return answer;
-      throw connectionTrouble(formatPlace(this.place), `ApiVersions was answered with error code ${answer.errorCode}`);
+      throw connectionTrouble(formatPlace(this.place), `the ApiVersions response has error code ${answer.errorCode}`);
     }
     throw connectionTrouble(formatPlace(this.place), "the broker does not support ApiVersions");
   }
@@ -281,7 +281,7 @@ export class ClientConnection {
     if (this.#isClosed) throw connectionTrouble(formatPlace(this.place), "the connection is closed");
     const waitMs = requestTimeoutMs + extraWaitMs;
     const timer = clock.schedule(waitMs, () => {
-      this.#end(`no answer within ${waitMs} ms`, new RequestTimeout());
+      this.#end(`no response within ${waitMs} ms`, new RequestTimeout());
       this.#socket?.terminate();
     });
     const send = (): void => {
@@ -306,7 +306,7 @@ export class ClientConnection {
     } catch (error) {
       const detail = messageOf(error);
       this.close();
-      throw connectionTrouble(formatPlace(this.place), `the answer is not from a Kafka broker: ${detail}`);
+      throw connectionTrouble(formatPlace(this.place), `the response is not from a Kafka broker: ${detail}`);
     }
   }
 
@@ -338,7 +338,7 @@ export class ClientConnection {
       const isTlsAlert = bytes[0] === TLS_ALERT && bytes[1] === TLS_MAJOR_VERSION;
       const end = 4 + frameLength(bytes);
       if (end < 4 || end > MAX_ANSWER_BYTES) {
-        this.#end(isTlsAlert ? this.#describeEnd() : "the answer is not from a Kafka broker");
+        this.#end(isTlsAlert ? this.#describeEnd() : "the response is not from a Kafka broker");
         this.#socket?.terminate();
         return;
       }
@@ -376,7 +376,7 @@ export class ClientConnection {
   #describeEnd(): string {
     const { tls, login } = this.#options;
     const isStranger = this.#answerCount <= 1 && login === undefined;
-    const missing = tls === undefined ? "TLS or a login" : "a login";
+    const missing = tls === undefined ? "TLS or authentication" : "authentication";
     const hint = isStranger ? ` (if its listener needs ${missing}, set security.protocol in --command-config)` : "";
     return `the broker closed the connection${hint}`;
   }

@@ -25,11 +25,11 @@ export async function logIn(connection: LoginConnection, login: ClientLogin, ran
   if (errorCode === ErrorCodes.ILLEGAL_SASL_STATE) {
     throw nonRetryable(
       "illegal-sasl-state",
-      "the broker's listener asks for no login",
+      "the broker's listener does not use SASL authentication",
       "use security.protocol=PLAINTEXT or SSL, or the port of another listener",
     );
   }
-  expectNone(errorCode, `login with ${mechanism}`, mechanisms.length === 0 ? undefined : `the listener has ${mechanisms.join(", ")}`);
+  expectNone(errorCode, `authentication with ${mechanism}`, mechanisms.length === 0 ? undefined : `the listener has ${mechanisms.join(", ")}`);
   const as = login.user === undefined ? ` with ${mechanism === "GSSAPI" ? "Kerberos" : "a token"}` : ` as ${login.user}`;
   let sessionMs = 0;
   const send = async (authBytes: Uint8Array): Promise<Uint8Array> => {

@@ -65,7 +65,7 @@ export function hasTimedOut(error: unknown): boolean {
 export function peerTrouble(who: string, cause: Trouble): Trouble {
   return new Trouble({
     code: cause.code,
-    message: `${who} does not answer: ${cause.message}`,
+    message: `${who} does not respond: ${cause.message}`,
     remedy: "`weir cluster brokers` shows which brokers are running; check that this one advertises an address that this machine can reach",
     retryable: true,
     cause,

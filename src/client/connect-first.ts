@@ -34,5 +34,5 @@ export async function connectFirst<Connection>(
   }
   const last = await Promise.race([outcome.promise, Promise.all(failures)]);
   if ("connection" in last) return last.connection;
-  throw connectionTrouble("no bootstrap server answers", last.join("; "), timeout);
+  throw connectionTrouble("no bootstrap server responds", last.join("; "), timeout);
 }

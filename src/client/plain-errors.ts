@@ -13,7 +13,7 @@ export interface PlainError {
 }
 
 const NAME_RULE = "a topic's name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-'";
-const ASK_FOR_RIGHT = "ask an administrator to grant the right";
+const ASK_FOR_RIGHT = "ask an administrator for an ACL that allows it";
 const TOO_LARGE = {
   text: "the records are larger than the topic allows",
   remedy: "raise max.message.bytes of the topic, or send smaller records",
@@ -50,7 +50,7 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
   COORDINATOR_NOT_AVAILABLE: NOT_SERVED,
   NOT_COORDINATOR: NOT_SERVED,
   COORDINATOR_LOAD_IN_PROGRESS: { text: "a broker is still loading it", remedy: "try again in a moment" },
-  NOT_CONTROLLER: { ...NOT_SERVED, text: "no broker makes changes to the cluster now" },
+  NOT_CONTROLLER: { ...NOT_SERVED, text: "the cluster has no active controller now" },
   REQUEST_TIMED_OUT: {
     text: "the cluster did not finish in time",
     remedy: "a change can still take effect, so look before you try again",
@@ -61,7 +61,7 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
   UNSUPPORTED_SASL_MECHANISM: { commandRemedy: "set sasl.mechanism to one that the listener has" },
   DELEGATION_TOKEN_AUTH_DISABLED: { remedy: "set delegation.token.secret.key on every broker" },
   DELEGATION_TOKEN_NOT_FOUND: { commandRemedy: "`weir token list` shows the tokens that you can see" },
-  DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: { remedy: "log in with a password or a certificate" },
+  DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: { remedy: "authenticate with a password or a certificate" },
   TOPIC_AUTHORIZATION_FAILED: { text: "a permission on the topic is missing", remedy: ASK_FOR_RIGHT },
   GROUP_AUTHORIZATION_FAILED: { text: "a permission on the group is missing", remedy: ASK_FOR_RIGHT },
   CLUSTER_AUTHORIZATION_FAILED: { text: "a permission on the cluster is missing", remedy: ASK_FOR_RIGHT },

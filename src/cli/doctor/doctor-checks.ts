@@ -197,7 +197,7 @@ export async function checkConditionalWrites(check: string, store: ObjectStore, 
   try {
     await probeConditionalWrites(store, random, STORE_DEADLINE);
     for (let round = 0; round < RACES; round++) await raceCreates(store, random, STORE_DEADLINE);
-    return ok(check, `creating an existing key is refused, also when ${RACERS} creates race`);
+    return ok(check, `creating an existing key is rejected, also when ${RACERS} creates race`);
   } catch (error) {
     return failedBy(check, error, "use a store that can create an object only if its key is absent");
   }
@@ -252,9 +252,9 @@ async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, v
     else if (listed === ORDERED_NAMES.join(" ")) rows.push(ok("listing order", "keys are listed in byte order"));
     else rows.push(failed("listing order", `of the keys ${ORDERED_NAMES.join(" ")} the store lists ${listed}`, remedy));
   } catch (error) {
-    rows.push(failedBy("listing order", error, "see the store's answer"));
+    rows.push(failedBy("listing order", error, "see the object store's response"));
   }
-  const remedy = `without it the bucket only grows: allow ${permissions.delete}, and look at what the store says of ${vendor.bulkDelete ?? "deletions"}`;
+  const remedy = `without it the bucket only grows: allow ${permissions.delete}, and check the store's documentation of ${vendor.bulkDelete ?? "deletions"}`;
   try {
     await deleteAll(store, keys, AFTER_WRITE);
     const { objects } = await store.list(folder, undefined, STORE_DEADLINE);
@@ -262,7 +262,7 @@ async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, v
     if (objects.length > 0) rows.push(failed("bulk delete", left, remedy));
     else if (vendor.bulkDelete === undefined) rows.push(ok("bulk delete", `${keys.length} keys were deleted, each by its own request`));
     else if (store.deletesSingly === true)
-      rows.push(warning("bulk delete", `the store refuses ${vendor.bulkDelete}`, "expect a request for each object"));
+      rows.push(warning("bulk delete", `the store rejects ${vendor.bulkDelete}`, "expect a request for each object"));
     else rows.push(ok("bulk delete", `${keys.length} keys were deleted in one request`));
   } catch (error) {
     rows.push(failedBy("bulk delete", error, remedy));

@@ -22,7 +22,7 @@ export async function checkChecksum(
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
     const isRefused = error.code === "store-checksum-mismatch" || error.code === "store-refused";
-    if (isRefused) return [ok(CHECK, `an object with a wrong ${name} is refused`)];
+    if (isRefused) return [ok(CHECK, `an object with a wrong ${name} is rejected`)];
     return [{ check: CHECK, verdict: "unknown", detail: error.message, remedy: error.remedy ?? null }];
   } finally {
     await store.delete([key], CALL).catch(() => {});

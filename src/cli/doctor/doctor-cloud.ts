@@ -18,10 +18,10 @@ export async function checkCloud(config: Pick<Config, "get">, world: Pick<World,
   try {
     const notices = (await withDeadline(world.clock, WITHIN_MS, Promise.all(cloud.sources.map((read) => read()))))?.flat();
     if (notices === undefined) {
-      const detail = `${cloud.name}: no answer within ${WITHIN_MS} ms`;
-      return [{ check: CHECK, verdict: "unknown", detail, remedy: "the first answer on a machine can take two minutes: repeat the check" }];
+      const detail = `${cloud.name}: no response within ${WITHIN_MS} ms`;
+      return [{ check: CHECK, verdict: "unknown", detail, remedy: "the first response on a machine can take two minutes: repeat the check" }];
     }
-    if (notices.length === 0) return [ok(CHECK, `${cloud.name}: the metadata service answers, and has no notice`)];
+    if (notices.length === 0) return [ok(CHECK, `${cloud.name}: the metadata service responds, and has no termination notice`)];
     return [warning(CHECK, notices.map(({ reason }) => reason).join("; "), "see docs/scaling.md for what a broker does about it")];
   } catch (error) {
     const row = failedBy(CHECK, error, "check `cloud` and `cloud.metadata.url`");

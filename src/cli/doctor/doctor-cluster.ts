@@ -20,8 +20,8 @@ export function checkFormat(
   const check = "cluster format";
   const level = image === undefined || image.slot === 0 ? NEWEST_FORMAT : image.formatLevel;
   if (allows({ formatLevel: level }, "sides"))
-    return walRemote === undefined ? [] : [ok(check, `${FORMAT_FEATURE} ${level} allows a remote side`)];
-  const detail = `${FORMAT_FEATURE} is ${level}, and a WAL with a remote side needs ${FORMAT_LEVELS.sides}`;
+    return walRemote === undefined ? [] : [ok(check, `${FORMAT_FEATURE} ${level} allows a remote WAL replica`)];
+  const detail = `${FORMAT_FEATURE} is ${level}, and a WAL with a remote replica needs ${FORMAT_LEVELS.sides}`;
   if (walRemote === undefined) return [ok(check, detail)];
   const raise = formatUpgradeCommand(FORMAT_LEVELS.sides);
   return [failed(check, detail, `run every broker with this release and its former wal, and then run \`${raise}\``)];
@@ -49,7 +49,7 @@ export function checkRack(
   if (walRemote?.kind !== "peer") return [];
   const check = "broker.rack";
   if (rack === undefined)
-    return [warning(check, "not set, so the WAL's copy may be in this zone", "set broker.rack to the name of the zone")];
+    return [warning(check, "not set, so the WAL replica may be in this zone", "set broker.rack to the name of the zone")];
   const others = image === undefined ? [] : listServing(image).filter(({ nodeId }) => nodeId !== ownNodeId);
   const holders = others.filter((broker) => broker.rack !== rack).map(({ nodeId }) => nodeId);
   if (holders.length > 0) return [ok(check, `${rack}; brokers in other zones: ${holders.join(", ")}`)];

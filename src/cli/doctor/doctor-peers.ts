@@ -21,8 +21,8 @@ const PROBLEMS: Readonly<Record<AddressState, string | undefined>> = {
   "same-node": undefined,
   // A listener that requires a client certificate has been reached.
   "tls-rejected": undefined,
-  "other-node": "answers as another broker",
-  unidentified: "accepts connections, but does not answer as a broker",
+  "other-node": "responds as another broker",
+  unidentified: "accepts connections, but does not respond as a broker",
   unreachable: "cannot be reached",
 };
 

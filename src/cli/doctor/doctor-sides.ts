@@ -166,7 +166,7 @@ export function judgeRegions(config: Config, capacityBytes: number): Check {
   } catch (error) {
     return failedBy("regions", error, "use a larger device");
   }
-  const detail = `${renderBytes(regionBytes)} for this WAL and for each of ${REGION_COUNT - 1} copies, of ${renderBytes(capacityBytes)}`;
+  const detail = `${renderBytes(regionBytes)} for this WAL and for each of ${REGION_COUNT - 1} WAL replicas, of ${renderBytes(capacityBytes)}`;
   if (regionBytes >= SMALL_REGION_BYTES) return ok("regions", detail);
   return warning("regions", detail, "producers wait when a region is full; use a device of 16 GiB, with the same size on every broker");
 }
@@ -216,7 +216,7 @@ async function measureRate(transfer: (index: number, lane: number) => Promise<un
 
 export function judgeThroughput(bytesPerSecond: number, source: string): Check {
   const [whole, half] = [bytesPerSecond, bytesPerSecond / 2].map((rate) => Math.round(rate / 1e6));
-  const detail = `${whole} MB/s ${source}; with one copy of another WAL, that carries ${half} MB/s from producers`;
+  const detail = `${whole} MB/s ${source}; with one replica of another WAL, that carries ${half} MB/s from producers`;
   if (bytesPerSecond >= TOLERATED_SHARE * GP3_BASELINE.bytes) return ok("device throughput", detail);
   return warning("device throughput", detail, "give the volume twice the throughput that producers send to one broker");
 }

@@ -16,7 +16,7 @@ export async function checkSingleSignOn(config: Config, { sendHttp }: Pick<World
   } catch (error) {
     return [failedBy(ROW, error, "check the settings console.oidc.*")];
   }
-  const detail = `${settings.issuer} answers. It must allow the redirect URI ${settings.redirectUrl}`;
+  const detail = `${settings.issuer} responds. It must allow the redirect URI ${settings.redirectUrl}`;
   if (!settings.takesOthers || limitsStrangers(config)) return [ok(ROW, detail)];
   return [
     warning(ROW, `${detail}. No ACLs limit its accounts`, "list those who may log in in console.oidc.users, or limit them at the provider"),

@@ -56,7 +56,7 @@ async function checkCatalog({ table }: Pick<Config, "table">, config: OutsideCat
   try {
     const catalog = new OutsideCatalog({ ...world, ...table, config, permits: new RequestLimiter(world.clock), isBuiltIn: () => false });
     await catalog.load(PROBE_NAME);
-    return ok("table catalog", `${catalog.identity} accepts the login; the permission to create and change tables was not tried`);
+    return ok("table catalog", `${catalog.identity} accepts the credentials; the permission to create and change tables was not tried`);
   } catch (error) {
     return failedBy("table catalog", error, "check table.catalog.uri and table.catalog.auth");
   }

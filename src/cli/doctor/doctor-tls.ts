@@ -45,7 +45,7 @@ export function checkCertificate({ name: listener, host }: Advertised, tls: TlsC
   }
   const names = certificate.subjectAltName ?? "no name at all";
   if (host !== undefined && (/^[\d.]+$|:/.test(host) ? certificate.checkIP(host) : certificate.checkHost(host)) === undefined) {
-    const remedy = "clients refuse it; use a certificate whose subjectAltName has every advertised name, or advertise a name that it has";
+    const remedy = "clients reject it; use a certificate whose subjectAltName has every advertised name, or advertise a name that it has";
     return failed(name, `advertised.listeners has ${host}, and the certificate is for ${names}`, remedy);
   }
   const expires = `it expires on ${new Date(certificate.validTo).toISOString().slice(0, 10)}`;

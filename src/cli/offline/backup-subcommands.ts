@@ -21,7 +21,7 @@ Examples:
 
 Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.`;
 
-const AT_HELP = "the newest point at or before this time, such as 2027-01-05T14:00Z or -2h (default: the newest)";
+const AT_HELP = "the newest backup point at or before this time, such as 2027-01-05T14:00Z or -2h (default: the newest)";
 const LEAST_BUFFER_BYTES = 16 * 1024 * 1024;
 
 interface PlaceFlags {
@@ -66,25 +66,25 @@ function withCopyOptions(command: Command): Command {
 export function addBackupSubcommands(program: Command, finish: Finish): void {
   const backup = program
     .command("backup")
-    .description("copy a running cluster to another bucket, and check the copy")
+    .description("back up a running cluster to another bucket, and verify the backup")
     .addHelpText("after", BACKUP_EXAMPLES);
   withCopyOptions(withConfigOptions(backup.command("create <url>")))
-    .description("add a point; only new objects are copied")
-    .option("--keep <duration>", "then delete the points that are older, such as 30d, but never the newest", parseWithUnit("--keep"))
-    .option("--every <duration>", "add a point so often, such as 15min, until SIGTERM; a failed one is reported", parseWithUnit("--every"))
-    .option("--repair", "read back all that the point needs, and copy again what is missing or damaged", false)
+    .description("create a backup point; only new objects are copied")
+    .option("--keep <duration>", "then delete backup points older than this, such as 30d; the newest always stays", parseWithUnit("--keep"))
+    .option("--every <duration>", "repeat at this interval, such as 15min, until SIGTERM; failures are reported", parseWithUnit("--every"))
+    .option("--repair", "verify the objects that the backup point needs, and copy missing or damaged ones again", false)
     .action(async (url: string, flags: PlaceFlags & ConfigFlags & { keep?: number; every?: number; repair: boolean }) => {
       const schedule = { keepMs: flags.keep, everyMs: flags.every, repairs: flags.repair };
       finish(await (await load()).runCreate(toPlace(url, flags), toStartOptions(flags), schedule));
     });
   withPlaceOptions(backup.command("list <url>"))
-    .description("show the points")
-    .option("--max-age <duration>", "exit with 1 if the newest point is older", parseWithUnit("--max-age"))
+    .description("list the backup points")
+    .option("--max-age <duration>", "exit with 1 if the newest backup point is older than this", parseWithUnit("--max-age"))
     .action(async (url: string, flags: PlaceFlags & { maxAge?: number }) => {
       finish(await (await load()).runList(toPlace(url, flags), flags.maxAge));
     });
   withCopyOptions(backup.command("verify <url>"))
-    .description("read a point back and check its checksums; the exit code is 1 if it is not complete")
+    .description("read a backup point and verify its checksums; the exit code is 1 if it is incomplete")
     .option("--at <time>", AT_HELP)
     .action(async (url: string, flags: PlaceFlags & { at?: string }) => {
       finish(await (await load()).runVerify(toPlace(url, flags), flags.at));
@@ -97,7 +97,7 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
     .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
     .option(
       "--force",
-      "continue although it cannot be checked that a broker has ended or that a WAL is gone; with --from, although the backup lacks objects",
+      "continue without proof that the brokers have stopped or that a WAL is gone; with --from, even if the backup lacks objects",
       false,
     )
     .addHelpText("after", RESTORE_EXAMPLES)

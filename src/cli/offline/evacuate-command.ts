@@ -54,7 +54,7 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
   });
   const onBug = (error: unknown): never => {
     logger.flush();
-    logger.error("broker.crashed", "the evacuation ends because of a bug", { error: stackOf(error) });
+    logger.error("broker.crashed", "WAL recovery for the failed broker exits because of a bug", { error: stackOf(error) });
     writeLine(2, renderEnd(error).line);
     process.exit(1);
   };
@@ -72,7 +72,7 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
       if (process.connected) process.send?.({ kind: "news", news } satisfies ChildMessage);
     };
     const { movedCount, tookMs, steps } = await evacuate(config, world, order, { onSlot, standby, relay: relayToParent() });
-    logger.info("takeover.done", `the partitions of broker ${nodeId} were handed over`, {
+    logger.info("takeover.done", `failover is complete: the partitions of broker ${nodeId} have new leaders`, {
       peer: nodeId,
       partitions: movedCount,
       tookMs,

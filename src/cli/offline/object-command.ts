@@ -9,9 +9,9 @@ import { printAll } from "../remote/broker-session.ts";
 import { withBucket } from "./bucket-session.ts";
 
 const WAL_PURPOSES = {
-  "wal-header": "begins a side of a WAL; a takeover needs it",
+  "wal-header": "begins a WAL replica in the bucket; a failover needs it",
   "wal-commits": "holds records of a WAL until they are in a segment object",
-  "wal-copy": "is a part of a WAL's copy that its holder has uploaded for a takeover, which checks its commits",
+  "wal-copy": "is part of a WAL replica that its broker has uploaded for a failover, which checks its commits",
   "wal-fence": "ends a WAL that was taken over; do not delete it, because its former broker could then acknowledge records that are lost",
 } as const;
 

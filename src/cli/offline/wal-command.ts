@@ -141,7 +141,7 @@ async function describeOwner(path: string, world: Pick<WalCommandWorld, "openDev
     const copies = await Promise.all(
       listRegions(device, read.header.regionBlocks).map((region) => readReplicaHeader(region, world.crc32c)),
     );
-    const held = copies.flatMap((copy) => (typeof copy === "string" ? [] : `, and a copy of the WAL of node ${copy.claimedBy?.nodeId}`));
+    const held = copies.flatMap((copy) => (typeof copy === "string" ? [] : `, and a replica of the WAL of node ${copy.claimedBy?.nodeId}`));
     return `WAL ${read.header.walId}, ${use}${held.join("")}`;
   } catch {
     return "a WAL whose header cannot be read";

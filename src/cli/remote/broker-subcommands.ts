@@ -39,11 +39,11 @@ interface ForkFlags extends BrokerFlags {
 export function addTopicSubcommands(program: Command, run: Run): void {
   const topic = program
     .command("topic")
-    .description("list, create, describe, fork, empty, delete, undelete topics")
+    .description("list, create, describe, fork, empty, delete and undelete topics")
     .addHelpText("after", TOPIC_EXAMPLES);
   addRemote(topic, "list", "list topics with partitions, ids, records and cleanup policy")
     .option("--internal", "include internal topics", false)
-    .addOption(new Option("--deleted", "list what can be undeleted instead, the newest first").default(false).conflicts("internal"))
+    .addOption(new Option("--deleted", "list the deleted topics that can be undeleted, newest first").default(false).conflicts("internal"))
     .action((flags: BrokerFlags & { readonly internal: boolean; readonly deleted: boolean }) =>
       run(flags, async (session) =>
         flags.deleted
@@ -77,7 +77,7 @@ export function addTopicSubcommands(program: Command, run: Run): void {
       run(flags, async (session) => (await import("./topic-command.ts")).describeTopics(session, names)),
   );
   addRemote(topic, "fork <source> <name>", "create a topic that begins with the log of another one, without copying it")
-    .option("--at <place>", "where it begins: latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS", "latest")
+    .option("--at <place>", "the fork point: latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS", "latest")
     .option("--with-group <group>", "copy this group's committed offsets or start offsets of the source; can be repeated", collect, [])
     .option("--config <key=value>", "a setting of the new topic, instead of the source's; can be repeated", collect, [])
     .action((source: string, name: string, flags: ForkFlags) =>
@@ -117,8 +117,8 @@ interface UndeleteFlags extends BrokerFlags {
 function addDeletionSubcommands(topic: Command, run: Run): void {
   addRemote(topic, "delete <names...>", "delete topics with all their records and their tables")
     .option("--if-exists", "do not fail if a topic does not exist", false)
-    .option("--purge", "keep nothing for undelete: remove the topic, if it exists, and all deleted ones of its name", false)
-    .option("--accept-data-loss", "also if a table has the only copy of rows, and the deletion cannot be undone", false)
+    .option("--purge", "delete permanently: remove the topic, if it exists, and all deleted topics with its name", false)
+    .option("--accept-data-loss", "continue even if an Iceberg table has rows that exist nowhere else, and the deletion cannot be undone", false)
     .addOption(new Option("--id <id>", "with --purge: remove only this deleted topic, and no live one").conflicts("ifExists"))
     .action((names: readonly string[], flags: DeleteFlags) => {
       const { id, purge } = flags;
@@ -126,9 +126,9 @@ function addDeletionSubcommands(topic: Command, run: Run): void {
       if (!purge || names.length > 1) throw usage("--id needs --purge and one name", "write `weir topic delete NAME --purge --id ID`");
       return run(flags, async (session) => (await import("./undelete-command.ts")).purgeOne(session, names[0]!, id, flags.acceptDataLoss));
     });
-  addRemote(topic, "undelete <name>", "bring back a deleted topic, or what a shortened retention has deleted")
+  addRemote(topic, "undelete <name>", "restore a deleted topic, or the records that a shortened retention has deleted")
     .option("--as <name>", "name of the new topic (default: the old name)")
-    .option("--id <id>", "which of `weir topic list --deleted` (default: the newest of that name)")
+    .option("--id <id>", "the topic id from `weir topic list --deleted` (default: the newest with that name)")
     .option("--config <key=value>", "a setting of the new topic, instead of the old one's; can be repeated", collect, [])
     .action((source: string, flags: UndeleteFlags) =>
       run(flags, async (session) => {
@@ -142,18 +142,18 @@ function addRecordDeletionSubcommands(topic: Command, run: Run): void {
   const load = () => import("./records/deletion-commands.ts");
   addRemote(topic, "empty <name>", "delete all records of a topic; this cannot be undone")
     .option("--dry-run", "only count the records", false)
-    .option("--accept-data-loss", "do not ask on a terminal, and also empty a topic that has a table", false)
+    .option("--accept-data-loss", "do not prompt, and empty the topic even if it has an Iceberg table", false)
     .action((name: string, flags: BrokerFlags & EmptyOptions) =>
       run(flags, async (session) => (await load()).emptyTopic(session, name, flags)),
     );
   addRemote(topic, "delete-key <name> <key>", "write a tombstone to each partition that has the key")
     .addOption(
-      new Option("--key-decoder <decoder>", "how the key is written; schema takes JSON")
+      new Option("--key-decoder <decoder>", "the encoding of the key; with schema, write the key as JSON")
         .choices([...PLAIN_DECODERS, "schema"])
         .default("text"),
     )
     .option("--dry-run", "only find the partitions", false)
-    .option("--force", "also if the topic is not compacted, so that no record is removed", false)
+    .option("--force", "write tombstones even if the topic is not compacted; they then remove no records", false)
     .action((name: string, key: string, flags: BrokerFlags & DeleteKeyOptions) =>
       run(
         flags,
@@ -200,7 +200,7 @@ export function addConfigSubcommands(program: Command, run: Run): void {
       run(flags, async (session) => (await import("./config-command.ts")).describeConfig(session, kind, name, flags.all)),
     );
   const dryRun = "check the change and count the records that it deletes, without making it";
-  const acceptLoss = "do not ask before a change that deletes records; a shorter retention of a table needs it";
+  const acceptLoss = "do not prompt before a change that deletes records; required to shorten a table's retention";
   const toRequest = (kind: string, name: string, flags: ChangeFlags) => ({
     kind,
     name,
@@ -213,7 +213,7 @@ export function addConfigSubcommands(program: Command, run: Run): void {
     .action((kind: string, name: string, settings: readonly string[], flags: ChangeFlags) =>
       run(flags, async (session) => (await import("./config-command.ts")).setConfigs(session, toRequest(kind, name, flags), settings)),
     );
-  addRemote(config, "unset <kind> <name> <keys...>", "return settings to their defaults")
+  addRemote(config, "unset <kind> <name> <keys...>", "reset settings to their defaults")
     .option("--dry-run", dryRun, false)
     .option("--accept-data-loss", acceptLoss, false)
     .action((kind: string, name: string, keys: readonly string[], flags: ChangeFlags) =>
@@ -233,9 +233,9 @@ export function addFeatureSubcommands(program: Command, run: Run): void {
   addRemote(features, "describe", "show the levels of the features and the cluster format, and those that the broker supports").action(
     (flags: BrokerFlags) => run(flags, async (session) => (await import("./features-command.ts")).describeFeatures(session)),
   );
-  addRemote(features, "upgrade [levels...]", "raise levels, given as FEATURE=LEVEL, all or none; takes effect without a restart")
+  addRemote(features, "upgrade [levels...]", "raise feature levels atomically, given as FEATURE=LEVEL; takes effect without a restart")
     .option("--latest", "raise every feature to the highest level that the broker supports", false)
-    .option("--dry-run", "check whether it is allowed, without a change", false)
+    .option("--dry-run", "only check whether the change is allowed", false)
     .action((levels: readonly string[], flags: LevelFlags & { readonly latest: boolean }) => {
       if (levels.length > 0 === flags.latest)
         throw usage("the new levels are not clear", "write FEATURE=LEVEL for each feature, or --latest for all");
@@ -246,9 +246,9 @@ export function addFeatureSubcommands(program: Command, run: Run): void {
         }),
       );
     });
-  addRemote(features, "downgrade <levels...>", "lower levels, given as FEATURE=LEVEL, all or none; level 0 disables a feature")
+  addRemote(features, "downgrade <levels...>", "lower feature levels atomically, given as FEATURE=LEVEL; level 0 disables a feature")
     .option("--unsafe", "allow a downgrade that can lose data (never for metadata.version)", false)
-    .option("--dry-run", "check whether it is allowed, without a change", false)
+    .option("--dry-run", "only check whether the change is allowed", false)
     .action((levels: readonly string[], flags: LevelFlags & { readonly unsafe: boolean }) =>
       run(flags, async (session) =>
         (await import("./features-command.ts")).changeFeatures(session, levels, {
@@ -263,12 +263,12 @@ const CLUSTER_EXAMPLES = `
 Examples:
   weir cluster                                  brokers, features, and what needs attention
   weir cluster brokers                          state, partitions and WAL of each broker
-  weir cluster events --broker 3                its starts, stops, failures and takeovers
+  weir cluster events --broker 3                its starts, stops, failures and failovers
   weir cluster move orders --to 2               move all partitions of a topic
   weir cluster move orders:0,3 billing --to 2
   weir cluster drain 1                          move all partitions of a broker away
   weir cluster drain 1 --keep-empty             and give it no others until "weir cluster undrain 1"
-  weir cluster balance --explain                the use of each broker, and why partitions move or stay
+  weir cluster balance --explain                the load of each broker, and why partitions move or stay
 
 The commands wait until the partitions have moved. Producers and consumers follow by themselves.`;
 
@@ -280,16 +280,16 @@ export function addClusterSubcommands(program: Command, run: Run): void {
   withBrokerOptions(
     cluster.command("describe", { isDefault: true }).description("show brokers, features, health and what needs attention (the default)"),
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).describeCluster(session)));
-  addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and what the WAL survives").action((flags: BrokerFlags) =>
+  addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and which failures the WAL survives").action((flags: BrokerFlags) =>
     run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session)),
   );
-  addRemote(cluster, "events", "show what has happened to the brokers: starts, stops, failures and takeovers")
+  addRemote(cluster, "events", "show broker events: starts, stops, failures and failovers")
     .option("--last <count>", "how many of the newest events to show", parseNumber("--last"), 50)
-    .option("--broker <id>", "only those of this broker", parseNumber("--broker"))
+    .option("--broker <id>", "only the events of this broker", parseNumber("--broker"))
     .action((flags: BrokerFlags & { readonly last: number; readonly broker?: number }) =>
       run(flags, async (session) => (await import("./events-command.ts")).listEvents(session, { limit: flags.last, broker: flags.broker })),
     );
-  addRemote(cluster, "forget <id>", "remove a broker that has left or was taken over from the list, and end its warning").action(
+  addRemote(cluster, "forget <id>", "remove a stopped or failed broker from the broker list, and clear its warning").action(
     (id: string, flags: BrokerFlags) =>
       run(flags, async (session) => (await import("./events-command.ts")).forgetLeftBroker(session, parseNumber("<id>")(id))),
   );
@@ -302,21 +302,21 @@ export function addClusterSubcommands(program: Command, run: Run): void {
       }),
     );
   addRemote(cluster, "move <partitions...>", "move partitions, given as TOPIC or TOPIC:PARTITION,..., to another broker")
-    .requiredOption("--to <id>", "node.id of the new owner", parseNumber("--to"))
+    .requiredOption("--to <id>", "node.id of the new leader", parseNumber("--to"))
     .action((names: readonly string[], flags: BrokerFlags & { readonly to: number }) =>
       run(flags, async (session) => (await import("./move-command.ts")).movePartitions(session, names, flags.to)),
     );
   addRemote(cluster, "drain <id>", "move all partitions of a broker to the others")
-    .option("--keep-empty", "give it no partitions until undrain or its restart, unless no other broker can take them", false)
+    .option("--keep-empty", "cordon the broker: assign it no partitions until undrain or its restart, unless no other broker can take them", false)
     .action((id: string, flags: BrokerFlags & { readonly keepEmpty: boolean }) =>
       run(flags, async (session) => (await import("./move-command.ts")).drainBroker(session, parseNumber("<id>")(id), flags.keepEmpty)),
     );
-  addRemote(cluster, "undrain <id>", "let a broker that is kept empty, or had a fault, receive partitions again").action(
+  addRemote(cluster, "undrain <id>", "uncordon a drained or unhealthy broker, so that it receives partitions again").action(
     (id: string, flags: BrokerFlags) =>
       run(flags, async (session) => (await import("./balance-command.ts")).undrainBroker(session, parseNumber("<id>")(id))),
   );
-  addRemote(cluster, "balance", "show the work and the use of each broker, and how many brokers are wanted")
-    .option("--explain", "also show the next round of moves, and the rules that hold moves back", false)
+  addRemote(cluster, "balance", "show the load and utilization of each broker, and how many brokers are needed")
+    .option("--explain", "also show the next round of moves, and the rules that prevent moves", false)
     .action((flags: BrokerFlags & { readonly explain: boolean }) =>
       run(flags, async (session) => (await import("./balance-command.ts")).showBalance(session, flags.explain)),
     );

@@ -40,7 +40,7 @@ export function withBrokerOptions(command: Command): Command {
   return command
     .option("--bootstrap-server <host:port,...>", "brokers to connect to first (default: 127.0.0.1:9092, or bootstrap.servers of the file)")
     .option("--command-config <file>", "a properties file for the client: security.protocol, ssl.*, sasl.*, request.timeout.ms, ...")
-    .option("--command-property <key=value>", "one setting of that file; can be repeated", collect, [])
+    .option("--command-property <key=value>", "set one client property; can be repeated", collect, [])
     .option("--output <form>", "table or json", "table");
 }
 

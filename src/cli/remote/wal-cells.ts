@@ -5,10 +5,10 @@ import type { Cell } from "../output.ts";
 export const WAL_COLUMNS = ["sides", "survives", "note"] as const;
 const MARK_NOTES: Readonly<Record<string, string>> = {
   operator: "kept empty",
-  notice: "avoided after a notice",
+  notice: "avoided after a cloud termination notice",
   unwritable: "unwritable: it could not write to the object store",
   unreadable: "unreadable: it could not read segment objects",
-  unproven: "unproven: clients have not come to it",
+  unproven: "unproven: clients have not connected to it",
   unreachable: "unreachable: clients cannot reach it",
 };
 

@@ -9,7 +9,7 @@ import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 
 const ANSWER_WITHIN_MS = 1_500;
-const NO_ANSWER = "it does not answer, or runs an earlier release";
+const NO_ANSWER = "it does not respond, or runs an earlier release";
 const NO_STATS = "it runs an earlier release";
 
 export interface MissingBroker {

@@ -32,7 +32,7 @@ export interface Judgement {
 
 const FULL_WAL_SHARE = 0.8;
 const SEVERITIES = ["error", "warning", "info"] as const;
-const DOCTOR = "Run weir doctor on its machine. The mark ends when the object store has worked there for a while.";
+const DOCTOR = "Run weir doctor on its machine. It receives partitions again when the object store has worked there for a while.";
 const FIND_CAUSE = "Look for the cause in its log and on its machine.";
 const FAULTS = [
   ["unwritable", "warning", "it could not write to the object store while others could", DOCTOR],
@@ -132,7 +132,7 @@ export function judgeFailures(failures: readonly FailureReport[], brokers: reado
 }
 
 function judgeBroker({ id, state, takeover, waiting = [], degraded, survives, marks = [] }: BrokerReportFields, note: Note): void {
-  if (state === "silent") note("error", "broker-silent", `Broker ${id} does not answer.`, "Check its machine and its log.");
+  if (state === "silent") note("error", "broker-silent", `Broker ${id} does not respond.`, "Check its machine and its log.");
   if (state === "draining") note("info", "broker-leaving", `Broker ${id} is handing over its partitions before it stops.`);
   if (takeover?.phase === "suspected") note("warning", "takeover", `Broker ${id} is suspected to have failed.`);
   if (takeover?.phase === "evacuating") {

@@ -42,7 +42,7 @@ export async function orderMark(client: KafkaClient, order: MarkOrder): Promise<
     const answered = await (await client.any()).request(alterPartitionReassignmentsApi, request);
     expectNone(
       answered.errorCode,
-      task(`the mark of broker ${order.nodeId} cannot be changed`, "drain or undrain brokers", ["ALTER", "cluster"]),
+      task(`broker ${order.nodeId} cannot be cordoned or uncordoned`, "drain or undrain brokers", ["ALTER", "cluster"]),
       answered.errorMessage,
     );
     return answered;

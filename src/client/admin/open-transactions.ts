@@ -55,7 +55,7 @@ export function adviseOnTransaction(open: OpenTransactionFields): { readonly rem
     case "copied":
       return { remedy: "The topic is a copy. End the transaction in the source cluster of its link.", command: null };
     case "unknown":
-      return { remedy: "Its coordinator has not answered. Check that all brokers run.", command: null };
+      return { remedy: "Its coordinator has not responded. Check that all brokers run.", command: null };
   }
 }
 

@@ -94,7 +94,7 @@ export class RegistryRefusal extends Trouble {
     const remedy = REMEDIES[status === 401 ? status : errorCode] ?? (!isAboutSchemas && isMisplaced ? ADDRESS_REMEDY : undefined);
     super({
       code: name.toLowerCase().replaceAll("_", "-"),
-      message: isAboutSchemas ? text : `${registry} answers with the status ${status}${text === "" ? "" : `: ${text}`}`,
+      message: isAboutSchemas ? text : `${registry} responds with status ${status}${text === "" ? "" : `: ${text}`}`,
       retryable: status === 429 || status >= 500,
       ...(remedy === undefined ? {} : { remedy }),
     });
@@ -114,7 +114,7 @@ export function readAnswer<Shape extends z.ZodType>(registry: string, answer: Re
   if (result.success) return result.data;
   const [issue] = result.error.issues;
   const reason = value === undefined ? "is not JSON" : `has another shape at "${escapeControls(issue?.path.join(".") ?? "")}"`;
-  const message = `the answer of ${registry} ${reason}`;
+  const message = `the response of ${registry} ${reason}`;
   throw nonRetryable("registry-bad-answer", message, ADDRESS_REMEDY);
 }
 

@@ -9,7 +9,7 @@ import type { AskRegistry } from "./registry-client.ts";
 export function askOverKafka(client: KafkaClient): AskRegistry {
   const askOnce: AskRegistry = async (request) => {
     const connection = await client.any();
-    const answer = await askBroker(connection, SCHEMAS_CALL, request, "the schema registry cannot be asked");
+    const answer = await askBroker(connection, SCHEMAS_CALL, request, "the request to the schema registry failed");
     if (answer !== undefined) return answer;
     throw mistake(
       "no-registry",

@@ -88,5 +88,5 @@ function chooseAuthorization(take: Take, ofUrl: string | undefined, login: Clien
   }
   if (userInfo?.includes(":") === true) return async () => `Basic ${Buffer.from(userInfo).toString("base64")}`;
   if (userInfo === undefined && (basicSource ?? "URL") === "URL" && bearerSource === undefined) return undefined;
-  throw usage("the login for the registry is incomplete", "set basic.auth.user.info=USER:PASSWORD, or bearer.auth.token");
+  throw usage("the credentials for the registry are incomplete", "set basic.auth.user.info=USER:PASSWORD, or bearer.auth.token");
 }

@@ -75,6 +75,6 @@ export function readTokenSource(
 
 function readAccessToken(text: string): string {
   const { access_token: token } = JSON.parse(text) as { readonly access_token?: unknown };
-  if (typeof token !== "string") throw new Error("the answer has no access_token");
+  if (typeof token !== "string") throw new Error("the response has no access_token");
   return token;
 }

@@ -23,13 +23,13 @@ The brokers need authorizer.class.name. The flags of kafka-acls.sh work too.`;
 /** Those of kafka-acls.sh. */
 function withResourceOptions(command: Command): Command {
   return withBrokerOptions(command)
-    .option("--topic <name>", "a topic; this and the other resources can be repeated", collect, [])
+    .option("--topic <name>", "a topic; every resource option can be repeated", collect, [])
     .option("--group <name>", "a consumer group", collect, [])
     .option("--cluster", "the cluster", false)
     .option("--transactional-id <id>", "a transactional id", collect, [])
     .option("--delegation-token <id>", "a delegation token", collect, [])
     .option("--user-principal <principal>", "a user, for operations on tokens", collect, [])
-    .option("--resource-pattern-type <type>", "literal or prefixed; to list and remove also match and any", "literal");
+    .option("--resource-pattern-type <type>", "literal or prefixed; list and remove also accept match and any", "literal");
 }
 
 function withRuleOptions(command: Command): Command {
@@ -39,8 +39,8 @@ function withRuleOptions(command: Command): Command {
     .option("--allow-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
     .option("--deny-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
     .option("--operation <name>", "Read, Write, Describe, ...; can be repeated (default: All)", collect, [])
-    .option("--producer", "what a producer needs, instead of --operation", false)
-    .option("--consumer", "what a consumer needs, instead of --operation", false)
+    .option("--producer", "the operations that a producer needs, instead of --operation", false)
+    .option("--consumer", "the operations that a consumer needs, instead of --operation", false)
     .option("--idempotent", "with --producer: also for brokers before Kafka 2.8", false);
 }
 
@@ -57,15 +57,15 @@ function withScopeOptions(command: Command): Command {
   return withBrokerOptions(command)
     .option("--user <name>", "the user, or Group:NAME; this and the other options can be repeated", collect, [])
     .option("--topic <name>", "a topic; '*' is all", collect, [])
-    .option("--topic-prefix <prefix>", "all topics that begin with it", collect, [])
+    .option("--topic-prefix <prefix>", "all topics with this prefix", collect, [])
     .option("--group <name>", "a consumer group; '*' is all", collect, [])
-    .option("--group-prefix <prefix>", "all groups that begin with it", collect, [])
+    .option("--group-prefix <prefix>", "all groups with this prefix", collect, [])
     .option("--transactional-id <id>", "a transactional id; '*' is all", collect, [])
-    .option("--transactional-id-prefix <prefix>", "all transactional ids that begin with it", collect, []);
+    .option("--transactional-id-prefix <prefix>", "all transactional ids with this prefix", collect, []);
 }
 
 export function addAclSubcommands(program: Command, run: Run): void {
-  const acl = program.command("acl").description("add, list, remove permissions of users (ACLs)").addHelpText("after", ACL_EXAMPLES);
+  const acl = program.command("acl").description("manage ACLs and roles").addHelpText("after", ACL_EXAMPLES);
   withScopeOptions(acl.command("grant <role>").description("give a user the ACLs of a role"))
     .addHelpText("after", ROLES_HELP)
     .action((role: string, flags: BrokerFlags & RoleWords) =>
@@ -76,7 +76,7 @@ export function addAclSubcommands(program: Command, run: Run): void {
       run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
   );
   addRemote(acl, "roles", "list the roles of users")
-    .option("--user <name>", "only those of this user or Group:NAME; can be repeated", collect, [])
+    .option("--user <name>", "only the roles of this user or Group:NAME; can be repeated", collect, [])
     .action((flags: BrokerFlags & RoleWords) =>
       run(flags, async (session) => (await import("./role-command.ts")).showRoles(session, flags)),
     );
@@ -84,7 +84,7 @@ export function addAclSubcommands(program: Command, run: Run): void {
     run(flags, async (session) => (await import("./acl-command.ts")).addAcls(session, flags)),
   );
   withResourceOptions(acl.command("list").description("list ACLs (default: all)"))
-    .option("--principal <principal>", "only those of this user or group; can be repeated", collect, [])
+    .option("--principal <principal>", "only the ACLs of this user or group; can be repeated", collect, [])
     .action((flags: BrokerFlags & AclWords & { readonly principal: readonly string[] }) =>
       run(flags, async (session) => (await import("./acl-command.ts")).showAcls(session, flags, flags.principal)),
     );

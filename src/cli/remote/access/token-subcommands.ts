@@ -11,31 +11,31 @@ Examples:
   weir token renew ID
   weir token remove ID
 
-A client logs in with the id as its name and the HMAC as its password. The brokers need delegation.token.secret.key.`;
+A client authenticates with the id as its user name and the HMAC as its password. The brokers need delegation.token.secret.key.`;
 
 /** A duration, or Kafka's -1 for the broker's own. */
 const parsePeriod = (name: string) => (text: string) => (text === "-1" ? -1 : parseDuration(name, 1)(text));
 
 export function addTokenSubcommands(program: Command, run: Run): void {
-  const token = program.command("token").description("create, list, renew, remove delegation tokens").addHelpText("after", TOKEN_EXAMPLES);
-  addRemote(token, "create", "create a token, with which programs can log in as its owner")
-    .option("--owner-principal <principal>", "whose token it is, as User:NAME (default: yours)", collect, [])
+  const token = program.command("token").description("create, list, renew and remove delegation tokens").addHelpText("after", TOKEN_EXAMPLES);
+  addRemote(token, "create", "create a token that lets clients authenticate as its owner")
+    .option("--owner-principal <principal>", "the token's owner, as User:NAME (default: yours)", collect, [])
     .option("--renewer-principal <principal>", "who can renew and remove it besides the owner; can be repeated", collect, [])
     .option(
       "--max-life-time-period <duration>",
-      "its maximum lifetime, including renewals (default: that of the broker)",
+      "its maximum lifetime, including renewals (default: the broker's setting)",
       parsePeriod("--max-life-time-period"),
     )
     .action((flags: BrokerFlags & TokenRequest) =>
       run(flags, async (session) => (await import("./token-command.ts")).createToken(session, flags)),
     );
   addRemote(token, "list", "list tokens that you own, have requested, can renew, or may describe")
-    .option("--owner-principal <principal>", "only those of this user; can be repeated", collect, [])
+    .option("--owner-principal <principal>", "only the tokens of this user; can be repeated", collect, [])
     .action((flags: BrokerFlags & TokenRequest) =>
       run(flags, async (session) => (await import("./token-command.ts")).listTokens(session, flags.ownerPrincipal)),
     );
   addRemote(token, "renew <id>", "set a new expiry time for a token")
-    .option("--renew-time-period <duration>", "how long from now (default: that of the broker)", parsePeriod("--renew-time-period"))
+    .option("--renew-time-period <duration>", "how long from now (default: the broker's setting)", parsePeriod("--renew-time-period"))
     .action((id: string, flags: BrokerFlags & { readonly renewTimePeriod?: number }) =>
       run(flags, async (session) => (await import("./token-command.ts")).renewToken(session, id, flags.renewTimePeriod)),
     );

@@ -13,7 +13,7 @@ Examples:
   weir user list
   weir user delete billing
 
-Clients log in with SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN. \`weir acl grant\` gives a user its permissions.`;
+Clients authenticate with SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN. \`weir acl grant\` gives a user its permissions.`;
 
 function refusePassword(): never {
   throw usage(
@@ -45,7 +45,7 @@ export function addUserSubcommands(program: Command, run: Run): void {
   const load = () => import("./user-command.ts");
   const user = program
     .command("user")
-    .description("list, create, delete users, and set their passwords")
+    .description("list, create and delete users, and set their passwords")
     .addHelpText("after", USER_EXAMPLES);
   addRemote(user, "list", "list the users that have a password, with their roles").action((flags: BrokerFlags) =>
     run(flags, async (session) => (await load()).listUsers(session)),
@@ -61,7 +61,7 @@ export function addUserSubcommands(program: Command, run: Run): void {
   );
   addRemote(user, "delete <names...>", "delete users, and end their connections and tokens; ACLs stay")
     .option("--if-exists", "do not fail if a user does not exist", false)
-    .option("--force", "also delete the user as whom this command logs in", false)
+    .option("--force", "also delete the user that this command authenticates as", false)
     .action((names: readonly string[], flags: BrokerFlags & Removal) =>
       run(flags, async (session) => (await load()).deleteUsers(session, names, flags)),
     );

@@ -10,7 +10,7 @@ import type { TransactionPlace } from "./transaction-command.ts";
 const GROUP_EXAMPLES = `
 Examples:
   weir group list
-  weir group describe billing                   offsets and lag of each partition, and what holds it
+  weir group describe billing                   offsets and lag of each partition, and the cause of the lag
   weir group describe billing --members         current and target assignment of each member
   weir group describe billing --output json | jq '[.partitions[].lag] | add'
   weir group reset billing --to 2026-05-01T12:00:00Z --dry-run
@@ -26,7 +26,7 @@ The flags of kafka-consumer-groups.sh work too, except for resetting offsets.`;
 export function addGroupSubcommands(program: Command, run: Run): void {
   const group = program
     .command("group")
-    .description("list, describe, create, copy, reset, delete consumer groups, share groups and streams groups")
+    .description("manage consumer, share and streams groups and their offsets")
     .addHelpText("after", GROUP_EXAMPLES);
   addRemote(group, "list", "list groups with their states and lag").action((flags: BrokerFlags) =>
     run(flags, async (session) => (await import("./group-command.ts")).listGroups(session)),
@@ -91,7 +91,7 @@ function addOffsetSubcommands(group: Command, run: Run): void {
       return change(groupId, flags, (readPlace) => ({ action: "create", to: readPlace(flags.to), type: flags.type }));
     });
   addSubcommand("copy <source> <group>", "copy the offsets of a group to a new group, or to one that has no members", OWN_TOPICS)
-    .option("--type <type>", "the type of a new group: consumer or share (default: that of the source)", parseType)
+    .option("--type <type>", "the type of a new group: consumer or share (default: the source group's type)", parseType)
     .option("--overwrite", "replace offsets that the group already has", false)
     .action((source: string, groupId: string, flags: Flags<{ type?: NewGroupType; overwrite: boolean }>) =>
       change(groupId, flags, () => ({ action: "copy", source, type: flags.type, overwrite: flags.overwrite })),
@@ -124,14 +124,14 @@ export function addTransactionSubcommands(program: Command, run: Run): void {
     .description("list and abort open transactions")
     .addHelpText("after", TRANSACTION_EXAMPLES);
   addRemote(transaction, "list", "list the transactions that are open in partitions")
-    .option("--topic <topic>", "only those of this topic")
+    .option("--topic <topic>", "only transactions in this topic")
     .action((flags: BrokerFlags & { readonly topic?: string }) =>
       run(flags, async (session) => (await load()).listTransactions(session, flags.topic)),
     );
   addRemote(transaction, "abort", "abort the open transaction that begins at an offset")
-    .requiredOption("--topic <topic>", "a topic that it has written to")
-    .requiredOption("--partition <number>", "a partition that it has written to", parseNumber("--partition"))
-    .requiredOption("--offset <offset>", "its first offset there", parseOffset)
+    .requiredOption("--topic <topic>", "a topic that the transaction has written to")
+    .requiredOption("--partition <number>", "a partition that the transaction has written to", parseNumber("--partition"))
+    .requiredOption("--offset <offset>", "the transaction's first offset in that partition", parseOffset)
     .option("--dry-run", "show the transaction, without a change", false)
     .action((flags: BrokerFlags & TransactionPlace & { readonly dryRun: boolean }) =>
       run(flags, async (session) => (await load()).abortOpenTransaction(session, flags, flags.dryRun)),

@@ -17,7 +17,7 @@ export async function askChange<Change extends LinkChange>(client: KafkaClient, 
     if (!cause.retryable) throw cause;
     throw new Trouble({
       code: "outcome-unknown",
-      message: `link ${change.verb} has received no answer, and may have taken effect: ${cause.message}`,
+      message: `link ${change.verb} has received no response, and may have taken effect: ${cause.message}`,
       remedy: `look at \`weir link status ${change.name}\` before you repeat the command`,
       retryable: false,
       cause,

@@ -20,16 +20,16 @@ const CREATE_EXAMPLES = `
 Examples:
   weir link create old --from kafka-1:9092 --forward
   weir link create old --from kafka-1:9092 --topic 'orders.*' --exclude '*.tmp'
-  weir link create east --acls follow      address and login from east.properties in each broker's link.dir
+  weir link create east --acls follow      address and credentials from east.properties in each broker's link.dir
 
-The exit code is 1 if there is an obstacle. Warnings do not change it.`;
+The exit code is 1 if a problem blocks the link. Warnings do not change it.`;
 
 const UPDATE_EXAMPLES = `
 Examples:
   weir link update old --no-forward
   weir link update old --topic 'orders.*' --topic payments
 
-What is not named stays as it is. --topic and --exclude each replace their whole list. --exclude '' empties it.
+Omitted options keep their values. --topic and --exclude each replace their whole list. --exclude '' empties it.
 --from '' makes the link use its file in link.dir.`;
 
 const STATUS_EXAMPLES = `
@@ -38,7 +38,7 @@ Examples:
   weir link status old --wait --timeout 2h
   weir link status old --output json | jq '.links[0].lagSeconds'
 
-With --wait, the exit code is 1 if a topic is stopped or in conflict, or if the time is over.`;
+With --wait, the exit code is 1 if a topic is stopped or in conflict, or on a timeout.`;
 
 const VERIFY_EXAMPLES = `
 Examples:
@@ -53,7 +53,7 @@ Examples:
   weir link promote old --all --dry-run
   weir link promote old --topic 'orders.*'
 
-The exit code is 1 if a topic is refused.`;
+The exit code is 1 if a topic cannot be promoted.`;
 
 const FAILOVER_EXAMPLES = `
 Examples:
@@ -117,11 +117,11 @@ function readChoice({ topic, all }: ChoiceFlags): readonly string[] {
 function addDefiningSubcommand(command: Command, verb: "create" | "update", run: Runner): void {
   const orDefault = (text: string): string => (verb === "create" ? ` (default: ${text})` : "");
   withBrokerOptions(command)
-    .option("--from <host:port,...>", `brokers of a source that needs no login${orDefault("NAME.properties in link.dir")}`)
+    .option("--from <host:port,...>", `brokers of a source that needs no authentication${orDefault("NAME.properties in link.dir")}`)
     .option("--topic <pattern>", `copy these topics, also future ones; can be repeated${orDefault("all but internal ones")}`, collect, [])
     .option("--exclude <pattern>", "do not copy these topics; can be repeated", collect, [])
-    .option("--forward", "pass writes to linked topics on to the source, so that producers can move before the promotion")
-    .option("--no-forward", `refuse writes to linked topics${verb === "create" ? " (default)" : ""}`)
+    .option("--forward", "forward writes for linked topics to the source, so that producers can move before the promotion")
+    .option("--no-forward", `reject writes to linked topics${verb === "create" ? " (default)" : ""}`)
     .addOption(new Option("--acls <mode>", `how ACLs and quotas are copied${orDefault("once")}`).choices(["once", "follow", "none"]))
     .option("--dry-run", "show what would move and what would not, without a change", false)
     .action((name: string, flags: DefinitionFlags) => {
@@ -169,15 +169,15 @@ function addVerifySubcommand(link: Command, run: Runner): void {
 
 function addSwitchSubcommands(link: Command, run: Runner): void {
   const load = () => import("./switch-command.ts");
-  withChoiceOptions(link.command("promote <name>").description("make linked topics ordinary ones, without loss"))
+  withChoiceOptions(link.command("promote <name>").description("turn linked topics into regular, writable topics, without loss"))
     .option("--dry-run", "show which topics can be promoted, without a change", false)
-    .option("--force", "continue although clients still use the topics at the source", false)
+    .option("--force", "continue even if clients still use the topics at the source", false)
     .addHelpText("after", PROMOTE_EXAMPLES)
     .action((name: string, flags: ChoiceFlags & { readonly dryRun: boolean; readonly force: boolean }) => {
       const question = { verb: "promote", name, topics: readChoice(flags), isDryRun: flags.dryRun, isForced: flags.force } as const;
       return run(flags, async (session) => (await load()).switchTopics(session, question));
     });
-  withChoiceOptions(link.command("failover <name>").description("make linked topics ordinary ones, without the source"))
+  withChoiceOptions(link.command("failover <name>").description("turn linked topics into regular, writable topics when the source is unavailable"))
     .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
     .addHelpText("after", FAILOVER_EXAMPLES)
     .action((name: string, flags: ChoiceFlags & LossFlags) => {
@@ -185,9 +185,9 @@ function addSwitchSubcommands(link: Command, run: Runner): void {
       return run(flags, async (session) => (await load()).switchTopics(session, question));
     });
   withChoiceOptions(
-    link.command("resync <name>").description("make stopped or conflicting topics copies again; a fork keeps their records"),
+    link.command("resync <name>").description("resume copying stopped or conflicting topics; a fork keeps their current records"),
   )
-    .option("--accept-data-loss", "continue although a topic's table loses rows", false)
+    .option("--accept-data-loss", "continue even if a topic's table loses rows", false)
     .action((name: string, flags: ChoiceFlags & LossFlags) => {
       const question = { verb: "resync", name, topics: readChoice(flags), ...readLoss(flags) } as const;
       return run(flags, async (session) => (await load()).switchTopics(session, question));
@@ -213,10 +213,10 @@ function addReturnSubcommand(link: Command, run: Runner): void {
 export function addLinkSubcommands(program: Command, run: Run): void {
   const link = program
     .command("link")
-    .description("copy topics from another cluster with their offsets, and switch to the copies")
+    .description("replicate topics and offsets from another cluster, and switch over to them")
     .addHelpText("after", LINK_EXAMPLES);
   addDefiningSubcommand(
-    link.command("create <name>").description("begin to copy from a source").addHelpText("after", CREATE_EXAMPLES),
+    link.command("create <name>").description("create a link, and start copying from the source cluster").addHelpText("after", CREATE_EXAMPLES),
     "create",
     run,
   );
@@ -227,7 +227,7 @@ export function addLinkSubcommands(program: Command, run: Run): void {
   addReturnSubcommand(link, run);
   addRemote(link, "delete <name>", "delete a link; promoted topics stay")
     .option("--delete-topics", "also delete the topics that are still copies", false)
-    .option("--accept-data-loss", "also if they cannot be undeleted, and the source may lack their records", false)
+    .option("--accept-data-loss", "delete them even if they cannot be undeleted, and the source may lack their records", false)
     .action((name: string, flags: BrokerFlags & LossFlags & { readonly deleteTopics: boolean }) => {
       if (flags.acceptDataLoss && !flags.deleteTopics)
         throw usage("--accept-data-loss has no effect without --delete-topics", "add --delete-topics");

@@ -31,7 +31,7 @@ export async function withClusters<Value>(
   const { from } = await readStatus();
   const hasAddress = fromConfig !== undefined && /^\s*bootstrap\.servers\b/m.test(readPropertiesFile(OPTION, fromConfig).text);
   if (!hasAddress && from === null)
-    throw usage(`only the brokers know the source of link ${name}`, `use ${OPTION} FILE, with its bootstrap.servers and a login`);
+    throw usage(`only the brokers know the source of link ${name}`, `use ${OPTION} FILE, with its bootstrap.servers and credentials`);
   const flags = { ...(!hasAddress && { bootstrapServer: from! }), commandConfig: fromConfig, commandProperty: [] };
   const source = makeClient(readSettingsOf(flags, OPTION));
   const addon = loadAddon();

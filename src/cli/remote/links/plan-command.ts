@@ -18,7 +18,7 @@ export async function planLink({ client, output, print }: BrokerSession, questio
   for (const obstacle of plan.obstacles) reportFailure(obstacle);
   if (!isApplied && (plan.obstacles.length > 0 || !isDryRun)) {
     const message = `link ${name} ${isDryRun ? "cannot be" : "was not"} ${verb}d`;
-    throw nonRetryable("link-obstructed", message, "remove the obstacles and repeat the command");
+    throw nonRetryable("link-obstructed", message, "fix those problems and repeat the command");
   }
   if (output === "table") {
     if (isApplied) await print(`${verb}d link ${name}\n${renderNext(`weir link status ${name} --wait`)}`);

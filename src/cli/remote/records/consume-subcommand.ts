@@ -114,10 +114,10 @@ function checkShareFlags(flags: ConsumeFlags, searches: readonly RecordSearch[])
   for (const name of ["from", "last"] as const)
     if (flags[name] !== undefined)
       throw usage(
-        `a share group has its own start, so --${name} has no use`,
+        `a share group has its own start, so --${name} has no effect`,
         "set share.auto.offset.reset of a new group, or use `weir group reset`",
       );
-  if (partition.length > 0) throw usage("a share group assigns the partitions, so --partition has no use", "leave it out");
+  if (partition.length > 0) throw usage("a share group assigns the partitions, so --partition has no effect", "leave it out");
   if (untilEnd || flags.to !== undefined)
     throw usage(
       "a share group has no end, because records can be delivered again",
@@ -147,11 +147,11 @@ function checkSchemaFlags(flags: ConsumeFlags, format: Format, searches: readonl
     if (flags[`${part}Schema`] === undefined) {
       if (flags[`${part}Message`] !== undefined) throw usage(`--${part}-message needs a schema`, `add --${part}-schema`);
     } else if (flags.decode === false || flags[`${part}Decoder`] !== undefined) {
-      throw usage(`--${part}-schema does not go with ${flags.decode === false ? "--no-decode" : `--${part}-decoder`}`, "use one of them");
+      throw usage(`--${part}-schema cannot be combined with ${flags.decode === false ? "--no-decode" : `--${part}-decoder`}`, "use one of them");
     }
   }
   if (flags.keySchema !== undefined && format === "value" && searches.every(({ type }) => type === "header"))
-    throw usage("keys are not printed, so --key-schema has no use", "add --format key-value");
+    throw usage("keys are not printed, so --key-schema has no effect", "add --format key-value");
 }
 
 const choosesSchema = ({ keySchema, valueSchema }: ConsumeFlags): boolean => (keySchema ?? valueSchema) !== undefined;
@@ -163,17 +163,17 @@ function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly Reco
   if (flags.follow && (flags.untilEnd || flags.to !== undefined))
     throw usage(`--follow waits for new records, and ${flags.untilEnd ? "--until-end" : "--to"} does not`, "use one of them");
   if (flags.last !== undefined && !flags.follow && flags.timeoutMs !== undefined)
-    throw usage("--last does not wait for records, so --timeout-ms has no use", "add --follow, or leave it out");
+    throw usage("--last does not wait for records, so --timeout-ms has no effect", "add --follow, or leave it out");
   if ((flags.last ?? flags.to) !== undefined && (flags.from === "latest" || flags.from === "end"))
     throw usage(`no record lies after --from ${flags.from}`, "leave it out");
   const isPlain = format === "value" || format === "key-value";
   if (flags.keyDecoder !== undefined && format === "value" && searches.every(({ type }) => type === "header"))
-    throw usage("keys are not printed, so --key-decoder has no use", "add --format key-value");
+    throw usage("keys are not printed, so --key-decoder has no effect", "add --format key-value");
   if (flags.headerDecoder.length > 0 && isPlain && flags.header.length === 0)
-    throw usage("headers are not printed, so --header-decoder has no use", "add --format json");
-  if (flags.nullMarker !== undefined && !isPlain) throw usage(`${format} marks null itself, so --null-marker has no use`, "leave it out");
+    throw usage("headers are not printed, so --header-decoder has no effect", "add --format json");
+  if (flags.nullMarker !== undefined && !isPlain) throw usage(`${format} marks null itself, so --null-marker has no effect`, "leave it out");
   if (flags.decode && flags.valueDecoder !== undefined && (format === "value" || flags.keyDecoder !== undefined))
-    throw usage("--value-decoder replaces the schema, so --decode has no use", "use one of them");
+    throw usage("--value-decoder replaces the schema, so --decode has no effect", "use one of them");
   if (flags.output === "json" && flags.format === "csv") throw usage("--format csv and --output json differ", "use one of them");
   // Scripts rely on these two, as Kafka's console consumer ignores a separator too.
   if (flags.output === "json" && (flags.format ?? "json") !== "json") warn("--format has no effect with --output json");
@@ -214,24 +214,24 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
   const verb = addRemote(program, "consume <topic>", "print records to stdout")
     .option("--partition <number>", "read this partition; can be repeated (default: all)", collectPartition, [])
     .option("--from <place>", "where to start: beginning, latest, an offset, a time, -1h, or @MILLISECONDS (default: latest)")
-    .option("--to <place>", "exit before this place, or at the end; the start is then beginning by default")
+    .option("--to <place>", "exit before this position, or at the end; --from then defaults to beginning")
     .option("--last <count>", "print the newest records of all partitions together, and exit", parseCount("--last"))
-    .option("--follow", "after --last, go on with new records", false)
+    .option("--follow", "after --last, continue with new records", false)
     .option("--max-messages <count>", "exit after this number of records", parseCount("--max-messages"))
     .option("--until-end", "exit at the offsets where the topic ends now; a filter or a new group then starts at the beginning", false)
     .option("--timeout-ms <ms>", "exit when no record arrives for this time, such as 30s", parseDuration("--timeout-ms", 1))
     .option("--isolation <level>", "read_committed hides aborted and open transactions (default: read_uncommitted)", parseIsolation)
     .option("--key <key>", "only records with exactly this key")
-    .option("--field <path=value>", "only those with this JSON field; a record must match all filters", collect, [])
-    .option("--header <name=value>", "only those with this header", collect, [])
-    .option("--filter <text>", "only those that contain this text, in any case", collect, [])
-    .option("--regex <pattern>", "only those in which this RE2 pattern is found", collect, [])
+    .option("--field <path=value>", "only records with this JSON field; a record must match all filters", collect, [])
+    .option("--header <name=value>", "only records with this header", collect, [])
+    .option("--filter <text>", "only records that contain this text, ignoring case", collect, [])
+    .option("--regex <pattern>", "only records that match this RE2 pattern", collect, [])
     .option("--format <form>", "value, key-value, json (for weir produce, with every byte) or csv (default: value)", parseFormat)
     .option("--key-separator <text>", "text between key and value (default: a tab)")
     .option("--null-marker <text>", "print this for a null key or value (default: null for a key, nothing for a value)")
     .option("--key-decoder <decoder>", `how keys are shown: ${DECODER_CHOICES.join(", ")}`, parseDecoder("--key-decoder"))
-    .option("--value-decoder <decoder>", "the same for values", parseDecoder("--value-decoder"))
-    .option("--header-decoder <[name=]decoder>", "the same for all headers, or for one; can be repeated", collect, [])
+    .option("--value-decoder <decoder>", "how values are shown; takes the same decoders", parseDecoder("--value-decoder"))
+    .option("--header-decoder <[name=]decoder>", "how all headers are shown, or the named one; can be repeated", collect, [])
     .option("--group <group>", "continue at the offsets of this group, and commit what is printed; --from applies where it has none")
     .option("--share-group <group>", "join this share group, and acknowledge each record after it is printed")
     .option("--acknowledge <type>", "with --share-group: accept, release or reject (default: accept)")
@@ -239,10 +239,10 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
       "--decode",
       "print records with a schema and of __consumer_offsets as JSON (default: on a terminal, in csv, or with --schema-registry)",
     )
-    .option("--no-decode", "print and search them as they are")
+    .option("--no-decode", "print and search the raw bytes")
     .option("--value-schema <subject[:version]>", "decode values without a schema id, such as plain Protobuf or Avro, by this schema")
-    .option("--value-message <name>", "its Protobuf message, if it has several")
-    .option("--key-schema <subject[:version]>", "the same for keys")
+    .option("--value-message <name>", "the Protobuf message of values, if the schema has several")
+    .option("--key-schema <subject[:version]>", "decode keys without a schema id by this schema")
     .option("--key-message <name>", "the Protobuf message of keys");
   withRegistryOption(verb)
     .addHelpText("after", EXAMPLES)

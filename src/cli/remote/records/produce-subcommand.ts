@@ -58,7 +58,7 @@ function readLayout(flags: ProduceFlags): InputArguments["layout"] {
   const findGiven = (names: readonly (keyof ProduceFlags)[]) => names.find((name) => flags[name] !== undefined);
   if (format === "json") {
     const needless = findGiven(OF_PLAIN_LINES);
-    if (needless !== undefined) throw usage(`${toOption(needless)} has no use with --format json`, "leave it out");
+    if (needless !== undefined) throw usage(`${toOption(needless)} has no effect with --format json`, "leave it out");
     return "json";
   }
   if (format !== "text") throw invalidValue("--format", format, "use text or json; a CSV file cannot be imported");
@@ -71,11 +71,11 @@ function readLayout(flags: ProduceFlags): InputArguments["layout"] {
   if (empty !== undefined) throw invalidValue(toOption(empty), "", "use at least one character");
   if (flags.tombstone && keySeparator !== undefined)
     throw usage(
-      "with --tombstone each line is a key, so --key-separator has no use",
+      "with --tombstone each line is a key, so --key-separator has no effect",
       "for tombstones among other records, use --null-marker",
     );
   const unused = flags.parseHeaders ? undefined : findGiven(HEADER_SEPARATORS);
-  if (unused !== undefined) throw usage(`${toOption(unused)} has no use, because lines have no headers`, "add --parse-headers");
+  if (unused !== undefined) throw usage(`${toOption(unused)} has no effect, because lines have no headers`, "add --parse-headers");
   if (flags.parseHeaders && new Set([headersDelimiter, headersSeparator, headersKeySeparator]).size < 3)
     throw usage("two separators of the headers are the same", `change one of ${HEADER_SEPARATORS.map(toOption).join(", ")}`);
   const headers = flags.parseHeaders && { delimiter: headersDelimiter, separator: headersSeparator, keySeparator: headersKeySeparator };
@@ -88,7 +88,7 @@ function readSplit(flags: ProduceFlags): InputArguments["split"] {
   if (split !== "array" && split !== "none") throw invalidValue("--split", split, "use lines, array or none");
   const needless = (["keySeparator", "parseHeaders", "tombstone"] as const).find((name) => flags[name] !== undefined);
   if (needless !== undefined)
-    throw usage(`${toOption(needless)} is for lines, and does not go with --split ${split}`, "for records with keys, use --format json");
+    throw usage(`${toOption(needless)} is for lines, and cannot be combined with --split ${split}`, "for records with keys, use --format json");
   return split;
 }
 
@@ -109,11 +109,11 @@ function readSchemas(flags: ProduceFlags): InputArguments["schemas"] {
   const { schema, format, tombstone, raw } = flags;
   const named = readRecordSchemas(flags, format === "json" || tombstone === true || flags.keySeparator !== undefined);
   if (named !== undefined && schema !== undefined)
-    throw usage(`--${schema ? "" : "no-"}schema does not go with a schema that is named`, "use one of them");
+    throw usage(`--${schema ? "" : "no-"}schema cannot be combined with a schema that is named`, "use one of them");
   if (named?.value !== undefined && tombstone)
     throw usage("a tombstone has no value that a schema could encode", "leave out the value's schema");
   if (named !== undefined || schema) return named ?? "latest";
-  if (flags.schemaRegistry !== undefined) throw usage("--schema-registry has no use without a schema", "add --schema or --value-schema");
+  if (flags.schemaRegistry !== undefined) throw usage("--schema-registry has no effect without a schema", "add --schema or --value-schema");
   return schema === undefined && format === "text" && !raw ? "default" : undefined;
 }
 
@@ -128,19 +128,19 @@ export function addProduceSubcommand(program: Command, run: Run): void {
     .option("--header <name=value>", "a header for each record; can be repeated", collect, [])
     .option("--parse-headers", "each line begins with its headers, as in a:1,b:2 and a tab")
     .option("--headers-delimiter <text>", "text after those headers (default: a tab)")
-    .option("--headers-separator <text>", "text between them (default: a comma)")
-    .option("--headers-key-separator <text>", "text between the name and the value of each (default: a colon)")
+    .option("--headers-separator <text>", "text between headers (default: a comma)")
+    .option("--headers-key-separator <text>", "text between a header's name and value (default: a colon)")
     .option("--null-marker <text>", "a key, value or header value that equals this text is null")
     .option("--tombstone", "each line is a key, and its value is null")
     .option("--partition <number>", "write to this partition (default: chosen by key, or at random)", parseNumber("--partition"))
     .option("--partitioner <name>", "murmur2 (Java), crc32 (librdkafka) or fnv1a (Sarama) (default: as the topic's keys, or murmur2)")
     .option("--no-keep-partitions", "with --format json: ignore the partitions of the lines")
-    .option("--no-keep-timestamps", "with --format json: give each record the present time")
+    .option("--no-keep-timestamps", "with --format json: give each record the current time")
     .option("--acks <which>", "acknowledgements to wait for: all, 1 or 0", "all")
     .option("--compression <codec>", "none, gzip, snappy, lz4 or zstd", "none")
     .option("--no-idempotence", "allow a retry to write a record twice")
     .option("--deliver-at <time>", "set the header weir.deliver-at: a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS")
-    .option("--delay-ms <ms>", "set that header to this time after each line is read", parseDuration("--delay-ms", 0))
+    .option("--delay-ms <ms>", "set weir.deliver-at to this long after each line is read", parseDuration("--delay-ms", 0))
     .option("--raw", "keep all bytes of each line: a byte order mark, UTF-16 and a carriage return at its end")
     .option("--schema", "encode JSON by the schemas of TOPIC-value and TOPIC-key (default: if lines are typed, or the topic demands it)")
     .option("--no-schema", "write lines as they are, without a warning");
@@ -148,7 +148,7 @@ export function addProduceSubcommand(program: Command, run: Run): void {
     .addHelpText("after", EXAMPLES)
     .action(async (topic: string, flags: ProduceFlags) => {
       const { partition, partitioner, acks, compression, idempotence: isIdempotent, deliverAt, delayMs } = flags;
-      if (partition !== undefined && partitioner !== undefined) throw usage("--partitioner has no use with --partition", "use one of them");
+      if (partition !== undefined && partitioner !== undefined) throw usage("--partitioner has no effect with --partition", "use one of them");
       const input: InputArguments = {
         topic,
         layout: readLayout(flags),

@@ -25,7 +25,7 @@ export type RecordSchemaFlags = {
 } & { readonly [Name in `${RecordPart}Reference`]: readonly string[] };
 
 export function withRegistryOption(command: Command, orElse = "schema.registry.url of the file, or the brokers' own"): Command {
-  return command.option("--schema-registry <url>", `a registry to ask over HTTP (default: ${orElse})`);
+  return command.option("--schema-registry <url>", `the URL of a schema registry (default: ${orElse})`);
 }
 
 export function withFileOptions(command: Command): Command {
@@ -42,9 +42,9 @@ export function withRecordSchemaOptions(command: Command): Command {
   for (const part of ["value", "key"]) {
     command
       .option(`--${part}-schema <subject[:version]>`, `${part}s are JSON; encode them by this schema`)
-      .option(`--${part}-schema-id <id>`, "the same, by the schema's id")
-      .option(`--${part}-schema-file <file>`, `the same, by a schema that is first registered as TOPIC-${part}`)
-      .option(`--${part}-schema-type <type>`, "of that file: avro, protobuf or json (default: by its name or content)")
+      .option(`--${part}-schema-id <id>`, `encode ${part}s by the schema with this id`)
+      .option(`--${part}-schema-file <file>`, `register this schema as TOPIC-${part}, and encode ${part}s by it`)
+      .option(`--${part}-schema-type <type>`, "the type of the schema file: avro, protobuf or json (default: by its name or content)")
       .option(`--${part}-reference <name=subject:version>`, "a schema that the file refers to; can be repeated", collect, [])
       .option(`--${part}-message <name>`, "the Protobuf message (default: the first one)");
   }

@@ -12,7 +12,7 @@ const SCHEMA_EXAMPLES = `
 Examples:
   weir schema register orders-value order.avsc
   weir schema register orders-value order.proto --reference money.proto=money:1
-  weir schema check orders-value order.avsc        the exit code is 1 if it would be refused
+  weir schema check orders-value order.avsc        the exit code is 1 if it would be rejected
   weir schema show orders-value:2
   weir schema diff orders-value                    the latest version and the one before it
   weir schema config orders-value --compatibility FULL
@@ -26,7 +26,7 @@ const withOptions = (command: Command): Command => withRegistryOption(withBroker
 
 function addShowSubcommands(schema: Command, run: Run): void {
   withOptions(schema.command("list").description("list subjects with their latest versions"))
-    .option("--prefix <text>", "only subjects that begin with it")
+    .option("--prefix <text>", "only subjects with this prefix")
     .option("--deleted", "include soft-deleted subjects", false)
     .action((flags: BrokerFlags & { readonly prefix?: string; readonly deleted: boolean }) =>
       run(flags, async (session) => (await import("./show-commands.ts")).listSubjects(session, flags), "needed"),
@@ -38,7 +38,7 @@ function addShowSubcommands(schema: Command, run: Run): void {
     );
   withOptions(schema.command("show [subject]").description("show SUBJECT[:VERSION] (default: the latest version), or the schema of an id"))
     .option("--id <id>", "the number or the GUID of a schema; a subject then only chooses the context")
-    .option("--deleted", "also if the version is soft-deleted", false)
+    .option("--deleted", "include soft-deleted versions", false)
     .option("--schema-only", "print only the schema, as for a file", false)
     .action((name: string | undefined, flags: BrokerFlags & ShowRequest) =>
       run(flags, async (session) => (await import("./show-commands.ts")).showSchema(session, name, flags), "needed"),
@@ -55,7 +55,7 @@ function addShowSubcommands(schema: Command, run: Run): void {
 
 function addChangeSubcommands(schema: Command, run: Run): void {
   const verbs = [
-    ["check", "checkSchema", "check a file or stdin by the level of SUBJECT, or against SUBJECT:VERSION"],
+    ["check", "checkSchema", "check a file or stdin against the compatibility level of SUBJECT, or against SUBJECT:VERSION"],
     ["register", "registerSchema", "add a file or stdin as the next version, unless the subject has it"],
   ] as const;
   for (const [verb, body, description] of verbs) {
@@ -68,7 +68,7 @@ function addChangeSubcommands(schema: Command, run: Run): void {
   }
   withOptions(schema.command("delete <subject>").description("soft-delete a subject, or SUBJECT:VERSION; records can still be decoded"))
     .option("--permanent", "also remove the schemas, so that records with their ids may become unreadable", false)
-    .option("--accept-data-loss", "accept that; without this, --permanent only shows what is lost", false)
+    .option("--accept-data-loss", "accept the loss; without this, --permanent only shows what is lost", false)
     .action((name: string, flags: BrokerFlags & DeleteRequest) =>
       run(flags, async (session) => (await import("./change-commands.ts")).deleteSchema(session, name, flags), "needed"),
     );
@@ -76,15 +76,15 @@ function addChangeSubcommands(schema: Command, run: Run): void {
     .option("--compatibility <level>", "NONE, BACKWARD, FORWARD or FULL; the last three also with _TRANSITIVE")
     .option("--policy <STRICT|LENIENT>", "LENIENT lets a JSON Schema add optional properties to an open object")
     .option("--normalize <true|false>", "normalize every schema that is registered or looked up")
-    .option("--alias <subject>", "make it another name of that subject")
-    .option("--reset", "remove its own settings", false)
+    .option("--alias <subject>", "make the subject an alias of this one")
+    .option("--reset", "reset the settings to the inherited ones", false)
     .action((subject: string | undefined, flags: BrokerFlags & ConfigRequest) =>
       run(flags, async (session) => (await import("./setting-commands.ts")).configure(session, subject, flags), "needed"),
     );
   withOptions(schema.command("mode [subject]").description("show or change the mode of a subject (default: of the whole registry)"))
     .option("--set <mode>", "READWRITE, READONLY, READONLY_OVERRIDE or IMPORT")
-    .option("--force", "set IMPORT although there are schemas", false)
-    .option("--reset", "remove its own mode", false)
+    .option("--force", "set IMPORT even if there are schemas", false)
+    .option("--reset", "reset the mode to the inherited one", false)
     .action((subject: string | undefined, flags: BrokerFlags & ModeRequest) =>
       run(flags, async (session) => (await import("./setting-commands.ts")).changeMode(session, subject, flags), "needed"),
     );
@@ -102,11 +102,11 @@ export function addSchemaSubcommands(program: Command, run: Run): void {
     .option("--from-config <file>", "a properties file for it: basic.auth.user.info, bearer.auth.token, ssl.*")
     .option("--dry-run", "only show the changes and the conflicts", false)
     .option("--skip-conflicts", "leave out versions that conflict with the target's, instead of changing nothing", false)
-    .option("--keep-import-mode", "let the target assign no ids afterwards, because the source still does", false)
+    .option("--keep-import-mode", "leave the target in IMPORT mode, because the source still assigns ids", false)
     .action((flags: BrokerFlags & ImportRequest) =>
       run(flags, async (session) => (await import("./import-command.ts")).importRegistry(session, flags), "by-option"),
     );
-  addRemote(schema, "adopt", "let Weir's registry write the topic _schemas of another one, which must be stopped")
+  addRemote(schema, "adopt", "take over the _schemas topic of another registry, which must be stopped")
     .option("--release", "give the topic back, so that Weir only reads it", false)
     .action((flags: BrokerFlags & { readonly release: boolean }) =>
       run(flags, async (session) => (await import("./setting-commands.ts")).adoptTopic(session, flags.release)),

@@ -76,7 +76,7 @@ export async function changeMode(session: BrokerSession, subject: string | undef
 export async function adoptTopic({ client, output, print, warn }: BrokerSession, isRelease: boolean): Promise<number> {
   const resource = { title: `topic ${SCHEMAS_TOPIC}`, resourceType: ConfigResourceType.TOPIC, resourceName: SCHEMAS_TOPIC };
   await client.retrying(() => changeConfigs(client, resource, [[REGISTRY_SETTING, String(!isRelease)]]));
-  if (!isRelease) warn(`stop the registry that has written ${SCHEMAS_TOPIC} until now. Its writes are refused from now on`);
+  if (!isRelease) warn(`stop the registry that has written ${SCHEMAS_TOPIC} until now. Its writes are rejected from now on`);
   const result = isRelease
     ? `released ${SCHEMAS_TOPIC}: Weir serves it read-only, and another registry may write it`
     : `adopted ${SCHEMAS_TOPIC}: only Weir's registry writes it`;

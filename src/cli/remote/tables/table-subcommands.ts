@@ -24,8 +24,8 @@ export function addTableSubcommands(program: Command, run: Run): void {
   addRemote(table, "describe <topic>", "show a table's state, errors, gaps and columns, and how to query it").action(
     (topic: string, flags: BrokerFlags) => run(flags, async (session) => (await load()).showTable(session, topic)),
   );
-  addRemote(table, "resume <topic>", "let an upsert table go on that has stopped at missed records or changed keys")
-    .option("--accept-data-loss", "go on, although the table may keep rows that were changed or deleted", false)
+  addRemote(table, "resume <topic>", "resume an upsert table that has stopped because of missed records or changed keys")
+    .option("--accept-data-loss", "resume even if the table may keep rows that were changed or deleted", false)
     .action((topic: string, flags: BrokerFlags & { readonly acceptDataLoss: boolean }) =>
       run(flags, async (session) => (await load()).continueTable(session, topic, flags.acceptDataLoss)),
     );

@@ -13,31 +13,31 @@ Examples:
 function withSettings(command: Command): Command {
   return withBrokerOptions(command)
     .option("--admin <principal>", "an administrator, such as shop.alice or Group:shop-admins; can be repeated", collect, [])
-    .option("--partitions <count>", "the most partitions of all its topics, or none")
-    .option("--produce-rate <bytes>", "bytes a second that it may send to each broker, or none")
-    .option("--fetch-rate <bytes>", "bytes a second that it may read from each broker, or none")
+    .option("--partitions <count>", "the maximum number of partitions in all its topics, or none")
+    .option("--produce-rate <bytes>", "bytes per second that the tenant may send to each broker, or none")
+    .option("--fetch-rate <bytes>", "bytes per second that the tenant may read from each broker, or none")
     .option("--request-percentage <percent>", "its share of each broker's request time, or none");
 }
 
 export function addTenantSubcommands(program: Command, run: Run): void {
   const load = () => import("./tenant-command.ts");
   const tenant = program.command("tenant").description("create, list, change and close tenants").addHelpText("after", EXAMPLES);
-  withSettings(tenant.command("create <name>").description("create a tenant, which has all names that begin with NAME and a dot"))
+  withSettings(tenant.command("create <name>").description("create a tenant, which owns all names that begin with NAME and a dot"))
     .option("--adopt", "take over the topics, groups and subjects that have the prefix already", false)
     .action((name: string, flags: BrokerFlags & TenantFlags) =>
       run(flags, async (session) => (await load()).createTenant(session, name, flags)),
     );
-  addRemote(tenant, "list", "list tenants with their use and limits").action((flags: BrokerFlags) =>
+  addRemote(tenant, "list", "list tenants with their usage and limits").action((flags: BrokerFlags) =>
     run(flags, async (session) => (await load()).listTenants(session)),
   );
   withSettings(tenant.command("set <name>").description("change the limits and administrators of a tenant"))
-    .option("--remove-admin <principal>", "can be repeated", collect, [])
+    .option("--remove-admin <principal>", "remove this administrator; can be repeated", collect, [])
     .action((name: string, flags: BrokerFlags & TenantFlags) =>
       run(flags, async (session) => (await load()).setTenant(session, name, flags)),
     );
   for (const [verb, description] of [
-    ["close", "end all logins of a tenant's members; its data and its name stay"],
-    ["reopen", "let the members of a closed tenant log in again"],
+    ["close", "disconnect and lock out a tenant's users; its data and its name stay"],
+    ["reopen", "let the users of a closed tenant authenticate again"],
   ] as const) {
     addRemote(tenant, `${verb} <name>`, description).action((name: string, flags: BrokerFlags) =>
       run(flags, async (session) => (await load()).setClosed(session, name, verb === "close")),
