@@ -1,4 +1,4 @@
-/** The schema decoder of a command. It has the limits that a broker has by default. */
+/** Starts the child process that parses schemas and records for a command, with a broker's default limits. */
 import { SystemClock } from "../base/system/system-clock.ts";
 import { DEFAULT_DECODER_MEMORY_BYTES, DEFAULT_DECODER_TIMEOUT_MS } from "../config/limits.ts";
 import { openSchemaDecoder } from "../schema/decoder/process-decoder.ts";

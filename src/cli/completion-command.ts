@@ -1,4 +1,4 @@
-/** `weir completion bash|zsh|fish`: a script made from the tree of commands, so that it never knows more or less than the program. */
+/** `weir completion bash|zsh|fish`: a shell completion script, generated from the tree of commands. */
 import type { Command } from "commander";
 import { invalidValue } from "../base/trouble.ts";
 

@@ -1,4 +1,4 @@
-/** A question before a change that loses data. Only a person is asked, so no script waits for an answer. */
+/** The confirmation prompt before a change that loses data. It appears only on a terminal, so no script waits for input. */
 import { createInterface } from "node:readline";
 import { isatty } from "node:tty";
 import { eraseStatusLine } from "./status-line.ts";

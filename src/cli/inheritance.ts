@@ -1,4 +1,4 @@
-/** What a process of Weir passes to those that it starts. `machine/own-program.ts` carries it. */
+/** The settings that a Weir process passes to its child processes. `machine/own-program.ts` transports them. */
 import { Trouble } from "../base/trouble.ts";
 import type { WorldInheritance } from "../broker/system-world.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";

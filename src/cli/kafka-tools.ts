@@ -1,6 +1,6 @@
 /**
- * What each flag of Kafka's tools is in Weir's words, a table a tool. `kafka-flags.ts` applies them. Flags that a subcommand has under the
- * same name are not listed. A flag that cannot be served names Weir's way to do the same.
+ * Maps the flags of Kafka's command-line tools to Weir's, with one map for each tool. `kafka-flags.ts` applies them. Flags with the same
+ * name in both are not listed. An unsupported flag names its alternative in Weir.
  */
 import { invalidValue, usage } from "../base/trouble.ts";
 
@@ -54,7 +54,7 @@ const needlessValue: Flag = withValue(() => []);
 
 const unserved = (remedy: string, takes: Takes = "nothing"): Flag => ({ takes, remedy });
 
-/** Of versions before Kafka 3, and of all tools. */
+/** Flags that all tools have, or had before Kafka 3. */
 export const COMMON_FLAGS: KafkaTool["flags"] = {
   "--broker-list": asOption("--bootstrap-server"),
   "--zookeeper": unserved("name a broker with --bootstrap-server", "a value"),

@@ -1,4 +1,4 @@
-/** What subcommands print: a table for people, JSON for programs. One form of both for all of them. */
+/** Output formats of all subcommands: tables for people, and JSON for programs. */
 import { escapeControls, invalidValue, mistake, type Trouble } from "../base/trouble.ts";
 
 export type OutputForm = "table" | "json";

@@ -1,7 +1,7 @@
 /**
- * The command line: subcommands, options, help. Every command ends in an exit code (0 clean, 1 failure, 2 bad usage or configuration, 70
- * fenced) and, when it failed, in one line on stderr; only a bug shows a stack. Subcommands' bodies are loaded when they are run, so that
- * `weir version` stays quick.
+ * The command line: the tree of subcommands, and its help. Exit codes are 0 for success, 1 for a failure, 2 for bad usage or configuration,
+ * and 70 for a fenced broker. A failure prints one line to stderr, and only a bug prints a stack. Implementations are loaded when they run,
+ * so that `weir version` stays quick.
  */
 
 import { Command, CommanderError, Help, Option } from "commander";

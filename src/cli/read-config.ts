@@ -15,7 +15,7 @@ export interface StartOptions {
   readonly configFile: string | undefined;
   readonly overrides: readonly string[];
   readonly inMemory: boolean;
-  /** Of `--add-scram`. */
+  /** The values of `--add-scram`. */
   readonly firstUsers?: readonly string[];
   /** Process id of the supervisor of several brokers. */
   readonly parentId?: number;

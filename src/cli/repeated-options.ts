@@ -1,4 +1,4 @@
-/** Of an option that takes one value, the last one counts. Scripts rely on that, so the others cause only a warning. */
+/** Warns when an option that takes one value is repeated. The last value wins, and scripts rely on that, so it is no error. */
 import type { Command } from "commander";
 import { warn } from "./terminal.ts";
 

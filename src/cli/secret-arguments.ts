@@ -1,4 +1,4 @@
-/** Errors about a command line repeat its words. A secret with a blank, or without its "=", becomes such a word. */
+/** Hides secrets in usage errors, which quote arguments. A secret with a space, or without its "=", becomes an argument of its own. */
 import { hideSecrets } from "../base/hide-secrets.ts";
 
 const TAKES_SETTING = /^--(override|command-property|add-scram)(=|$)/;

@@ -1,4 +1,4 @@
-/** The last line of a terminal, which is drawn again and again. Whatever else is written erases it first. */
+/** The status line at the bottom of a terminal, which is redrawn in place. Any other output erases it first. */
 import { writeSync } from "node:fs";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { escapeControls } from "../base/trouble.ts";

@@ -1,4 +1,4 @@
-/** How commands speak: lines that are written at once (also when the process ends right after), and one line for a trouble. */
+/** Writes lines to stdout and stderr synchronously, so that none is lost at exit, and formats an error as one line. */
 import { writeSync } from "node:fs";
 import { codeOf, escapeControls, stackOf, Trouble } from "../base/trouble.ts";
 import { escapeOutput } from "./output.ts";

@@ -1,8 +1,8 @@
 /**
- * One connection to a broker. It opens with ApiVersions, so that every later request goes out in the highest version that both sides know.
- * Answers come in request order (Kafka promises that), so what waits is a queue. A request that is not answered within its deadline ends
- * the connection: the answers behind it would be late too. Where a login lasts for a time only, it is renewed before the first request that
- * comes near its end. Neighbours: `kafka-client.ts` decides whom to ask; `base/transport.ts` is the network.
+ * One connection to a Kafka broker. It starts with ApiVersions, and sends each request in the highest common version. Responses arrive in
+ * request order, so pending requests form a queue. A request timeout closes the connection, because later responses would be late too. A
+ * SASL session that is about to expire is re-authenticated before the next request. `kafka-client.ts` chooses the broker, and
+ * `base/transport.ts` is the network.
  */
 
 import { allocateUnfilled, freeNow } from "../base/buffer-pool.ts";
@@ -52,7 +52,7 @@ export interface VersionBounds {
   readonly max?: number;
 }
 
-/** Of the time that a login lasts, what passes before it is renewed. */
+/** The share of a SASL session's lifetime after which the client re-authenticates. */
 const RENEWAL_SHARE = 0.9;
 /** Brokers refuse two logins within a second. */
 const LEAST_SESSION_MS = 1000;

@@ -1,4 +1,4 @@
-/** Logs a connection in by SASL, before its first other request, and again before the session ends (KIP-368). */
+/** Authenticates a connection with SASL before its first request, and again before the session expires (KIP-368). */
 
 import type { Random } from "../base/random.ts";
 import { nonRetryable } from "../base/trouble.ts";
@@ -29,7 +29,11 @@ export async function logIn(connection: LoginConnection, login: ClientLogin, ran
       "use security.protocol=PLAINTEXT or SSL, or the port of another listener",
     );
   }
-  expectNone(errorCode, `authentication with ${mechanism}`, mechanisms.length === 0 ? undefined : `the listener has ${mechanisms.join(", ")}`);
+  expectNone(
+    errorCode,
+    `authentication with ${mechanism}`,
+    mechanisms.length === 0 ? undefined : `the listener has ${mechanisms.join(", ")}`,
+  );
   const as = login.user === undefined ? ` with ${mechanism === "GSSAPI" ? "Kerberos" : "a token"}` : ` as ${login.user}`;
   let sessionMs = 0;
   const send = async (authBytes: Uint8Array): Promise<Uint8Array> => {

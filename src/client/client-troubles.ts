@@ -1,4 +1,4 @@
-/** What a broker or the way to it answered, as Troubles: one line, Kafka's name of the error as code, and what the user can do. */
+/** Turns Kafka error codes and connection failures into Troubles: a one-line message, Kafka's error name as the code, and a remedy. */
 import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { Trouble } from "../base/trouble.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";

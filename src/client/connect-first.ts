@@ -1,4 +1,4 @@
-/** A lost machine sends no reset, so an attempt to connect ends only at its timeout. The next address is tried beside it. */
+/** Connects to the first of several addresses that responds. A lost machine sends no TCP reset, so the attempts overlap. */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads assigned partitions: offsets by place or time, and records in rounds, each round one Fetch to every leader. Records of a partition
- * come in offset order; control batches and what lies below the asked offset are left out, as every Kafka client does.
+ * A consumer of assigned partitions, with ListOffsets and Fetch. Each poll sends one Fetch to every leader. A partition's records come in
+ * offset order, without control batches and without records below the requested offset.
  */
 
 import type { BlockCodecs } from "../protocol/compression.ts";

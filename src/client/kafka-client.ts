@@ -1,7 +1,6 @@
 /**
- * Whom to ask: any broker, the controller, a partition's leader, a group's coordinator. Bootstrap addresses are tried in their order; after
- * that brokers are reached where the cluster says they are. Retries are bounded in number and wait longer each time, with jitter; only
- * troubles that call themselves retryable are tried again, each time with fresh metadata.
+ * Routes Kafka requests to any broker, the controller, a partition's leader or a group's coordinator. Bootstrap addresses are tried in
+ * order, and then the addresses from metadata. Only retryable Troubles are retried, a limited number of times, with backoff and jitter.
  */
 
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
@@ -24,7 +23,7 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly bootstrap: readonly Place[];
   /** Tries after the first one. */
   readonly retries: number;
-  /** For so long after the first failure, a leader or coordinator that is away is tried again beyond `retries`. */
+  /** For so long after the first failure, an unavailable leader or coordinator is tried again beyond `retries`. */
   readonly takeoverWaitMs?: number;
   /** So long after the first failure, a broker that does not answer is given up, also if tries are left. */
   readonly silenceMs?: number;

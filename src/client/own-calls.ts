@@ -1,4 +1,4 @@
-/** Makes one of Weir's own calls (`protocol/own-tags.ts`). */
+/** Sends one of Weir's extension requests, which travel as tagged fields in DescribeCluster (`protocol/own-tags.ts`). */
 
 import { describeClusterApi, newDescribeClusterRequest } from "../protocol/messages/describe-cluster.ts";
 import type { OwnCall } from "../protocol/own-tags.ts";

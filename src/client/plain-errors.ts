@@ -1,4 +1,4 @@
-/** Kafka's errors in the words of a user's task, for the commands and the console. The code of an error stays Kafka's name for it. */
+/** Explains Kafka's error codes in plain words, with remedies, for the commands and the console. The code stays Kafka's error name. */
 import { findUnit } from "../base/units.ts";
 import type { ErrorCodeName } from "../protocol/error-codes.ts";
 import { AclResource, Operation } from "../security/authorizer.ts";

@@ -1,6 +1,6 @@
 /**
- * Sends records in batches, one per partition at a time. With acks=all it is idempotent unless told otherwise (KIP-98): a batch keeps its
- * sequence through every retry, so that a lost answer never doubles it. Partitions of one `send` go out together, leader by leader.
+ * A producer with one batch in flight for each partition. With acks=all it is idempotent by default (KIP-98): a batch keeps its sequence
+ * through every retry, so a lost response causes no duplicate. The partitions of one `send` go out together, by leader.
  */
 
 import { groupBySize } from "../base/collections/lists.ts";

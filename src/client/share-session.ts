@@ -1,4 +1,4 @@
-/** The share session of one member at one leader: ShareFetch, and ShareAcknowledge for what it has acquired. `share-consumer.ts` has one for each leader. */
+/** The share session (KIP-932) of one share group member at one leader: ShareFetch and ShareAcknowledge. */
 import { Trouble } from "../base/trouble.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";

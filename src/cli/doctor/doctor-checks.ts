@@ -1,6 +1,7 @@
 /**
- * What `weir doctor` looks at, a function each; every one gives rows and never rejects. They leave no object and no file behind: probe objects are deleted, the scratch
- * file is removed (a directory store keeps empty folders), and on a formatted device only block 3 is written, which its format keeps for probes (`storage/wal/wal-format.ts`).
+ * The basic checks of `weir doctor`: WAL device, bucket, clock and advertised addresses. Each returns rows and never rejects. Probe objects
+ * and the scratch file are deleted (a directory store keeps empty folders). On a formatted device only block 3 is written, which is
+ * reserved for probes (`storage/wal/wal-format.ts`).
  */
 
 import { rmSync } from "node:fs";
@@ -270,7 +271,7 @@ async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, v
   return rows;
 }
 
-/** Of the listeners without TLS (`doctor-tls.ts` has the others). As a client would: the answer must be a broker that lists our node id. Nothing there is a failure only while a broker runs. */
+/** Connects to each listener without TLS, whose metadata must list our node id. No response is a failure only while a broker runs. */
 export async function checkAdvertised(config: Config, world: World, isRunning: boolean): Promise<readonly Check[]> {
   const asked = config.advertisedListeners.filter(({ securityProtocol }) => !securityProtocol.endsWith("SSL"));
   return Promise.all(

@@ -1,4 +1,4 @@
-/** `weir doctor`: whether the notices of this machine's cloud can be read. */
+/** `weir doctor`: whether the cloud's metadata service, which announces the termination of this machine, can be read. */
 
 import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -19,7 +19,9 @@ export async function checkCloud(config: Pick<Config, "get">, world: Pick<World,
     const notices = (await withDeadline(world.clock, WITHIN_MS, Promise.all(cloud.sources.map((read) => read()))))?.flat();
     if (notices === undefined) {
       const detail = `${cloud.name}: no response within ${WITHIN_MS} ms`;
-      return [{ check: CHECK, verdict: "unknown", detail, remedy: "the first response on a machine can take two minutes: repeat the check" }];
+      return [
+        { check: CHECK, verdict: "unknown", detail, remedy: "the first response on a machine can take two minutes: repeat the check" },
+      ];
     }
     if (notices.length === 0) return [ok(CHECK, `${cloud.name}: the metadata service responds, and has no termination notice`)];
     return [warning(CHECK, notices.map(({ reason }) => reason).join("; "), "see docs/scaling.md for what a broker does about it")];

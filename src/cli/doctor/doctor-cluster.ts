@@ -1,4 +1,4 @@
-/** `weir doctor`: whether this broker fits the cluster in its bucket, by the metadata log. */
+/** `weir doctor`: whether this broker's settings are compatible with the cluster whose metadata log is in the bucket. */
 import { confirmAskedId, getAskedId } from "../../broker/start/asked-id-check.ts";
 import { findBucketFormatTrouble } from "../../broker/wal/wanted-buckets.ts";
 import type { World } from "../../broker/world.ts";

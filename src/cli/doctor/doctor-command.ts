@@ -182,7 +182,7 @@ async function tryCluster(config: BrokerConfig, store: ObjectStore, world: World
   }
 }
 
-/** Of each broker that `weir start` would run; undefined: the only one. */
+/** The configuration of each broker that `weir start` would run. The number is undefined if there is only one. */
 function listConfigs(config: BrokerConfig, owners: DeviceOwners): readonly (readonly [number | undefined, BrokerConfig])[] {
   const brokers = listBrokers(config, owners);
   return brokers.length === 0

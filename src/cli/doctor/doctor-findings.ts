@@ -1,4 +1,4 @@
-/** `weir doctor`: what only one vendor's buckets have, such as soft delete. Each `StorePlace` judges that by itself. */
+/** `weir doctor`: vendor-specific bucket settings, such as soft delete. Each kind of object store (`StorePlace`) checks its own. */
 import { messageOf } from "../../base/trouble.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";

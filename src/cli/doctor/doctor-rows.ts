@@ -1,4 +1,4 @@
-/** One row of `weir doctor`, and how each verdict is made. */
+/** One result row of `weir doctor`, with a constructor for each verdict. */
 import { messageOf, Trouble } from "../../base/trouble.ts";
 
 export type Verdict = "ok" | "warning" | "failed" | "unknown";

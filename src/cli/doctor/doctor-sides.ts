@@ -1,4 +1,7 @@
-/** `weir doctor` and a WAL with a remote side: the side's bucket, those of `zone.buckets`, and what `peer:` needs of the device. Probe objects are deleted. */
+/**
+ * `weir doctor`: checks where the WAL is replicated to. That is its bucket, the buckets of `zone.buckets`, and with `peer:` the device,
+ * which also stores the WAL replicas of other brokers. Probe objects are deleted.
+ */
 import { rmSync } from "node:fs";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { sizeRegions } from "../../broker/start/wal-renewal.ts";

@@ -1,4 +1,4 @@
-/** `weir doctor`: whether the OpenID provider of the console answers, and accepts this client. */
+/** `weir doctor`: whether the console's OpenID provider responds, and accepts this client. */
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { limitsStrangers, readOidcSettings } from "../../config/security/oidc-settings.ts";

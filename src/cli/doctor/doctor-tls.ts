@@ -1,4 +1,4 @@
-/** `weir doctor`: whether clients will accept the certificates of the TLS listeners, and whether something answers there by TLS. */
+/** `weir doctor`: whether clients will accept the certificates of the TLS listeners, and whether a TLS handshake succeeds there. */
 import { X509Certificate } from "node:crypto";
 import type { ConnectionEvents } from "../../base/transport.ts";
 import { messageOf } from "../../base/trouble.ts";

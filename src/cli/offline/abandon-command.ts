@@ -1,4 +1,4 @@
-/** `weir wal abandon ID`: says what is lost with a WAL, and with --accept-data-loss opens its partitions again (`recovery/abandonment.ts`). */
+/** `weir wal abandon ID`: shows which records are lost with a WAL. With --accept-data-loss it brings the WAL's partitions back online. */
 import { abandonWal, type Loss } from "../../recovery/abandonment.ts";
 import { lossNotAccepted, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";

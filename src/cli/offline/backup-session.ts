@@ -1,4 +1,4 @@
-/** What `weir backup` and `weir restore --from` have in common: the backup's store, their world, and parts of their output. */
+/** Shared by `weir backup` and `weir restore --from`: opens the backup's object store, and parses and prints the times of backups. */
 import type { BackupWorld } from "../../backup/backup-world.ts";
 import type { PartialTransactions, Point } from "../../backup/point-format.ts";
 import type { Clock } from "../../base/clock.ts";

@@ -1,7 +1,4 @@
-/**
- * What the subcommands get that read a cluster's bucket without a broker: the bucket of the configuration that `weir start` uses, opened to
- * read.
- */
+/** Opens a cluster's bucket, from a broker's configuration, for the subcommands that read it without a running broker. */
 import { type AuditedCluster, type AuditWorld, openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { SystemRandom } from "../../base/system/system-random.ts";

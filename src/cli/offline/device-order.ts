@@ -1,4 +1,4 @@
-/** The order of `weir wal evacuate`. Headers say whose WAL a device holds, because paths and boot ids change. */
+/** `weir wal evacuate --device`: finds which broker's WAL is on a device. It reads the WAL header, because paths and boot ids change. */
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { mistake } from "../../base/trouble.ts";

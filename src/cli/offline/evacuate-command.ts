@@ -1,9 +1,9 @@
 /**
- * `weir wal evacuate --node N` or `--device PATH`: gives the partitions of a failed broker to the living ones. Brokers start it by
- * themselves. It can be repeated.
- * Exit code 0: done, 75: the broker is alive, 1 and 2: trouble.
+ * `weir wal evacuate --node N` or `--device PATH`: recovers a failed broker's WAL, and reassigns its partitions. Brokers start it by
+ * themselves. It can be repeated. Exit code 0: done, 75: the broker is alive, 1 and 2: trouble.
  *
- * With `--standby` the parent names the broker later (`machine/evacuator-process.ts`). Nothing is logged until then: the parent tells of the same object store.
+ * With `--standby` the parent names the broker later (`machine/evacuator-process.ts`). Nothing is logged until then: the parent logs about
+ * the same object store.
  *
  * A process that a broker has started ends with that broker. An evacuation can be cut short at any step, and the next broker repeats it.
  */

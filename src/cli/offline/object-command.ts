@@ -1,4 +1,7 @@
-/** `weir object inspect KEY`: explains a segment object, a page, an object of a WAL, or a parcel. Exit code 1 when it is damaged. */
+/**
+ * `weir object inspect KEY`: describes an object in the bucket. That is a segment object, a page (an index of old segment objects), a WAL
+ * object, or a parcel (records relayed between zones). The exit code is 1 if it is damaged.
+ */
 import { type ListedMember, type ObjectReport, parseObjectKey, reportObject } from "../../audit/object-report.ts";
 import { type ParcelReport, reportParcel, tryParseParcelPath } from "../../audit/parcel-audit.ts";
 import { reportWalObject, tryParseWalKey, type WalObjectReport } from "../../audit/wal-object-report.ts";

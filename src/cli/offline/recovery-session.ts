@@ -1,4 +1,4 @@
-/** What `weir restore` and `weir wal abandon` have in common: their options, their world, and parts of their output. */
+/** Shared by `weir restore` and `weir wal abandon`: their options, their dependencies, and parts of their output. */
 
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { makeSystemWorld } from "../../broker/system-world.ts";

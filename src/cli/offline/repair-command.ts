@@ -1,4 +1,7 @@
-/** `weir object repair`: puts the members of missing or damaged pages back into the image. Brokers may run meanwhile. */
+/**
+ * `weir object repair`: recovers from missing or damaged pages, the index objects that list old segment objects. It puts the listed objects
+ * back into the cluster metadata. Brokers may keep running.
+ */
 import { describeReference } from "../../audit/references.ts";
 import { type PlannedRepair, planRepairs } from "../../audit/repair-plan.ts";
 import { getAskedId } from "../../broker/start/asked-id-check.ts";

@@ -1,4 +1,4 @@
-/** `weir restore`: says what is lost with the machines of a cluster, and with --accept-data-loss gives the rest back (`recovery/restoration.ts`). */
+/** `weir restore`: restores a cluster from its bucket after its machines were lost. Without --accept-data-loss it only shows the loss. */
 import { type ClusterLoss, restoreCluster } from "../../recovery/restoration.ts";
 import { lossNotAccepted, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";

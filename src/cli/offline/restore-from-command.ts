@@ -1,11 +1,11 @@
-/** `weir restore --from`: says what a point does not bring back, and with --accept-data-loss makes a cluster of it (`backup/restore/`). */
+/** `weir restore --from`: creates a cluster from a backup (`backup/restore/`). Without --accept-data-loss it only shows the loss. */
 import { Backup } from "../../backup/backup.ts";
 import { KEEP_RECORDS_SETTINGS, type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { codeOf } from "../../base/trouble.ts";
 import { MemoryStore } from "../../objectstore/memory-store.ts";
-import { lossNotAccepted, renderJson, renderLines } from "../output.ts";
+import { counted, lossNotAccepted, renderJson, renderLines } from "../output.ts";
 import { readConfig } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { writeLine } from "../terminal.ts";
@@ -49,7 +49,7 @@ export function runRestoreFrom(where: BackupPlace, at: string | undefined, optio
 function describePlan(clusterId: string, { point, links, tables }: RestorePlan, nowMs: number): string {
   const ageMs = nowMs - point.timeMs;
   const lines = [
-    `point ${point.number} of cluster ${clusterId}, as of ${showTime(point.timeMs)} (${showElapsed(ageMs)} ago): ${point.topics} topics, ${renderBytes(point.bytes)}`,
+    `point ${point.number} of cluster ${clusterId}, as of ${showTime(point.timeMs)} (${showElapsed(ageMs)} ago): ${counted(point.topics, "topic")}, ${renderBytes(point.bytes)}`,
     "- Records, offsets and schemas that were not uploaded by then are lost. Each partition continues after a gap in its offsets.",
     "- Users, ACLs and records that were deleted later come back, and so do former passwords.",
     "- The console's history and rescued records are not restored.",

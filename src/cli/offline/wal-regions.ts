@@ -1,4 +1,4 @@
-/** What `weir wal inspect` and `weir wal verify` say about the regions of a device, and about the copies of other WALs in them. */
+/** The output of `weir wal inspect` and `weir wal verify` about the regions of a device that store replicas of other brokers' WALs. */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { listRegions, type Region, type ReplicaHeader, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import type { ScanOptions } from "../../storage/wal/scan.ts";

@@ -1,4 +1,4 @@
-/** The real world of `weir wal` and `weir wal bench`: devices without a broker. */
+/** The real devices, clock and checksums that `weir wal` uses without a broker. Tests replace them. */
 import { statSync, unlinkSync } from "node:fs";
 import { dirname } from "node:path";
 import { SystemClock } from "../../base/system/system-clock.ts";

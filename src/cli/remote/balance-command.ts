@@ -1,4 +1,6 @@
-/** `weir cluster balance`, and the mark that `weir cluster drain --keep-empty` sets and `weir cluster undrain` removes. */
+/**
+ * `weir cluster balance` shows the load of each broker. `weir cluster undrain` uncordons a broker, so that it receives partitions again.
+ */
 import { describeBalance, orderMark } from "../../client/admin/brokers.ts";
 import type { BalanceReport, NamedPartition } from "../../protocol/balance-report.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";

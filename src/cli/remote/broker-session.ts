@@ -1,6 +1,6 @@
 /**
- * What every subcommand that talks to a broker gets: a client made from `--bootstrap-server` and `--command-config`, the form of its
- * output, and a way to write that neither loses bytes when the reader is slow nor goes on when the reader has gone.
+ * The session of a subcommand that connects to a broker: a Kafka client from `--bootstrap-server` and `--command-config`, and the output
+ * format. Its output waits for a slow reader, and stops when the reader has closed the pipe.
  */
 
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";

@@ -1,4 +1,4 @@
-/** Views of a whole cluster while a broker of it does not answer: what the others know is shown, and what is missing is said. */
+/** Lets a command show partial results, with warnings, while a broker does not respond. */
 import { Trouble } from "../../base/trouble.ts";
 import type { OnMissing } from "../../client/admin/groups/partition-bounds.ts";
 import type { BrokerSession } from "./broker-session.ts";

@@ -1,4 +1,4 @@
-/** `weir cluster move` and `weir cluster drain`: reassigns partitions as Kafka's tools do, and waits until the new owners serve them. */
+/** `weir cluster move` and `weir cluster drain`: reassign partitions as Kafka's tools do, and wait until the new leaders serve them. */
 
 import { invalidValue, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { orderMark } from "../../client/admin/brokers.ts";

@@ -1,4 +1,4 @@
-/** The end of a subcommand that deletes several things, of which some can fail. */
+/** Reports the results of a subcommand that deletes several things, and checks that a loss of table rows was accepted. */
 import type { Trouble } from "../../base/trouble.ts";
 import { lossNotAccepted, renderJson, renderLines } from "../output.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";

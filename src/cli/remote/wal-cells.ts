@@ -1,4 +1,4 @@
-/** The columns of `weir cluster brokers` about a broker's WAL and its marks, in words. */
+/** The columns of `weir cluster brokers` that show a broker's WAL replicas, and why the broker is cordoned. */
 import type { BrokerReportFields, SideReport, TakeoverReport, WalReport } from "../../protocol/broker-report.ts";
 import type { Cell } from "../output.ts";
 

@@ -1,4 +1,4 @@
-/** Asks all brokers for their stats at once. One that does not answer in time is named, and holds up nothing. */
+/** Requests the stats of all brokers in parallel. A broker that does not respond in time is reported, and delays nothing. */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -18,7 +18,7 @@ export interface MissingBroker {
 }
 
 export interface BrokerAnswers {
-  /** Of the broker that was asked first. Only it has a survey. */
+  /** The report of the broker that was asked first. Only it has a survey. */
   readonly home: StatsReport;
   /** By node id, with `home`. */
   readonly reports: ReadonlyMap<number, StatsReport>;

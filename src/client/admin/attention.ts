@@ -1,4 +1,4 @@
-/** Says what in a cluster needs an operator, and so how healthy it is. The Overview and `weir cluster` show the result. Pure. */
+/** Derives a cluster's health, and the problems that need an operator, for the console's Overview and `weir cluster`. It does no IO. */
 import { type BrokerReportFields, type FailureReport, MIRROR_WARNING } from "../../protocol/broker-report.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 

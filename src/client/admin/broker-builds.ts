@@ -1,4 +1,4 @@
-/** The versions of the brokers during an upgrade, when the broker that reports them is too old to know any. */
+/** Finds the brokers' versions during a rolling upgrade, when the broker that reports them is too old to know them. */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { BROKERS_CALL, type BrokerReportFields, SOME_EARLY_VERSION } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";

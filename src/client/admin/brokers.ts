@@ -1,4 +1,4 @@
-/** The brokers of a cluster: their reports, their balance and their marks. */
+/** Admin requests about brokers: their status, their load balance, and cordoning them. */
 
 import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { BALANCE_CALL, type BalanceReport, MARK_ORDER, type MarkOrder } from "../../protocol/balance-report.ts";

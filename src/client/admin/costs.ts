@@ -61,7 +61,7 @@ export function sumCosts(reports: readonly CostReportFields[]) {
   const service = reports.find((report) => report.service !== undefined)?.service;
   return {
     ...(service === undefined ? {} : { service }),
-    /** Of the broker that started last. */
+    /** The measuring time of the broker that started last. */
     elapsedSeconds: reports.length === 0 ? 0 : Math.round(Math.min(...reports.map(({ elapsedMs }) => elapsedMs)) / 1_000),
     producedBytes,
     sentBytes: sum(({ sentBytes }) => sentBytes),

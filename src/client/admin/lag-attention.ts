@@ -1,4 +1,4 @@
-/** What needs an operator in groups and transactions. The brokers find it in the background, and filter it by the client's permissions. */
+/** Reports stuck groups and old open transactions. The brokers detect them in the background, and filter them by the client's ACLs. */
 import { showElapsed } from "../../base/text/elapsed.ts";
 import {
   type FindingKind,
@@ -16,7 +16,7 @@ import type { Attention } from "./attention.ts";
 import { comparePartitions } from "./groups/group-view.ts";
 import { adviseOnTransaction } from "./open-transactions.ts";
 
-/** Of each kind. */
+/** The most findings that are shown for each kind. */
 const SHOWN = 3;
 const NAME_CHARACTERS = 200;
 

@@ -1,4 +1,4 @@
-/** Collects what `attention.ts` judges. The Overview and `weir cluster` both call this, so they show the same list. */
+/** Collects the input of the health check in `attention.ts`. The console and `weir cluster` both call this, so they agree. */
 import type { EventsReport } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import type { BrokerAnswers } from "./ask-brokers.ts";

@@ -37,7 +37,7 @@ const MOST_TOPICS = 1_000;
 /** Undefined: nothing is deleted. "unknown": records may be, and they cannot be counted. */
 export type LossFinding = RecordLoss | "unknown" | undefined;
 
-/** Of changes to the brokers' settings, summed over the topics that have no value of their own and lose records. */
+/** The loss from a change of broker defaults, summed over the topics that do not override them. */
 export async function findLossOfDefaults(client: KafkaClient, changes: SettingChanges): Promise<LossFinding> {
   const deciding = changes.filter(([setting]) => DECIDING.some((each) => setting === `log.${each}`));
   const ofTopics = deciding.map(([setting, value]) => [setting.slice("log.".length), value] as const);

@@ -1,4 +1,4 @@
-/** What needs an operator in tables: one that has stopped, is behind, or has lost records. */
+/** Reports Iceberg tables that have stopped, are behind, or have missed records. */
 import { showElapsed } from "../../base/text/elapsed.ts";
 import type { TableFields } from "../../protocol/tables/table-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
@@ -6,7 +6,7 @@ import { tryInTime } from "./ask-brokers.ts";
 import type { Attention } from "./attention.ts";
 import { listTables } from "./tables.ts";
 
-/** Of each code. */
+/** The most findings that are shown for each code. */
 const SHOWN = 3;
 /** A shorter lag is only a note, because a new table begins behind. */
 const LONG_LAG_MS = 15 * 60_000;

@@ -1,9 +1,9 @@
-/** The lines that read a table in DuckDB, PyIceberg and Spark. The console and `weir table describe` show them. Capitals stand for secrets. */
+/** Code snippets that query an Iceberg table in DuckDB, PyIceberg and Spark. Words in capitals are placeholders for secrets. */
 import type { TableReading } from "../../protocol/tables/table-calls.ts";
 import type { TableDetail, TableFields } from "../../protocol/tables/table-report.ts";
 
 interface TableAddress extends Omit<TableReading, "outside">, Pick<TableFields, "namespace" | "name"> {
-  /** Of the catalog, without `/v1`. */
+  /** The catalog's URI, without `/v1`. */
   readonly uri: string;
   readonly warehouse?: string | undefined;
 }

@@ -14,7 +14,7 @@ export interface Bill {
 
 /** Its own stats are the sums of `tenants`. */
 export interface TenantCosts extends Bill {
-  /** Of the broker that started last. */
+  /** The measuring time of the broker that started last. */
   readonly elapsedSeconds: number;
   /** The most expensive first. The name null stands for all topics of no tenant. */
   readonly tenants: readonly (Bill & { readonly name: string | null })[];

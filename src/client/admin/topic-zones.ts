@@ -1,4 +1,4 @@
-/** What the commands and the console need of the topic setting `weir.zone`. */
+/** Warns when the topic setting `weir.zone` names a zone that has no running broker. */
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { ZONE_SETTING } from "./moves.ts";

@@ -1,4 +1,4 @@
-/** Asks any broker one of the questions of `weir link`. */
+/** Sends a request of `weir link`, which manages cluster links, to any broker. */
 import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { LINK_CALL, type LinkAnswer, type LinkQuestion } from "../../protocol/links/link-call.ts";
 import type { KafkaClient } from "../kafka-client.ts";

@@ -1,4 +1,4 @@
-/** One of a link's two clusters, as verification and the way back use it: only through the requests of an ordinary client. */
+/** Accesses the source or the destination of a cluster link with ordinary Kafka requests, for `weir link verify` and `return`. */
 import { escapeControls, keepTrouble, Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionData } from "../../protocol/messages/fetch.ts";

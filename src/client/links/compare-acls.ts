@@ -1,4 +1,4 @@
-/** Compares the ACLs of both clusters, each in the words of `describe` in `admin/acl-requests.ts`. */
+/** Compares the ACLs of a cluster link's two clusters, each in the words of `describe` in `admin/acl-requests.ts`. */
 import type { LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { Both } from "./cluster-view.ts";
 import type { Finding } from "./findings.ts";

@@ -1,7 +1,7 @@
 /**
- * Compares the groups of both clusters, topic by topic. The source's offsets are read until the link has had time to copy the first reading.
- * A copied offset must lie within what the source has shown meanwhile, so that of an idle group must be equal. Where a group has moved, it
- * must not be behind the source.
+ * Compares a cluster link's group offsets, topic by topic. The source's offsets are read until the link has had time to copy the first
+ * reading. A copied offset must lie within what the source has shown meanwhile, so that of an idle group must be equal. Where a group has
+ * moved, it must not be behind the source.
  */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";

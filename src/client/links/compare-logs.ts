@@ -1,6 +1,6 @@
 /**
- * Walks one partition on both sides, and finds the first difference. Batches must be equal byte for byte. Two kinds are compared record by
- * record instead, because a cluster may have rewritten them: those of a compacted topic, and the one that contains a log start.
+ * Compares a linked partition with its source, and finds the first difference. Batches must be equal byte for byte. Two kinds are compared
+ * record by record instead, because a cluster may have rewritten them: those of a compacted topic, and the one that contains a log start.
  */
 import { createHash } from "node:crypto";
 import { keepTrouble } from "../../base/trouble.ts";
@@ -20,7 +20,7 @@ export interface LogComparison {
   readonly end: number;
   /** After a switch the copy has its own retention. After a failover it has also aborted the transactions that were open. */
   readonly state: "linked" | "promoted" | "failed-over";
-  /** Of a compacted topic. Tombstones with a timestamp below `expiredBeforeMs` may be gone. */
+  /** Set for a compacted topic. Tombstones with a timestamp below `expiredBeforeMs` may be gone. */
   readonly compaction: { readonly expiredBeforeMs: number; readonly maxKeys: number } | undefined;
   /** Receives the offset that the first pass has reached, and the bytes of its last step. */
   readonly onProgress: (offset: number, bytes: number) => void;
@@ -35,7 +35,7 @@ export interface LogDifference {
 export interface ComparedLog {
   /** Offsets of the range that retention deleted before they were read. */
   readonly overtakenOffsets: number;
-  /** Of the batches that both sides have. null: some were compared record by record, or there is a difference. */
+  /** The hash of the batches that both clusters have. null: some were compared record by record, or there is a difference. */
   readonly sha256: string | null;
   readonly difference: LogDifference | undefined;
 }

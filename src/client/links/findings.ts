@@ -1,4 +1,4 @@
-/** What a verification reports, and its patience with what the link copies only every few seconds. */
+/** The findings of `weir link verify`, and how long it waits for data that a cluster link copies only every few seconds. */
 import type { Clock } from "../../base/clock.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 

@@ -1,4 +1,4 @@
-/** What verification and the way back work with. */
+/** The two clusters of a cluster link and its selected topics, as input to `weir link verify` and `weir link return`. */
 import type { Clock } from "../../base/clock.ts";
 import { escapeControls, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import type { LinkedGroupStatus, LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";

@@ -23,7 +23,7 @@ export interface PromotedPartition {
 export interface ReturnedSoFar {
   /** The offset here of the first record that the source lacks, or the end. */
   readonly nextOffset: number;
-  /** Of the next batch. */
+  /** The producer epoch and the sequence of the next batch. */
   readonly producerEpoch: number;
   readonly sequence: number;
   /** Some returned record has another offset at the source. */

@@ -1,5 +1,5 @@
 /**
- * The records of a compacted partition that one side lacks, until a later record with the same key explains them. A pass keeps a bounded
+ * The records of a compacted partition that one cluster lacks, until a later record with the same key explains them. A pass keeps a bounded
  * number of keys. When they are more, it gives up half of the keys' hashes, and leaves those to a later pass.
  */
 import type { WhichCluster } from "./cluster-view.ts";

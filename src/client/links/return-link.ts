@@ -1,4 +1,4 @@
-/** `weir link return`: the way back to the source, for the offsets of a group and for the records of promoted topics. */
+/** `weir link return`: fails back to a cluster link's source, by writing a group's offsets or the records of promoted topics there. */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
@@ -124,7 +124,7 @@ export async function returnTopics(
   return { link: status.name, partitions, offsets, notes: [...notes, ...(await followGroups(clusters, status, offsets))] };
 }
 
-/** Of a topic whose offsets the link copies, the source has the newest. */
+/** Leaves out topics whose offsets the link still copies, because the source has their newest offsets. */
 function dropCopied({ groups }: LinkStatus, group: string, offsets: readonly GroupOffset[]): GroupOffset[] {
   const status = groups.find((each) => each.group === group);
   return offsets.filter(({ topic }) => findGroupState(status, topic) !== "copying");

@@ -1,4 +1,4 @@
-/** What a typed key can stand for: the bytes of each plain decoder that takes it, or the JSON of a key with a schema. */
+/** Matches record keys against a key that a user has typed, in each encoding that fits it, or as the JSON of a key with a schema. */
 import { parseExactJson, printExactJson, sortKeys } from "../../schema/exact-json.ts";
 import { SchemaError } from "../../schema/schema.ts";
 import { type DecoderChoice, encodePlain, type PlainDecoder } from "./plain-decoders.ts";

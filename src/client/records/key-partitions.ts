@@ -1,7 +1,7 @@
 /**
- * In which partitions a key must be. Clients have different default partitioners, producers can choose partitions, and partitions can be
- * added. So a partitioner counts only if it explains every key of a sample that has the topic's oldest and newest records.
- * A write follows a partitioner that explains nearly all of them, because one stray key must not send all others astray.
+ * Infers a topic's partitioner from a sample of its oldest and newest keys. Clients have different default partitioners, producers can
+ * choose partitions, and partitions can be added. So a search trusts a partitioner only if it explains every sampled key. A write follows
+ * one that explains nearly all of them, because one misplaced key must not misplace all others.
  */
 import { crc32 } from "node:zlib";
 import { partitionOfKey } from "../partitioner.ts";
@@ -11,7 +11,7 @@ import type { WriteWarning } from "./write-warnings.ts";
 
 /** Another rule must be at least so unlikely to have placed the sample in the same way. */
 const MIN_ODDS = 10_000;
-/** Of the sampled keys, for a write to follow another partitioner than Java's. */
+/** The share of sampled keys that a partitioner must explain before a write prefers it to Java's. */
 const MIN_SHARE = 0.9;
 /** Longer keys would take too long to hash. */
 const MAX_KEY_BYTES = 1024;

@@ -15,7 +15,7 @@ export interface PlainText {
 }
 
 interface Codec {
-  /** Of every encoded value. */
+  /** The size of every encoded value, if it is fixed. */
   readonly bytes?: number;
   /** Completes "must be ...". */
   readonly expects: string;

@@ -40,7 +40,7 @@ export type Verdict = "match" | "none" | "partly";
 export interface RecordFilter {
   /** Whose JSON it looks at. Other parts need not be decoded. */
   readonly parts: readonly ("key" | "value")[];
-  /** Of a search by key: the bytes that it may stand for. */
+  /** For a search by key: the encodings that the key may have. */
   readonly keyForms?: readonly KeyForm[];
   /** Yields after each piece of a long record. */
   look(record: SearchedRecord, decoded?: DecodedJson): Generator<void, Verdict>;

@@ -1,4 +1,4 @@
-/** Finds a text in any case. It sees through JSON's escapes, and through the spaces around JSON's punctuation. */
+/** Case-insensitive text search in records. It ignores JSON escapes, and the spaces around JSON punctuation. */
 const PIECE_BYTES = 32 * 1024;
 /** A character takes 6 bytes as an escape. The rest is for the indentation of JSON. */
 const OVERLAP_BYTES_PER_CHARACTER = 6;

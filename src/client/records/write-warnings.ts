@@ -1,6 +1,6 @@
 /**
- * Writes that succeed, and probably do not do what their writer wants. The commands, the HTTP API and the console each add their own remedy
- * by the code. `key-partitions.ts` has the warnings about keys.
+ * Warnings about produced records that are valid but probably a mistake, such as timestamps in seconds. The commands, the HTTP API and the
+ * console each add their own remedy for a code. `key-partitions.ts` has the warnings about keys.
  */
 import { showAmount } from "../../base/units.ts";
 import type { DescribedConfig } from "../admin/configs.ts";

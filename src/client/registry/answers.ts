@@ -1,4 +1,4 @@
-/** What a schema registry answers. It may be of any make and age, so each answer is checked, and newer fields are optional. */
+/** Validates the responses of a schema registry. It may be any product or version, so newer fields are optional. */
 import { z } from "zod";
 import { type JsonObject, tryParseJson } from "../../base/text/json.ts";
 import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
@@ -78,7 +78,7 @@ export class RegistryRefusal extends Trouble {
   readonly status: number;
   /** The status, if the answer has no `error_code`. */
   readonly errorCode: number;
-  /** Of an incompatible schema. */
+  /** Why a schema is incompatible. */
   readonly problems: readonly Problem[];
 
   /** `registry`: what messages call it. */

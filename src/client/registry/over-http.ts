@@ -1,4 +1,4 @@
-/** The way to any registry that speaks Confluent's REST API. */
+/** The HTTP transport to any schema registry with Confluent's REST API. */
 import { drawPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
@@ -10,7 +10,7 @@ import { REGISTRY_CONTENT_TYPE, type RegistryAnswer } from "../../protocol/regis
 import type { AskRegistry } from "./registry-client.ts";
 
 export interface HttpRegistry {
-  /** Of the same registry. They have no credentials, no query and no slash at the end, so messages may show them. */
+  /** Addresses of one registry. They have no credentials, query or trailing slash, so messages may show them. */
   readonly urls: readonly string[];
   /** Those of the login. */
   readonly readHeaders: () => Promise<Readonly<Record<string, string>>>;

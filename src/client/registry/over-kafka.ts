@@ -1,4 +1,4 @@
-/** The way to Weir's registry through any broker, with the connection's login. */
+/** The transport to Weir's schema registry over an authenticated Kafka connection to any broker. */
 import { mistake } from "../../base/trouble.ts";
 import { SCHEMAS_CALL } from "../../protocol/registry-request.ts";
 import { formatPlace } from "../client-connection.ts";

@@ -1,5 +1,5 @@
 /**
- * Other ways to say how a command logs in: librdkafka's names, and the section KafkaClient of Java's JAAS file. They are translated into
+ * Other spellings of authentication settings: librdkafka's names, and the section KafkaClient of Java's JAAS file. They are translated into
  * the settings of Kafka's Java client, which win where both are given. `client-tls.ts` knows librdkafka's names for TLS.
  */
 

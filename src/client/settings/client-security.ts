@@ -1,4 +1,4 @@
-/** Kafka's client settings for TLS and SASL, from `--command-config`: how a subcommand proves who it is, and whom it believes. */
+/** Parses Kafka's client settings for TLS and SASL from `--command-config`. */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import type { ClientTls } from "../../base/transport.ts";
 import { usage } from "../../base/trouble.ts";

@@ -1,7 +1,4 @@
-/**
- * `--bootstrap-server` and `--command-config`: what a subcommand needs to reach a cluster, from text. Reads nothing but the files that the
- * settings name.
- */
+/** Turns `--bootstrap-server` and `--command-config` into the options of a Kafka client. It reads only the files that they name. */
 
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";

@@ -1,5 +1,5 @@
 /**
- * The IAM login of Amazon MSK. It is OAUTHBEARER, and the token is a presigned URL (AWS Signature Version 4) for the action
+ * IAM authentication for Amazon MSK. It is OAUTHBEARER, and the token is a presigned URL (AWS Signature Version 4) for the action
  * `kafka-cluster:Connect`. Each login signs a new token, so a connection renews it with its session. The AWS SDK is loaded at the first login.
  */
 import { createHash, createHmac } from "node:crypto";

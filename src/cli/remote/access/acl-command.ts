@@ -1,4 +1,4 @@
-/** `weir acl`: what users may do, in the words of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
+/** `weir acl add|list|remove`, with the flags of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
 
 import { ignoreTrouble, invalidValue, usage } from "../../../base/trouble.ts";
 import { createAcls, deleteAcls, describe, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";

@@ -1,4 +1,4 @@
-/** `weir acl`: its options and help. What the subcommands do is loaded when one is run. */
+/** `weir acl`: its options and help. An implementation is loaded only when it runs. */
 import type { Command } from "commander";
 import { ROLES } from "../../../security/roles.ts";
 import type { BrokerFlags } from "../broker-session.ts";

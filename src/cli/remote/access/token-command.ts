@@ -1,4 +1,4 @@
-/** `weir token`: delegation tokens, with which programs log in as a user without the user's password (CreateDelegationToken and the three APIs beside it). */
+/** `weir token`: delegation tokens, with which clients authenticate as a user without the user's password. */
 
 import { usage } from "../../../base/trouble.ts";
 import { expectNone } from "../../../client/client-troubles.ts";

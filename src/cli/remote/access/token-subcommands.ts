@@ -1,4 +1,4 @@
-/** `weir token`: its options and help. What the subcommands do is loaded when one is run. */
+/** `weir token`: its options and help. An implementation is loaded only when it runs. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, collect, parseDuration, type Run } from "../subcommand-options.ts";
@@ -17,7 +17,10 @@ A client authenticates with the id as its user name and the HMAC as its password
 const parsePeriod = (name: string) => (text: string) => (text === "-1" ? -1 : parseDuration(name, 1)(text));
 
 export function addTokenSubcommands(program: Command, run: Run): void {
-  const token = program.command("token").description("create, list, renew and remove delegation tokens").addHelpText("after", TOKEN_EXAMPLES);
+  const token = program
+    .command("token")
+    .description("create, list, renew and remove delegation tokens")
+    .addHelpText("after", TOKEN_EXAMPLES);
   addRemote(token, "create", "create a token that lets clients authenticate as its owner")
     .option("--owner-principal <principal>", "the token's owner, as User:NAME (default: yours)", collect, [])
     .option("--renewer-principal <principal>", "who can renew and remove it besides the owner; can be repeated", collect, [])

@@ -1,4 +1,4 @@
-/** `weir user`: its options and help. What the subcommands do is loaded when one is run. */
+/** `weir user`: its options and help. An implementation is loaded only when it runs. */
 import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { BrokerFlags } from "../broker-session.ts";

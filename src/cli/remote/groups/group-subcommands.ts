@@ -1,4 +1,4 @@
-/** `weir group` and `weir transaction`: their options and help. What the subcommands do is loaded when one is run. */
+/** `weir group` and `weir transaction`: their options and help. An implementation is loaded only when it runs. */
 import type { Command } from "commander";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import type { NewGroupType } from "../../../client/admin/groups/offset-plan.ts";

@@ -1,4 +1,4 @@
-/** Sends a change of a link. It is repeated only while it cannot have reached a broker. */
+/** Sends a request that changes a cluster link. It is retried only if it cannot have reached a broker. */
 import { keepTrouble, Trouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { type AnswerTo, askLinks } from "../../../client/links/ask-links.ts";

@@ -1,4 +1,4 @@
-/** `weir link`: its options and help. What the subcommands do is loaded when one is run. */
+/** `weir link`: its options and help. An implementation is loaded only when it runs. */
 import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { LinkDefinition } from "../../../protocol/links/link-call.ts";
@@ -177,7 +177,9 @@ function addSwitchSubcommands(link: Command, run: Runner): void {
       const question = { verb: "promote", name, topics: readChoice(flags), isDryRun: flags.dryRun, isForced: flags.force } as const;
       return run(flags, async (session) => (await load()).switchTopics(session, question));
     });
-  withChoiceOptions(link.command("failover <name>").description("turn linked topics into regular, writable topics when the source is unavailable"))
+  withChoiceOptions(
+    link.command("failover <name>").description("turn linked topics into regular, writable topics when the source is unavailable"),
+  )
     .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
     .addHelpText("after", FAILOVER_EXAMPLES)
     .action((name: string, flags: ChoiceFlags & LossFlags) => {
@@ -216,7 +218,10 @@ export function addLinkSubcommands(program: Command, run: Run): void {
     .description("replicate topics and offsets from another cluster, and switch over to them")
     .addHelpText("after", LINK_EXAMPLES);
   addDefiningSubcommand(
-    link.command("create <name>").description("create a link, and start copying from the source cluster").addHelpText("after", CREATE_EXAMPLES),
+    link
+      .command("create <name>")
+      .description("create a link, and start copying from the source cluster")
+      .addHelpText("after", CREATE_EXAMPLES),
     "create",
     run,
   );

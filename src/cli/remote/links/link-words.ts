@@ -1,11 +1,11 @@
-/** What the subcommands of `weir link` print alike. A source chooses parts of these texts, so they are escaped. */
+/** Output that the subcommands of `weir link` share. The source cluster controls parts of these texts, so they are escaped. */
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import type { Finding } from "../../../client/links/findings.ts";
 import type { LinkProblem } from "../../../protocol/links/link-reports.ts";
 import { escapeHighControls, renderJson } from "../../output.ts";
 import { renderTrouble, writeLine } from "../../terminal.ts";
 
-/** Of one kind of findings. JSON has all. */
+/** The most lines for one kind of finding. JSON has all. */
 const MAX_LINES = 50;
 
 /** "0.4 s", "42 s", "5 min", "2 h 10 min". */

@@ -1,4 +1,4 @@
-/** `weir link promote`, `failover`, `resync` and `delete`: the subcommands whose answer has a result for each topic. */
+/** `weir link promote`, `failover`, `resync` and `delete`: the subcommands whose response has a result for each topic. */
 import { nonRetryable } from "../../../base/trouble.ts";
 import type { TopicResult } from "../../../protocol/links/link-call.ts";
 import { type Cell, lossNotAccepted, renderTable } from "../../output.ts";

@@ -1,4 +1,4 @@
-/** `weir consume`: its options and help, and which of them go together. What it does is loaded when it is run. */
+/** `weir consume`: its options and help, and which of them go together. The implementation is loaded when it runs. */
 
 import type { Command } from "commander";
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
@@ -147,7 +147,10 @@ function checkSchemaFlags(flags: ConsumeFlags, format: Format, searches: readonl
     if (flags[`${part}Schema`] === undefined) {
       if (flags[`${part}Message`] !== undefined) throw usage(`--${part}-message needs a schema`, `add --${part}-schema`);
     } else if (flags.decode === false || flags[`${part}Decoder`] !== undefined) {
-      throw usage(`--${part}-schema cannot be combined with ${flags.decode === false ? "--no-decode" : `--${part}-decoder`}`, "use one of them");
+      throw usage(
+        `--${part}-schema cannot be combined with ${flags.decode === false ? "--no-decode" : `--${part}-decoder`}`,
+        "use one of them",
+      );
     }
   }
   if (flags.keySchema !== undefined && format === "value" && searches.every(({ type }) => type === "header"))
@@ -171,7 +174,8 @@ function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly Reco
     throw usage("keys are not printed, so --key-decoder has no effect", "add --format key-value");
   if (flags.headerDecoder.length > 0 && isPlain && flags.header.length === 0)
     throw usage("headers are not printed, so --header-decoder has no effect", "add --format json");
-  if (flags.nullMarker !== undefined && !isPlain) throw usage(`${format} marks null itself, so --null-marker has no effect`, "leave it out");
+  if (flags.nullMarker !== undefined && !isPlain)
+    throw usage(`${format} marks null itself, so --null-marker has no effect`, "leave it out");
   if (flags.decode && flags.valueDecoder !== undefined && (format === "value" || flags.keyDecoder !== undefined))
     throw usage("--value-decoder replaces the schema, so --decode has no effect", "use one of them");
   if (flags.output === "json" && flags.format === "csv") throw usage("--format csv and --output json differ", "use one of them");

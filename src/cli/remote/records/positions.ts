@@ -1,4 +1,4 @@
-/** Places in a log and times, as `--from`, `--to`, `--at` and `--deliver-at` take them. All functions throw Trouble "usage". */
+/** Parses offsets and times for `--from`, `--to`, `--at` and `--deliver-at`. All functions throw Trouble "usage". */
 
 import { invalidValue } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";

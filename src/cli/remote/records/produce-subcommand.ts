@@ -1,4 +1,4 @@
-/** `weir produce`: its options and help, and which of them go together. What it does is loaded when it is run. */
+/** `weir produce`: its options and help, and which of them go together. The implementation is loaded when it runs. */
 
 import type { Command } from "commander";
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
@@ -88,7 +88,10 @@ function readSplit(flags: ProduceFlags): InputArguments["split"] {
   if (split !== "array" && split !== "none") throw invalidValue("--split", split, "use lines, array or none");
   const needless = (["keySeparator", "parseHeaders", "tombstone"] as const).find((name) => flags[name] !== undefined);
   if (needless !== undefined)
-    throw usage(`${toOption(needless)} is for lines, and cannot be combined with --split ${split}`, "for records with keys, use --format json");
+    throw usage(
+      `${toOption(needless)} is for lines, and cannot be combined with --split ${split}`,
+      "for records with keys, use --format json",
+    );
   return split;
 }
 
@@ -148,7 +151,8 @@ export function addProduceSubcommand(program: Command, run: Run): void {
     .addHelpText("after", EXAMPLES)
     .action(async (topic: string, flags: ProduceFlags) => {
       const { partition, partitioner, acks, compression, idempotence: isIdempotent, deliverAt, delayMs } = flags;
-      if (partition !== undefined && partitioner !== undefined) throw usage("--partitioner has no effect with --partition", "use one of them");
+      if (partition !== undefined && partitioner !== undefined)
+        throw usage("--partitioner has no effect with --partition", "use one of them");
       const input: InputArguments = {
         topic,
         layout: readLayout(flags),

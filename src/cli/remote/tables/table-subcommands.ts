@@ -1,4 +1,4 @@
-/** `weir table`: its options and help. What the subcommands do is loaded when one is run. */
+/** `weir table`: its options and help. An implementation is loaded only when it runs. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, type Run } from "../subcommand-options.ts";

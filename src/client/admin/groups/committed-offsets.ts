@@ -55,7 +55,7 @@ export interface GroupRow {
 }
 
 /**
- * Of groups of one coordinator, in one request from Kafka 3.0 on. Their error codes are left to the caller. With `wantsStable`, an offset
+ * Reads groups of one coordinator, in one request from Kafka 3.0. Their error codes are left to the caller. With `wantsStable`, an offset
  * that an open transaction is about to change has the code UNSTABLE_OFFSET_COMMIT. Brokers before Kafka 2.5 do not tell that.
  */
 export async function fetchOffsets(

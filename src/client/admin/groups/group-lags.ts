@@ -12,7 +12,7 @@ import { readGroupLags } from "./lag-causes.ts";
 import { noteMissing, type OnMissing, readBounds } from "./partition-bounds.ts";
 import { toShareStarts } from "./share-offsets.ts";
 
-/** Of the topics that the client may describe. Null: not known, or there are no offsets. */
+/** Counts only the topics that the client may describe. Null: not known, or there are no offsets. */
 export interface GroupLag {
   /** Those with offsets. */
   topics: readonly string[];

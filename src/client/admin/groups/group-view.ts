@@ -60,7 +60,7 @@ export interface GroupView {
   readonly epoch: number | null;
   readonly targetEpoch: number | null;
   readonly members: readonly MemberView[];
-  /** Of a streams group: the source topics, without repartition topics. */
+  /** A streams group's source topics, without repartition topics. */
   readonly inputTopics?: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** The lag of groups in time, and what holds each partition. With a coordinator that does not know the call, these are not known. */
+/** Reads the lag of groups in time, and its cause for each partition. Both are unknown if the coordinator lacks this Weir request. */
 import { GROUP_LAG_CALL, type GroupLagFields, type PartitionLagFields } from "../../../protocol/lag/lag-report.ts";
 import { describeClusterApi } from "../../../protocol/messages/describe-cluster.ts";
 import type { ClientConnection } from "../../client-connection.ts";

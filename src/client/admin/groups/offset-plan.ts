@@ -287,7 +287,7 @@ async function readStored(client: KafkaClient, { group, type }: ChangedGroup): P
   return new Map(stored.map((each) => [keyOf(each), each]));
 }
 
-/** Of a streams group only the input topics. Its repartition topics are written again when the input is read again. */
+/** For a streams group, only the input topics. Its repartition topics are written again when the input is read again. */
 function listOwnTopics({ inputTopics }: ChangedGroup, offsets: ReadonlyMap<string, Stored>): readonly Choice[] {
   return [...new Set(inputTopics ?? [...offsets.values()].map(({ topic }) => topic))].map((name) => ({ name }));
 }

@@ -1,4 +1,4 @@
-/** Offsets of partitions of many topics, with one ListOffsets for each broker and place. */
+/** Reads the start and end offsets of many topics, with one ListOffsets request for each broker and timestamp. */
 import { Trouble } from "../../../base/trouble.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { kafkaTrouble } from "../../client-troubles.ts";
@@ -6,7 +6,7 @@ import { EARLIEST, LATEST, listOffsets } from "../../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
 import { type AssignedPartition, keyOf } from "./group-view.ts";
 
-/** Told why something is missing. Undefined: nothing may be, and the first Trouble is thrown. */
+/** Receives the reason why something is missing. Undefined: nothing may be, and the first Trouble is thrown. */
 export type OnMissing = ((trouble: Trouble) => void) | undefined;
 
 /** Offsets are by `keyOf`. */
@@ -22,7 +22,7 @@ export function noteMissing(error: unknown, onMissing: OnMissing): void {
   onMissing(error);
 }
 
-/** Of all partitions of the topics that `wanted` names. A topic that was deleted is left out. */
+/** Reads all partitions of the topics that `wanted` names. A topic that was deleted is left out. */
 export async function readBounds(client: KafkaClient, wanted: readonly AssignedPartition[], onMissing: OnMissing): Promise<Bounds> {
   const named = [...new Set(wanted.map(({ topic }) => topic))];
   const found = named.length === 0 ? [] : (await client.metadata(named)).topics;

@@ -137,7 +137,7 @@ export async function readShareRows(
   return (await Promise.all(work)).flat().sort(comparePartitions);
 }
 
-/** Of the first record from each offset on, in seconds. No request tells a timestamp by offset, so the records are fetched. */
+/** The age in seconds of the first record from each offset on. No request returns a timestamp by offset, so the records are fetched. */
 async function readAges(
   client: KafkaClient,
   topic: TopicInfo,

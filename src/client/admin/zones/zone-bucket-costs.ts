@@ -1,4 +1,4 @@
-/** The part of `weir cluster cost` about `zone.buckets`: what they cost, and whether a WAL is cheaper there or on a peer. */
+/** The part of `weir cluster cost` about zone buckets: their cost, and whether a WAL replica is cheaper there or on another broker. */
 import { FAST_BUCKET_PACE } from "../../../config/zones/zone-buckets.ts";
 import {
   type CostReportFields,

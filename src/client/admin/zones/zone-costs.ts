@@ -48,7 +48,7 @@ export interface Relaying {
 /** How the producers of a topic stay in their zone. */
 export interface ProducerAdvice {
   readonly name: string;
-  /** Of the produced bytes, from 0 to 1. */
+  /** The share of produced bytes that have keys, from 0 to 1. */
   readonly keyedShare: number;
   /** The fee for the produced bytes that cross, or would cross without a relay. */
   readonly dollarsPerMonth: number;

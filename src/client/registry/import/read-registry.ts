@@ -1,4 +1,4 @@
-/** Reads all that a registry's API shows. It uses the newer, quicker routes where they exist. */
+/** Reads all subjects, versions and settings of a schema registry, for an import. It uses the newer, faster routes where they exist. */
 import type { JsonObject } from "../../../base/text/json.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
 import { type SubjectVersion, unlessRefused } from "../answers.ts";
