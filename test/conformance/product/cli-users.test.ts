@@ -86,7 +86,7 @@ testWeir("mistakes change no user, and no error repeats a password", async () =>
   }
   expect(await run(["user", "create", "careless"], "name\npassword\n")).toMatchObject(ending(2, "several lines"));
   expect(await run(["user", "set-password", "careless"], "secret")).toMatchObject(ending(1, "(user-not-found)"));
-  expect(await run(["user", "delete", "root"])).toMatchObject(ending(2, "could not log in again"));
+  expect(await run(["user", "delete", "root"])).toMatchObject(ending(2, "could not authenticate again"));
 });
 
 testWeir("a terminal asks twice for the password, and does not show it", async () => {

@@ -184,8 +184,8 @@ run(
 run("options that do not fit are refused with their cause", async () => {
   const refused = {
     "consume t --acknowledge reject": "--acknowledge needs a share group",
-    "consume t --share-group g --from latest": "--from has no use",
-    "consume t --share-group g --partition 0": "--partition has no use",
+    "consume t --share-group g --from latest": "--from has no effect",
+    "consume t --share-group g --partition 0": "--partition has no effect",
     "consume t --share-group g --until-end": "use --timeout-ms",
     "consume t --share-group g --acknowledge renew": "use accept, release or reject",
     "group reset g --to soon": "invalid value for --to",

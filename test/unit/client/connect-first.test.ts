@@ -38,7 +38,7 @@ test("a slow address is still used when the later ones fail", async () => {
 });
 
 test("the failure names all addresses in their order", async () => {
-  expect((await connect("silent", "refuses")).result).toBe("no bootstrap server answers: silent: no connection; refuses: no connection");
+  expect((await connect("silent", "refuses")).result).toBe("no bootstrap server responds: silent: no connection; refuses: no connection");
 });
 
 test("a refused login is not tried at the next address", async () => {

@@ -50,7 +50,7 @@ export async function switchTopics({ client, output, print }: BrokerSession, que
   if (output === "json") await print(renderLinkJson({ link: question.name, topics }));
   else if (topics.length > 0) await print(renderResults(LAYOUTS[question.verb], topics));
   const refused = topics.filter(({ outcome }) => outcome === "refused");
-  for (const { topic, problem } of refused) reportFailure(problem ?? { code: "refused", message: `${question.verb} was refused` }, topic);
+  for (const { topic, problem } of refused) reportFailure(problem ?? { code: "refused", message: `${question.verb} was rejected` }, topic);
   if (question.verb !== "delete" && topics.length === 0) {
     const message = `link ${question.name} has no topic to ${question.verb} that matches ${question.topics.join(" or ")}`;
     throw nonRetryable("link-no-match", message, "`weir link status` shows its topics");

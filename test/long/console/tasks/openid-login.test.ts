@@ -125,7 +125,7 @@ check("weir doctor accepts the provider only with its certificate authority", as
     const { stdout } = await runTool([weirExecutable, "doctor", "--override", "cloud=none", ...overrides], { cwd: folder });
     return /^.*single sign-on.*$/m.exec(stdout)?.[0];
   };
-  expect(await examine({})).toContain(`answers. It must allow the redirect URI ${origin}/weir/login`);
+  expect(await examine({})).toContain(`responds. It must allow the redirect URI ${origin}/weir/login`);
   expect(await examine({ "console.oidc.truststore.location": "" })).toContain("its certificate is not trusted");
 });
 

@@ -32,7 +32,7 @@ test("peer: needs broker.rack, and a serving broker with another one", () => {
 
 test("the regions must fit the device, and small ones are a warning", () => {
   const judge = (capacityBytes: number, settings = {}) => judgeRegions(fakeConfig(settings), capacityBytes);
-  expect(judge(100 * GIB)).toMatchObject({ verdict: "ok", detail: "4.0 GiB for this WAL and for each of 3 copies, of 100.0 GiB" });
+  expect(judge(100 * GIB)).toMatchObject({ verdict: "ok", detail: "4.0 GiB for this WAL and for each of 3 WAL replicas, of 100.0 GiB" });
   expect(judge(GIB / 4).verdict).toBe("warning");
   expect(judge(GIB, { "wal.region.bytes": String(GIB) })).toMatchObject({ verdict: "failed", remedy: expect.stringContaining("lower") });
 });

@@ -38,7 +38,7 @@ test("inspect shows each region, and format names the copies that it would destr
       { region: 3, state: "free", offsetBytes: 3 * REGION_BYTES },
     ],
   });
-  expect((await runOn(image, "format")).stderr).toContain("node 9, and a copy of the WAL of node 1, and a copy of the WAL of node 2");
+  expect((await runOn(image, "format")).stderr).toContain("node 9, and a replica of the WAL of node 1, and a replica of the WAL of node 2");
 });
 
 test("verify finds a flip in the last commit of a copy, and takes the rest of an earlier side for no damage", async () => {

@@ -87,9 +87,9 @@ test("a list is whole if the registry shortens pages, refuses large ones, or kno
 
 test("an answer of something else than a registry is named as such, and its text is escaped", async () => {
   const ask = (status: number, text: string) => new RegistryClient(async () => ({ status, body: Buffer.from(text) }), "X").listSubjects();
-  await expect(ask(200, "<html>")).rejects.toThrow("the answer of X is not JSON");
-  await expect(ask(200, "[1]")).rejects.toThrow('the answer of X has another shape at "0"');
-  await expect(ask(302, "")).rejects.toThrow("X answers with the status 302");
+  await expect(ask(200, "<html>")).rejects.toThrow("the response of X is not JSON");
+  await expect(ask(200, "[1]")).rejects.toThrow('the response of X has another shape at "0"');
+  await expect(ask(302, "")).rejects.toThrow("X responds with status 302");
   await expect(ask(422, '{"error_code":42201,"message":"a\\u001b[2J"}')).rejects.toThrow("a\\x1b[2J");
 });
 
