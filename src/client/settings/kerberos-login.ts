@@ -102,7 +102,7 @@ function refuse(message: string): Trouble {
 function explain(trouble: Trouble, source: TicketSource["kind"], target: string): Trouble {
   if (trouble.code !== "kerberos-failed" && trouble.code !== "kerberos-timeout") return trouble;
   const { reason, remedy } = explainClientFailure(trouble, source);
-  return fail(`login with Kerberos at ${target}: ${reason} (${trouble.message})`, remedy);
+  return fail(`authentication with Kerberos at ${target}: ${reason} (${trouble.message})`, remedy);
 }
 
 function fail(message: string, remedy: string): Trouble {

@@ -27,7 +27,7 @@ export function tooOld(detail: string): Trouble {
  * as they are.
  */
 export function rewordForLink(trouble: Trouble, { nodeId, fileName }: Reacher): Trouble {
-  const detail = escapeControls(trouble.message.replace("no bootstrap server answers: ", "").replace(CLOSED_HINT, ""));
+  const detail = escapeControls(trouble.message.replace("no bootstrap server responds: ", "").replace(CLOSED_HINT, ""));
   const reword = (code: string, what: string, remedy: string): Trouble => {
     const message = `broker ${nodeId} ${what}: ${detail.slice(0, MAX_MESSAGE_LENGTH)}`;
     return new Trouble({ code, message, remedy, retryable: trouble.retryable, cause: trouble });

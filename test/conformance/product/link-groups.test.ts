@@ -78,6 +78,7 @@ testIf(hasWeir, weirMissing)(
     const run = (...words: string[]) => mustRunTool([weirExecutable, ...words, "--bootstrap-server", weir.bootstrap]);
     await run("link", "create", "old", "--from", source.bootstrap);
     await run("link", "status", "old", "--wait");
+    await expect(run("topic", "empty", "orders", "--dry-run")).rejects.toThrow("is a copy that cluster link old writes");
     using copy = await KafkaConnection.open(weir.kafkaPort);
     await commitRaw(copy, "g", "orders", [2n]);
     await run("link", "failover", "old", "--all", "--accept-data-loss");
