@@ -49,7 +49,10 @@ export async function runStart(options: StartOptions): Promise<number> {
   const writeOut = (line: string): void => writeLine(1, line);
   const auditPath = config.get("audit.log");
   const onFailure = (reason: string): void =>
-    logger.error("audit.log-failed", "the audit log cannot be written; audit entries go to this log until it is writable again", { path: auditPath, reason });
+    logger.error("audit.log-failed", "the audit log cannot be written; audit entries go to this log until it is writable again", {
+      path: auditPath,
+      reason,
+    });
   const commonFields = { broker: config.isSet("node.id") || config.isSet("broker.id") ? config.nodeId : undefined };
   const onNodeId = (nodeId: number): void => {
     commonFields.broker = nodeId;
@@ -86,7 +89,7 @@ export async function runStart(options: StartOptions): Promise<number> {
   };
   const signals = new SignalWatch(isChild, (hasStarted) => {
     const early = `stopped by a signal before the broker was started${mayNeedDevice ? "; records may stay in the WAL, so keep it" : ""}`;
-    logger.info("broker.stopped", hasStarted ? "the broker was stopped by a second signal, without waiting for its partitions to move" : early);
+    logger.info("broker.stopped", hasStarted ? "a second signal stopped the broker without waiting for the drain" : early);
     logger.flush();
     process.exit(Number(hasStarted || mayNeedDevice));
   });

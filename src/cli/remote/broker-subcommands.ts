@@ -118,7 +118,7 @@ function addDeletionSubcommands(topic: Command, run: Run): void {
   addRemote(topic, "delete <names...>", "delete topics with all their records and their tables")
     .option("--if-exists", "do not fail if a topic does not exist", false)
     .option("--purge", "delete permanently: remove the topic, if it exists, and all deleted topics with its name", false)
-    .option("--accept-data-loss", "continue even if an Iceberg table has rows that exist nowhere else, and the deletion cannot be undone", false)
+    .option("--accept-data-loss", "continue even if rows that exist only in an Iceberg table are lost for good", false)
     .addOption(new Option("--id <id>", "with --purge: remove only this deleted topic, and no live one").conflicts("ifExists"))
     .action((names: readonly string[], flags: DeleteFlags) => {
       const { id, purge } = flags;
@@ -280,8 +280,8 @@ export function addClusterSubcommands(program: Command, run: Run): void {
   withBrokerOptions(
     cluster.command("describe", { isDefault: true }).description("show brokers, features, health and what needs attention (the default)"),
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).describeCluster(session)));
-  addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and which failures the WAL survives").action((flags: BrokerFlags) =>
-    run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session)),
+  addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and which failures the WAL survives").action(
+    (flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session)),
   );
   addRemote(cluster, "events", "show broker events: starts, stops, failures and failovers")
     .option("--last <count>", "how many of the newest events to show", parseNumber("--last"), 50)
@@ -307,7 +307,7 @@ export function addClusterSubcommands(program: Command, run: Run): void {
       run(flags, async (session) => (await import("./move-command.ts")).movePartitions(session, names, flags.to)),
     );
   addRemote(cluster, "drain <id>", "move all partitions of a broker to the others")
-    .option("--keep-empty", "cordon the broker: assign it no partitions until undrain or its restart, unless no other broker can take them", false)
+    .option("--keep-empty", "cordon the broker until undrain or its restart, unless no other broker can take partitions", false)
     .action((id: string, flags: BrokerFlags & { readonly keepEmpty: boolean }) =>
       run(flags, async (session) => (await import("./move-command.ts")).drainBroker(session, parseNumber("<id>")(id), flags.keepEmpty)),
     );

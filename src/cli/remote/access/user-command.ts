@@ -84,7 +84,10 @@ export async function deleteUsers(session: BrokerSession, given: readonly string
   // The command's own login must last until the end.
   const names = [...new Set(given.map(parseName))].sort((left, right) => Number(left === own) - Number(right === own));
   if (own !== undefined && names.includes(own) && !force)
-    throw usage(`this command authenticates as ${escapeControls(own)}, and could not authenticate again`, "add --force to delete that user too");
+    throw usage(
+      `this command authenticates as ${escapeControls(own)}, and could not authenticate again`,
+      "add --force to delete that user too",
+    );
   const [deleted, failures] = [[] as string[], new Map<string, Trouble>()];
   for (const name of names) {
     try {

@@ -114,7 +114,7 @@ function readChoice({ topic, all }: ChoiceFlags): readonly string[] {
   return all ? ["*"] : topic;
 }
 
-function addDefiningSubcommand(command: Command, verb: "create" | "update", run: Runner): void {
+function addDefiningSubcommand(command: Command, verb: "create" | "update", run: Run): void {
   const orDefault = (text: string): string => (verb === "create" ? ` (default: ${text})` : "");
   withBrokerOptions(command)
     .option("--from <host:port,...>", `brokers of a source that needs no authentication${orDefault("NAME.properties in link.dir")}`)
@@ -134,7 +134,7 @@ function addDefiningSubcommand(command: Command, verb: "create" | "update", run:
     });
 }
 
-function addStatusSubcommand(link: Command, run: Runner): void {
+function addStatusSubcommand(link: Command, run: Run): void {
   addRemote(link, "status [name]", "show states, lag and problems (default: of all links)")
     .option("--wait", "show the progress until every topic is following", false)
     .option("--timeout <duration>", "end the wait after this time", parseDuration("--timeout", 1))
@@ -155,7 +155,7 @@ function withSourceOption(command: Command): Command {
   );
 }
 
-function addVerifySubcommand(link: Command, run: Runner): void {
+function addVerifySubcommand(link: Command, run: Run): void {
   const command = link.command("verify <name>").description("compare records, settings, ACLs and group offsets with those of the source");
   withSourceOption(withBrokerOptions(command))
     .option("--topic <pattern>", "only these topics; can be repeated", collect, [])
@@ -167,7 +167,7 @@ function addVerifySubcommand(link: Command, run: Runner): void {
     });
 }
 
-function addSwitchSubcommands(link: Command, run: Runner): void {
+function addSwitchSubcommands(link: Command, run: Run): void {
   const load = () => import("./switch-command.ts");
   withChoiceOptions(link.command("promote <name>").description("turn linked topics into regular, writable topics, without loss"))
     .option("--dry-run", "show which topics can be promoted, without a change", false)
@@ -196,7 +196,7 @@ function addSwitchSubcommands(link: Command, run: Runner): void {
     });
 }
 
-function addReturnSubcommand(link: Command, run: Runner): void {
+function addReturnSubcommand(link: Command, run: Run): void {
   const command = link
     .command("return <name>")
     .description("write a group's offsets, or the records of promoted topics, back to the source");
