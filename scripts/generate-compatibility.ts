@@ -26,17 +26,21 @@ What Weir supports of Kafka. Where it behaves differently is in [differences.md]
 | consumer groups of both protocols, classic and KIP-848, with online upgrade and downgrade; committed offsets, also within transactions | |
 | share groups (KIP-932) with dead-letter topics and delayed delivery ([queues.md](queues.md)); streams groups (KIP-1071) with standby tasks and static members ([clients.md](clients.md#streams-groups)) | |
 | topics: create, delete, add partitions, automatic creation; retention by time and size, DeleteRecords, log compaction, forks ([topics.md](topics.md)); settings of topics, brokers and groups that change at run time | |
-| a schema registry with Confluent's REST API for Avro, Protobuf and JSON Schema; topics that demand schemas ([schema-registry.md](schema-registry.md)) | exporters, the registry of encryption keys |
+| a schema registry with Confluent's REST API for Avro, Protobuf and JSON Schema; topics that require a registered schema, or check each value against it ([schema-registry.md](schema-registry.md)) | exporters, the registry of encryption keys |
 | the produce routes of [Confluent's REST Proxy](http-api.md#confluents-rest-proxy), v2 and v3 | its consumer and administration routes |
+| [cluster links](links.md) that copy topics, group offsets, ACLs and quotas from Kafka or another Weir cluster | |
+| topics as [Iceberg tables](tables.md), in a built-in or an external REST catalog | |
+| [tenants](tenants.md) with their own administrators and limits | |
+| [backups](restore.md#backups), and the restore of a cluster from its bucket | |
 | all codecs: gzip, snappy, lz4, zstd; \`compression.type\` with levels | |
 | a single broker, or brokers on many machines with takeover and moves ([cluster.md](cluster.md)); balancing by load and spot notices; clients that stay in their zone, also by \`client.rack\` (KIP-392, [zones.md](zones.md)) | |
 | WAL on a block device, in a file, in a bucket, or mirrored to a peer or a bucket; objects on S3, [Google Cloud Storage, Azure Blob Storage or Alibaba Cloud OSS](clouds.md), in a directory or in memory | |
-| TLS with client certificates; logins by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos) and delegation tokens; ACLs, roles and an audit log ([security.md](security.md)); all client quotas of Kafka ([operations.md](operations.md#client-quotas)); metrics of clients (KIP-714) | |
-| \`/healthz\`, \`/readyz\`, \`/metrics\`, structured log; \`weir topic\`, \`produce\`, \`consume\`, \`schema\`, \`group\`, \`config\`, \`features\`, \`cluster\`, \`acl\`, \`token\`, \`doctor\`, \`wal\`, \`restore\`, \`audit\`, \`object\`; [a web console](console.md), [an HTTP API](http-api.md) | |
+| TLS with client certificates; authentication by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos) and delegation tokens; ACLs, roles and an audit log ([security.md](security.md)); all client quotas of Kafka ([operations.md](operations.md#client-quotas)); metrics of clients (KIP-714) | |
+| \`/healthz\`, \`/readyz\`, \`/metrics\`, structured log; [the commands](cli.md) \`weir topic\`, \`produce\`, \`consume\`, \`schema\`, \`table\`, \`group\`, \`transaction\`, \`config\`, \`features\`, \`cluster\`, \`tenant\`, \`link\`, \`user\`, \`acl\`, \`token\`, \`doctor\`, \`wal\`, \`backup\`, \`restore\`, \`audit\`, \`object\`; [a web console](console.md), [an HTTP API](http-api.md) | |
 `;
 
 const apisServed = `The broker APIs that Apache Kafka 4.4 advertises, and the versions that Weir supports. Weir does not advertise an API or version that it does not support. As in Kafka, a request for one closes the
-connection and writes one log line. Only ApiVersions answers UNSUPPORTED_VERSION. As in Kafka, GetTelemetrySubscriptions and PushTelemetry are advertised only when metrics of clients are received
+connection and writes one log line. Only ApiVersions responds with UNSUPPORTED_VERSION. As in Kafka, GetTelemetrySubscriptions and PushTelemetry are advertised only when metrics of clients are received
 (\`client.metrics.enable\`).
 `;
 
@@ -46,18 +50,18 @@ const evidence = `## What the tests run against
 |---|---|
 | Java client and perf tools 4.4.0, kcat (librdkafka 2.0), confluent-kafka 2.16, KafkaJS 2.2, franz-go 1.22, Sarama 1.61 | against the executable: every codec that the client has, records made from real text, SHA-256 and offsets compared (\`test/conformance/\`) |
 | Consumer groups: Java client 4.4.0, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/nightly/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [clients.md](clients.md) |
-| Kafka's command-line tools 4.4.0 | about 240 invocations with and without a login; output beside that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [differences.md](differences.md#kafkas-tools) |
+| Kafka's command-line tools 4.4.0 | about 240 invocations with and without authentication; output compared with that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [differences.md](differences.md#kafkas-tools) |
 | MirrorMaker 2 4.3.2 | records, settings, ACLs, heartbeats, checkpoints and committed offsets, also after a restart, without an error in its log (\`test/nightly/applications/mirror-maker.test.ts\`) |
 | Kafka Streams 4.4.0, classic protocol | counts each input once while the broker and the application are killed (\`test/long/applications/streams.test.ts\`); restores a table in RocksDB from a compacted changelog, at-least-once and exactly-once (\`test/nightly/applications/streams-restore.test.ts\`) |
 | Kafka Streams 4.4.0, streams protocol | counts each input once on three brokers while the coordinator and an instance are killed, and standbys take over (\`test/long/applications/streams.test.ts\`) |
 | Kafka Connect 4.3.2 | a distributed worker starts from its three compacted topics and continues where it was (\`test/nightly/applications/connect.test.ts\`) |
-| kafka-features | describes, upgrades, also to a release, and downgrades; answers beside recorded ones of Apache Kafka 4.4 (\`test/long/kafka/features.test.ts\`) |
-| kafka-reassign-partitions, kafka-leader-election, kafka-metadata-quorum and kafka-cluster | plan, move, check, move back; describe; unregister; answers beside recorded ones of Apache Kafka 4.4 (\`test/long/kafka/admin.test.ts\`) |
-| kafka-acls | adds, lists, removes (\`test/long/security/acls.test.ts\`); what each API and version refuses, beside recorded answers of Apache Kafka 4.4 (\`test/unit/api/permissions.test.ts\`) |
-| kafka-configs for clients, users and addresses | sets, describes, deletes; answers beside recorded ones of Apache Kafka 4.4 (\`test/conformance/kafka/raw-answers.test.ts\`, \`quotas.test.ts\`) |
+| kafka-features | describes, upgrades, also to a release, and downgrades; responses compared with recorded ones of Apache Kafka 4.4 (\`test/long/kafka/features.test.ts\`) |
+| kafka-reassign-partitions, kafka-leader-election, kafka-metadata-quorum and kafka-cluster | plan, move, check, move back; describe; unregister; responses compared with recorded ones of Apache Kafka 4.4 (\`test/long/kafka/admin.test.ts\`) |
+| kafka-acls | adds, lists, removes (\`test/long/security/acls.test.ts\`); what each API and version rejects, compared with recorded responses of Apache Kafka 4.4 (\`test/unit/api/permissions.test.ts\`) |
+| kafka-configs for clients, users and addresses | sets, describes, deletes; responses compared with recorded ones of Apache Kafka 4.4 (\`test/conformance/kafka/raw-answers.test.ts\`, \`quotas.test.ts\`) |
 | kafka-client-metrics; Java and librdkafka clients that push their metrics | subscriptions, and what /metrics shows (\`test/long/kafka/client-metrics.test.ts\`) |
 | kafka-consumer-groups and the formatters of \`__consumer_offsets\` | list, describe, reset, delete, read (\`test/long/kafka/groups-tools.test.ts\`) |
-| Share groups and streams groups | about 300 requests, valid and invalid; every field beside recorded answers of Apache Kafka 4.4 (\`test/conformance/kafka/queue-answers.test.ts\`) |
+| Share groups and streams groups | about 300 requests, valid and invalid; every field compared with recorded responses of Apache Kafka 4.4 (\`test/conformance/kafka/queue-answers.test.ts\`) |
 | Clients of the schema registry | Python, JavaScript and Go read each other's records on three brokers (\`test/nightly/registry/registry-clients.test.ts\`); Confluent's Java client 7.5.3 (\`test/long/registry/registry-java.test.ts\`); see [clients.md](clients.md#schema-registry) |
 | Apache Kafka 4.4.0 | the raw-connection tests of \`test/conformance/\` also pass against it (\`CONFORMANCE_PORT\`), except those that concern only Weir |
 | S3 servers minio and versitygw | real servers on loopback |

@@ -1,6 +1,9 @@
 /** Writes docs/events.md from the list of log events: `bun scripts/generate-event-docs.ts`. A test checks that it is up to date. */
 import { join } from "node:path";
 import { EVENTS } from "../src/telemetry/events.ts";
+import { readEventLevels } from "./lib/event-levels.ts";
+import { ScriptFailure } from "./lib/process.ts";
+import { EVENT_SUBJECTS, renderBySubject } from "./lib/subjects.ts";
 
 export const EVENT_DOCS_PATH = join(import.meta.dir, "../docs/events.md");
 
@@ -16,16 +19,21 @@ for them.
 \`\`\`
 
 - With \`logger.format=json\`, each line is an object with \`time\`, \`level\`, \`event\`, \`message\` and the fields.
-- Events that are marked "debug" appear only with \`logger.level=debug\`.
+- Lines of the level debug appear only with \`logger.level=debug\`. If an event has several levels, the cause decides.
 - A line that repeats too often is counted instead, and \`log.repeated\` gives the count.
-- [alerts.md](alerts.md) says what to do about events that need an operator.
+- [alerts.md](alerts.md) says what to do about events that need an operator. [how-weir-works.md](how-weir-works.md#terms) explains the terms.
 `;
 
 export function renderEventDocs(): string {
+  const getLevels = readEventLevels();
   const rows = Object.entries(EVENTS)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, meaning]) => `| \`${name}\` | ${meaning.replaceAll("|", "\\|")} |`);
-  return `${[INTRODUCTION, "| Event | Meaning |", "| --- | --- |", ...rows].join("\n")}\n`;
+    .map(([name, meaning]) => {
+      const levels = getLevels(name);
+      if (levels.length === 0) throw new ScriptFailure(`the level of ${name} was not found. Add it to scripts/lib/event-levels.ts`);
+      return { name, cells: [`\`${name}\``, levels.join(", "), meaning] };
+    });
+  return `${INTRODUCTION}\n${renderBySubject(EVENT_SUBJECTS, "##", ["Event", "Level", "Meaning"], rows)}\n`;
 }
 
 if (import.meta.main) await Bun.write(EVENT_DOCS_PATH, renderEventDocs());

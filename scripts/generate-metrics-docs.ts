@@ -34,7 +34,8 @@ import { LoopPauses } from "../src/telemetry/loop-pauses.ts";
 import { OLDER_METRIC_NAMES } from "../src/telemetry/older-names.ts";
 import { declareProcessMetrics } from "../src/telemetry/process-metrics.ts";
 import type { Logger, Metrics } from "../src/telemetry/telemetry.ts";
-import { KAFKA_BEANS, LABELS } from "./lib/metric-notes.ts";
+import { KAFKA_BEANS, LABELS, UNSTABLE_METRICS } from "./lib/metric-notes.ts";
+import { METRIC_SUBJECTS, renderBySubject, renderTable } from "./lib/subjects.ts";
 
 export const METRICS_DOCS_PATH = join(import.meta.dir, "../docs/metrics.md");
 
@@ -155,41 +156,44 @@ const INTRODUCTION = `# Metrics
 \`GET /metrics\` on \`http.listener\` returns these metrics in Prometheus's text format.
 
 - Names end with their unit (\`_seconds\`, \`_bytes\`, \`_blocks\` of 4 KiB). Counters end with \`_total\`. A name without a unit is a number of things. Histograms have \`_bucket\`, \`_sum\` and \`_count\`.
-- The number of series is fixed, except for [the lag of consumer groups](lag.md#metrics), tables and tenants. Each of their metrics has at most 5,000 series.
+- Most metrics have a fixed number of series. The others grow with the number of groups, topics, partitions, tables, tenants, links, brokers or zones, as their [labels](#labels) show. A metric of [consumer lag](lag.md#metrics), tables or tenants has at most 5,000 series.
+- A metric that is marked **unstable** shows internals, and may change or disappear in any release. Do not build alerts on it.
 - \`exporter.metrics.enable\` adds the [metrics of kafka_exporter](operations.md#dashboards-for-kafka_exporter), with their own limit.
 - Names that begin with \`weir_client_\` are [metrics of clients](operations.md#metrics-of-clients), which are shown only if \`client.metrics.enable\` is set.
-- The last column names the MBean of Apache Kafka for the same or the nearest figure. Units and windows may differ: Kafka's rates are counters here, to be used with \`rate()\`.
+- The last column names the MBean of Apache Kafka for the same or the nearest value. Units and windows may differ: Kafka's rates are counters here, to be used with \`rate()\`.
 - Alert rules: \`packaging/prometheus/weir-alerts.yaml\`. Grafana dashboard: \`packaging/grafana/weir.json\`. What to do about each alert: [alerts.md](alerts.md).
 `;
 
 const code = (text: string): string => `\`${text}\``;
 
-/** What a metric's figures count, from the name's ending. */
+/** The unit of a metric, from the ending of its name. */
 export function unitOf({ name }: DeclaredMetric): string {
   const stem = name.replace(/_total$/, "");
   return /_(seconds|bytes|blocks)$/.exec(stem)?.[1] ?? "";
 }
 
-function table(rows: readonly (readonly string[])[]): string {
-  return rows.map((cells) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`).join("\n");
-}
-
 export function renderMetricsDocs(metrics: readonly DeclaredMetric[]): string {
-  const rows = metrics.map((metric) => [
-    code(metric.name),
-    metric.type,
-    unitOf(metric),
-    metric.labelNames.map(code).join(", "),
-    metric.help.endsWith(".") ? metric.help : `${metric.help}.`,
-    KAFKA_BEANS[metric.name] === undefined ? "" : code(KAFKA_BEANS[metric.name] ?? ""),
-  ]);
+  const rows = metrics.map((metric) => ({
+    name: metric.name.replace(/^weir_/, ""),
+    cells: [
+      code(metric.name),
+      metric.type,
+      unitOf(metric),
+      metric.labelNames.map(code).join(", "),
+      `${UNSTABLE_METRICS.includes(metric.name) ? "**Unstable.** " : ""}${metric.help}${metric.help.endsWith(".") ? "" : "."}`,
+      KAFKA_BEANS[metric.name] === undefined ? "" : code(KAFKA_BEANS[metric.name] ?? ""),
+    ],
+  }));
   const used = new Set(metrics.flatMap(({ labelNames }) => labelNames));
   const labels = Object.entries(LABELS).filter(([name]) => used.has(name));
   return [
     INTRODUCTION,
-    table([["Metric", "Type", "Unit", "Labels", "Meaning", "Kafka's MBean"], Array<string>(6).fill("---"), ...rows]),
+    renderBySubject(METRIC_SUBJECTS, "##", ["Metric", "Type", "Unit", "Labels", "Meaning", "Kafka's MBean"], rows),
     "\n## Labels\n",
-    table([["Label", "Values"], ["---", "---"], ...labels.map(([name, values]) => [code(name), values])]),
+    renderTable(
+      ["Label", "Values"],
+      labels.map(([name, values]) => [code(name), values]),
+    ),
     "",
   ].join("\n");
 }

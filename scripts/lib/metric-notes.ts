@@ -1,4 +1,4 @@
-/** What docs/metrics.md says beside what the code declares: Apache Kafka's MBean for the same thing or the nearest, and what bounds each label. */
+/** What docs/metrics.md adds to the declarations: Kafka's nearest MBean, which metrics are unstable, and the values of each label. */
 import { PEER_CALL_KINDS } from "../../src/peer/peer-call.ts";
 import { CLOSE_REASONS } from "../../src/server/server-shared.ts";
 
@@ -38,9 +38,19 @@ export const KAFKA_BEANS: Readonly<Record<string, string>> = {
   process_start_time_seconds: "java.lang:type=Runtime StartTime",
 };
 
+/** Metrics of internals that no release has promised. No alert rule and no dashboard may use them. */
+export const UNSTABLE_METRICS: readonly string[] = [
+  "weir_job_steps",
+  "weir_metadata_snapshot_slot",
+  "weir_network_waiting_requests",
+  "weir_network_window_bytes",
+  "weir_produce_waiting_bytes",
+  "weir_schema_check_waiting_bytes",
+];
+
 /** Every label that a metric may have, and the fixed set that its values come from. */
 export const LABELS: Readonly<Record<string, string>> = {
-  result: "`succeeded`, `failed`. Of dead letters: sent, sent-without-copy, dropped.",
+  result: "`succeeded`, `failed`. For dead letters: sent, sent-without-copy, dropped.",
   group:
     "Share groups that read partitions of this broker. A metric has at most about 5,000 series. Dead letters are counted for the last 1,000 pairs of group and topic.",
   by: "retention, compaction.",
@@ -53,7 +63,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   to: "As `from`.",
   commit: "One: the commit from which this executable was built.",
   kafka: "One: the Kafka release whose protocol is followed.",
-  kind: `${PEER_CALL_KINDS.join(", ")}. The series of moved are always 0. Of a WAL's side: peer, cluster-bucket, other-bucket. Of bytes between zones: clients, brokers. Of a table's job: convert, merge.`,
+  kind: `${PEER_CALL_KINDS.join(", ")}. The series of moved are always 0. For a WAL's side: peer, cluster-bucket, other-bucket. For bytes between zones: clients, brokers. For a table's job: convert, merge.`,
   listener: "The TLS listeners, http and registry.",
   resource: "network, volume.",
   priority: "wal, parcels, uploads, reads, background.",
@@ -66,15 +76,15 @@ export const LABELS: Readonly<Record<string, string>> = {
   operation: "createOnce, put, get, getTail, head, list, delete.",
   work: "wal, uploads, log, reads.",
   outcome:
-    "won, lost. Of a delivery: accepted, released, rejected, expired, abandoned, gap. Of a trial: proven, quiet, unclear, unreachable. Of a table's job: done, failed, cancelled.",
+    "won, lost. For a delivery: accepted, released, rejected, expired, abandoned, gap. For a trial: proven, quiet, unclear, unreachable. For a table's job: done, failed, cancelled.",
   fault: "cluster-object, metadata-log, conditional-writes.",
-  partition: "Of the topic, from 0.",
+  partition: "The partition numbers of the topic.",
   quota: "produce, fetch, request, mutation, connection.",
   tenant: "The names of the tenants. A limit that is not set has no series.",
   attempt: "Why a PUT is sent: first, hedge (the first one is slow), retry (after a failure or a long silence).",
-  reason: `${CLOSE_REASONS.join(", ")}. Of the balancer: join, load, coordinators, assigned, kept-empty, zone, spread. Of schema validation: no-id, not-registered, unavailable.`,
+  reason: `${CLOSE_REASONS.join(", ")}. For the balancer: join, load, coordinators, assigned, kept-empty, zone, spread. For schema validation: no-id, not-registered, unavailable.`,
   state:
-    "Empty, PreparingRebalance, CompletingRebalance, NotReady, Assigning, Reconciling, Stable. Of a link's topics: waiting, conflict, copying, promoting, stopped, promoted, failed-over.",
+    "Empty, PreparingRebalance, CompletingRebalance, NotReady, Assigning, Reconciling, Stable. For a link's topics: waiting, conflict, copying, promoting, stopped, promoted, failed-over.",
   link: "The names of the links.",
   status: "2xx, 4xx, 5xx.",
   topic: "Topics of committed offsets, of share groups, or with a table. With `exporter.metrics.enable`, all topics.",

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Glob } from "bun";
 import { collectMetrics, METRICS_DOCS_PATH, renderMetricsDocs } from "../../../scripts/generate-metrics-docs.ts";
-import { KAFKA_BEANS, LABELS } from "../../../scripts/lib/metric-notes.ts";
+import { KAFKA_BEANS, LABELS, UNSTABLE_METRICS } from "../../../scripts/lib/metric-notes.ts";
 
 const root = join(import.meta.dir, "../../..");
 const metrics = await collectMetrics();
@@ -82,6 +82,12 @@ function anchorsOf(markdown: string): ReadonlySet<string> {
 }
 
 describe("packaging/", () => {
+  test("unstable metrics exist, and neither the alert rules nor the dashboard use them", async () => {
+    const paths = ["packaging/prometheus/weir-alerts.yaml", "packaging/grafana/weir.json"];
+    const text = (await Promise.all(paths.map((path) => Bun.file(join(root, path)).text()))).join();
+    expect(UNSTABLE_METRICS.filter((name) => !names.has(name) || text.includes(name))).toEqual([]);
+  });
+
   test("the alert rules speak of metrics that exist, and each names a section of docs/alerts.md", async () => {
     const parsed = Bun.YAML.parse(await Bun.file(join(root, "packaging/prometheus/weir-alerts.yaml")).text()) as AlertRules;
     const rules = parsed.groups.flatMap((group) => group.rules);
