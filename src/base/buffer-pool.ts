@@ -1,9 +1,10 @@
 /**
- * Large private buffers that are used again instead of being allocated: fresh memory costs a page fault for every 4 KiB, which is several times the
- * copy that fills it (docs/decisions/0009-the-data-path-reuses-memory.md).
+ * Large private buffers that are used again instead of being allocated: fresh memory costs a page fault for every 4 KiB, which is several
+ * times the copy that fills it (docs/decisions/0009-the-data-path-reuses-memory.md).
  *
- * Invariants: a buffer is given back only when nobody holds a view of it any more; what lies free is bounded, and is handed to the allocator when
- * the pool has not been used for `idleMs`, so that an idle broker is small. A buffer that is never given back is ordinary garbage.
+ * Invariants: a buffer is given back only when nobody holds a view of it any more; what lies free is bounded, and is handed to the
+ * allocator when the pool has not been used for `idleMs`, so that an idle broker is small. A buffer that is never given back is ordinary
+ * garbage.
  */
 import { assert } from "./assert.ts";
 import type { Clock } from "./clock.ts";
@@ -13,7 +14,7 @@ export const POISON_BYTE = 0xdb;
 
 export interface BufferPoolOptions {
   readonly clock: Clock;
-  /** Of the buffers that lie free. */
+  /** The limit for free buffers. */
   readonly retainedBytes: number;
   readonly idleMs: number;
   /** For tests. */
@@ -91,7 +92,7 @@ export function allocateUnfilled(lengthBytes: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(lengthBytes).buffer);
 }
 
-/** Hands the memory to the allocator without waiting for the garbage collector; `bytes` and all views of it become empty. Arrays over a part of a buffer are left alone. */
+/** Frees the memory before garbage collection, so all views of it become empty. An array over a part of a buffer is left alone. */
 export function freeNow(bytes: Uint8Array): void {
   const { buffer } = bytes;
   if (buffer instanceof ArrayBuffer && buffer.byteLength === bytes.byteLength) buffer.transfer(0);

@@ -1,9 +1,10 @@
 /**
- * A fair budget of bytes. Claims are granted in order of arrival: while one waits, later ones wait behind it, however small. A claim larger than the
- * whole budget is granted when nothing else is claimed, so that it can never wait for ever.
+ * A fair budget of bytes. Claims are granted in order of arrival: while one waits, later ones wait behind it, however small. A claim larger
+ * than the whole budget is granted when nothing else is claimed, so that it can never wait for ever.
  *
- * Large claims may be held to a share of the budget: those that wait for the share do not hold up small ones. One that is larger than the share is granted when
- * no other large claim is there, and is counted as the share, so that small ones need not leave first: it alone may exceed the budget.
+ * Large claims may be held to a share of the budget: those that wait for the share do not hold up small ones. One that is larger than the
+ * share is granted when no other large claim is there, and is counted as the share, so that small ones need not leave first: it alone may
+ * exceed the budget.
  */
 import { assert } from "./assert.ts";
 import { WaitingLine } from "./waiting-line.ts";
@@ -16,7 +17,7 @@ export interface BudgetWait {
 export interface LargeClaims {
   /** A claim above it is large. */
   readonly aboveBytes: number;
-  /** Of all large claims together. */
+  /** The limit for all large claims together. */
   readonly shareBytes: number;
 }
 
@@ -66,7 +67,7 @@ export class ByteBudget {
     };
   }
 
-  /** Of a claim, or a part of one; a large claim is released whole. */
+  /** Releases a claim, or a part of one. A large claim is released whole. */
   release(bytes: number): void {
     const counted = this.countedOf(bytes);
     assert(counted <= this.claimedBytes, "more bytes are released than claimed", bytes, this.claimedBytes);

@@ -1,7 +1,7 @@
 /**
- * Time as the code sees it. Two clocks: the boot-time clock drives every wait, timeout and session; the wall
- * clock only stamps records and drives retention, tokens and signatures. It may be wrong, so nothing is deleted by `wallMs` (`objectstore/checked-clock.ts`).
- * `Date.now`, `setTimeout` and friends are banned outside `system-clock.ts`; a check in `scripts/` enforces it.
+ * Time as the code sees it. Two clocks: the boot-time clock drives every wait, timeout and session; the wall clock only stamps records and
+ * drives retention, tokens and signatures. It may be wrong, so nothing is deleted by `wallMs` (`objectstore/checked-clock.ts`). `Date.now`,
+ * `setTimeout` and friends are banned outside `system-clock.ts`; a check in `scripts/` enforces it.
  */
 export interface TimerHandle {
   /** Idempotent; after it the callback never runs. */

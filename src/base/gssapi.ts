@@ -1,5 +1,5 @@
 /**
- * Kerberos as an interface (GSSAPI, RFC 2743). `native/system-gssapi.ts` is the real body. No call blocks the event loop.
+ * Kerberos as an interface (GSSAPI, RFC 2743). `native/system-gssapi.ts` is the real implementation. No call blocks the event loop.
  *
  * Calls fail with Trouble "kerberos-unavailable" (no library or no configuration), "kerberos-busy", "kerberos-timeout", or
  * "kerberos-failed", whose message is the library's own text. That text may quote a client's token.

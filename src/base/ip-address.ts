@@ -1,8 +1,10 @@
 /**
- * IP addresses and networks. Every place that compares or counts the address of a client gets its text from here, so that all agree on what one address is.
+ * IP addresses and networks. Every place that compares or counts the address of a client gets its text from here, so that all agree on what
+ * one address is.
  *
  * - Case, leading zeros, `::` and brackets make no difference.
- * - An IPv4 address within IPv6 (`::ffff:127.0.0.1`) is that IPv4 address. A listener for both families reports its IPv4 clients in this form.
+ * - An IPv4 address within IPv6 (`::ffff:127.0.0.1`) is that IPv4 address. A listener for both families reports its IPv4 clients in this
+ *   form.
  * - A zone (`%eth0`) is dropped, because its name differs from one broker's machine to the next.
  */
 

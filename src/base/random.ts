@@ -1,4 +1,4 @@
-/** Randomness as the code sees it; the simulator gives a seeded body. `Math.random` and crypto are banned elsewhere. */
+/** Randomness as the code sees it; the simulator gives a seeded implementation. `Math.random` and crypto are banned elsewhere. */
 export interface Random {
   /** Uniform in [0, 1). */
   nextFloat(): number;
@@ -8,7 +8,7 @@ export interface Random {
   fillBytes(target: Uint8Array): Uint8Array;
 }
 
-/** A random (version 4, RFC 9562) UUID as 16 bytes, never all zero, whose base64url form does not begin with '-' (as Kafka's Uuid.randomUuid). */
+/** A random (version 4, RFC 9562) UUID as 16 bytes, never all zero, whose base64url does not begin with '-' (as in Kafka). */
 export function randomUuidBytes(random: Random): Uint8Array {
   for (;;) {
     const bytes = random.fillBytes(new Uint8Array(16));

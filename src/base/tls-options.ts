@@ -4,7 +4,7 @@ import type { TLSOptions } from "bun";
 import type { ClientTls, TlsSettings, TlsVersion } from "./transport.ts";
 import { messageOf } from "./trouble.ts";
 
-/** The runtime takes the protocol's own numbers and refuses names. */
+/** The runtime takes the protocol's own numbers and rejects names. */
 const VERSION_NUMBERS: Readonly<Record<TlsVersion, number>> = { "TLSv1.2": 0x0303, "TLSv1.3": 0x0304 };
 
 /** Options that the runtime obeys and its declarations lack. */

@@ -1,5 +1,5 @@
 /**
- * The network as the code sees it: byte streams that are accepted, read by events and written without buffering. Bodies:
+ * The network as the code sees it: byte streams that are accepted, read by events and written without buffering. Implementations:
  * `server/bun-transport.ts` (sockets) and the simulator's.
  */
 import type { Movement } from "./network/progress.ts";
@@ -7,18 +7,18 @@ import type { Movement } from "./network/progress.ts";
 export interface TransportConnection {
   /** "127.0.0.1:51234", "[::1]:51234". */
   readonly remoteAddress: string;
-  /** The subject of the client's certificate as Java writes it (RFC 2253), known from `secured` on. Undefined without TLS or without a certificate. */
+  /** The subject of the client's certificate as Java writes it (RFC 2253), known from `secured` on. Undefined: there is none. */
   readonly peerSubject?: string | undefined;
-  /** Bytes taken, from the beginning of `bytes`; 0 when there is no room or the connection is gone. The rest is the caller's: `drained` tells when to go on. */
+  /** Returns how many bytes were taken: 0 if the socket is full or gone. The caller sends the rest after `drained`. */
   write(bytes: Uint8Array): number;
   /** No `data` until `resume`. */
   pause(): void;
   resume(): void;
-  /** A chunk that `data` brought is not needed any more, nor is any view of it: its memory may be used again now. Without it, and for chunks that are not handed back, the garbage collector does that. */
+  /** Returns a chunk of `data` for reuse, once no view of it is needed. Chunks that are not returned are garbage collected. */
   recycle?(chunk: Uint8Array): void;
   /** Ends the stream after what was taken by `write`. */
   close(): void;
-  /** As `close`, and the peer's next write fails. After `close` alone that write succeeds, and only the wait for its answer fails. */
+  /** As `close`, and the peer's next write fails. After `close` alone that write succeeds, and only the wait for its response fails. */
   closeAndReset?(): void;
   /** Ends it at once; what was taken may be lost. */
   terminate(): void;
@@ -71,7 +71,7 @@ export interface TlsSettings {
   readonly key: string;
   /** Who may sign the certificates of clients. Undefined: the certificate authorities that the runtime knows. */
   readonly ca?: string | undefined;
-  /** Whether clients are asked for a certificate. One that is not valid is refused in any case. */
+  /** Whether clients are asked for a certificate. One that is not valid is rejected in any case. */
   readonly clientAuth: "none" | "requested" | "required";
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
@@ -117,16 +117,16 @@ export interface AcceptEvents {
 export interface TransportListener {
   readonly port: number;
   /**
-   * While held, new connections wait in the backlog. Also called from inside `accept`: the connection that has come is taken, the next one waits. Missing where
-   * nothing bounds connections (the simulator).
+   * While held, new connections wait in the backlog. Also called from inside `accept`: the connection that has come is taken, the next one
+   * waits. Missing where nothing bounds connections (the simulator).
    */
   hold?(isHeld: boolean): void;
   /**
-   * New connections of these hosts are neither accepted nor refused, until the next call: the client waits, and tries again by itself. Replaces the hosts of former calls.
-   * The number of attempts that were ignored since the last call; undefined: this system cannot do it.
+   * New connections of these hosts are neither accepted nor rejected, until the next call: the client waits, and tries again by itself.
+   * Replaces the hosts of former calls. The number of attempts that were ignored since the last call; undefined: this system cannot do it.
    */
   ignore?(hosts: readonly string[]): number | undefined;
-  /** Connections that come from now on see the new certificate. Open ones go on. Throws when the settings cannot be used; then the old ones stay in force. */
+  /** New connections see the new certificate, and open ones continue. Throws for invalid settings, and the old ones then stay. */
   renewTls?(tls: TlsSettings): void;
   /** Accepts no more; open connections stay. */
   close(): void;
@@ -135,6 +135,6 @@ export interface TransportListener {
 export interface Transport {
   /** Throws Trouble "listen-port-in-use", "listen-bad-address" or "listen-failed". */
   listen(options: ListenOptions, events: AcceptEvents): TransportListener;
-  /** Resolves when connected, with `tls` after the handshake; rejects when it cannot be. Its events come as those of an accepted connection. */
+  /** Resolves when connected, with `tls` after the handshake; rejects otherwise. Its events are those of an accepted connection. */
   connect(host: string, port: number, events: ConnectionEvents, tls?: ClientTls): Promise<TransportConnection>;
 }

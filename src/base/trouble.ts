@@ -1,7 +1,4 @@
-/**
- * A *trouble*: something outside went wrong and an operator may have to act. Not an answer to a client (that is a value)
- * and not a bug (that is an AssertionFailure).
- */
+/** `Trouble` is the error for an outside failure on which an operator may have to act. It is neither a Kafka error code nor a bug. */
 import { hideSecrets } from "./hide-secrets.ts";
 
 export interface TroubleOptions {

@@ -1,5 +1,5 @@
 /**
- * Long work in small parts: ask `isOver` after each part, and await `next` when it is.
+ * Splits long work so that the event loop stays responsive: check `isOver` after each part, and await `next` when it is true.
  *
  * A request needs several turns of the event loop and waits for this work in each of them, so the turns are short. On a busy loop they
  * grow with the time that everybody else takes, so that the work still advances.
@@ -10,7 +10,7 @@ import { noteWork } from "./work/loop-work.ts";
 
 const MIN_TURN_MS = 0.2;
 const MAX_TURN_MS = 2;
-/** Of the others' time. Below 1, so that two such works do not lengthen each other's turns. */
+/** A share of the other work's time. Below 1, so that two such works do not lengthen each other's turns. */
 const SHARE = 1 / 2;
 
 const MIN_TURN_BYTES = 256 * 1024;

@@ -1,6 +1,6 @@
 /**
  * Durations and sizes as people write them: "3 days", "1h30m", "1.5 GB", "64MiB". The commands, the HTTP API and the console's pages
- * share this file, so it imports nothing. It is exact for every 64-bit number. A text with two meanings is refused.
+ * share this file, so it imports nothing. It is exact for every 64-bit number. A text with two meanings is rejected.
  */
 
 /** What a number without a unit counts. */

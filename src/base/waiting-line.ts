@@ -1,7 +1,4 @@
-/**
- * Who waits for room, in order of arrival. Large ones may be held to a share: while the first of them waits for that, small ones pass them; otherwise nobody
- * overtakes.
- */
+/** A FIFO queue of waiters for memory. Small ones overtake only while the first large one waits for the share that large ones may use. */
 export interface Waiting {
   readonly isLarge: boolean;
 }

@@ -1,4 +1,4 @@
-/** Requests to web servers of others: the keys for tokens, a client's tokens, OpenID providers, and schema registries. `system-web.ts` is the real one. */
+/** The interfaces for HTTP requests to other servers, such as token issuers and schema registries. `system-web.ts` implements them. */
 import type { ClientTls } from "./transport.ts";
 
 export interface WebRequest {
@@ -11,10 +11,10 @@ export interface WebRequest {
   readonly ca?: string | undefined;
 }
 
-/** Answers the body. Rejects with an Error when there is no answer in time, or another status than 200. */
+/** Returns the body. Rejects with an Error when there is no response in time, or another status than 200. */
 export type AskWeb = (request: WebRequest) => Promise<string>;
 
-/** A login waits for an answer, and must end within 10 s. */
+/** Authentication waits for a response, and must end within 10 s. */
 export const WEB_TIMEOUT_MS = 5_000;
 
 export interface HttpRequest {
@@ -32,5 +32,5 @@ export interface HttpRequest {
 /** The message with which `SendHttp` rejects above `maxAnswerBytes`. */
 export const describeLongAnswer = (maxAnswerBytes: number): string => `the response has more than ${maxAnswerBytes} bytes`;
 
-/** Answers any status, and follows no redirect. Rejects with an Error when there is no whole answer in time. */
+/** Returns any status, and follows no redirect. Rejects with an Error when there is no whole response in time. */
 export type SendHttp = (request: HttpRequest) => Promise<{ readonly status: number; readonly body: Uint8Array }>;

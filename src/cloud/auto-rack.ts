@@ -1,6 +1,7 @@
 /**
  * `broker.rack=auto`: the rack is this machine's zone. It is read once, before anything else uses the settings. Child processes inherit the
- * result, so with `brokers=N` only the supervisor asks. A wrong rack could put both sides of a WAL into one zone, so it is never guessed.
+ * result, so with `brokers=N` only the supervisor asks. A wrong rack could put both replicas of a WAL into one zone, so it is never
+ * guessed.
  */
 import type { Clock } from "../base/clock.ts";
 import { keepTrouble, mistake, Trouble } from "../base/trouble.ts";
@@ -39,7 +40,7 @@ export async function findRack(
   }
 }
 
-/** Without a cloud, "auto" is a name like any other. That is refused where the rack decides which zone has the WAL's copy. */
+/** Without a cloud, "auto" is a name like any other. That is rejected where the rack decides which zone has the WAL's copy. */
 function keepAsName({ walRemote, zoneBuckets }: Pick<Config, "walRemote" | "zoneBuckets">): FoundRack {
   const choosesZone = walRemote?.kind === "peer" || walRemote?.kind === "express";
   if (!choosesZone || zoneBuckets.some(({ zone }) => zone === AUTO_RACK)) {

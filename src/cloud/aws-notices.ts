@@ -1,4 +1,4 @@
-/** The notices of EC2's instance metadata service, version 2. Status 404 means that there is none. */
+/** Reads spot interruption, rebalance and autoscaling notices from EC2's instance metadata service (IMDSv2). Status 404 means none. */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Notice, NoticeSource } from "./cloud.ts";
@@ -77,7 +77,7 @@ function parseLifecycleState(answer: MetadataAnswer): readonly Notice[] {
   return [{ kind: "scale-in", reason: `the autoscaling group moves this instance to the state ${state}`, leftMs: HOOK_MS }];
 }
 
-/** Only the answer with the token has a hop limit. A container's bridge drops it. */
+/** Only the response with the token has a hop limit. A container's bridge drops it. */
 function explainHopLimit(error: unknown): unknown {
   if (!(error instanceof Trouble) || error.code !== "cloud-timeout") return error;
   return new Trouble({ code: "cloud-no-token", message: error.message, remedy: HOP_LIMIT_REMEDY, retryable: true });

@@ -1,6 +1,6 @@
 /**
- * Azure's scheduled events. The list has the events of other machines too. Weir approves no event, because an approval starts it for all
- * machines that it names.
+ * Reads Azure's scheduled events, which announce that a VM will be preempted or stopped. They include those of other machines. Weir
+ * approves no event, because an approval starts it for all machines that it names.
  */
 import type { Clock } from "../base/clock.ts";
 import { isObject } from "../base/text/json.ts";
@@ -49,7 +49,7 @@ export function makeAzureSource(ask: AskMetadata, clock: Pick<Clock, "wallMs">):
   };
 }
 
-/** Kubernetes labels a machine outside all zones with its fault domain. That is no zone, so the answer is then undefined. */
+/** Kubernetes labels a machine outside all zones with its fault domain. That is no zone, so the result is then undefined. */
 export async function readAzureZone(ask: AskMetadata): Promise<string | undefined> {
   const answer = await ask({ path: "/metadata/instance/compute?api-version=2021-02-01", headers: AZURE_HEADERS });
   const { location, zone } = parseObject(answer);

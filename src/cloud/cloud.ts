@@ -1,4 +1,4 @@
-/** What a cloud announces about this machine, in words that are the same for all clouds. */
+/** The interface for a cloud's notices that this machine will be interrupted or terminated, the same for all clouds. */
 
 export type CloudName = "aws" | "gcp" | "azure" | "alibaba";
 

@@ -1,4 +1,4 @@
-/** The notice of Compute Engine's metadata server. It names no time. */
+/** Reads the preemption notice from Compute Engine's metadata server. It names no time. */
 import { Trouble } from "../base/trouble.ts";
 import { NO_NOTICES, type NoticeSource } from "./cloud.ts";
 import { type AskMetadata, badAnswer, getText, getZone } from "./metadata-service.ts";

@@ -1,4 +1,4 @@
-/** Requests to the metadata service of this machine. `system-metadata-service.ts` is the real one. */
+/** The interface for requests to the cloud's instance metadata service. `system-metadata-service.ts` is the real one. */
 import type { Clock } from "../base/clock.ts";
 import { isObject, type JsonObject, tryParseJson } from "../base/text/json.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -60,7 +60,7 @@ export function parseTime({ path }: MetadataAnswer, value: unknown): number {
   return wallMs;
 }
 
-/** The times in an answer are by the service's clock. This machine's is finer, and is used if it agrees. */
+/** The times in a response are by the service's clock. This machine's is finer, and is used if it agrees. */
 export function getNowMs({ date = "" }: MetadataAnswer, clock: Pick<Clock, "wallMs">): number {
   const [dateMs, wallMs] = [Date.parse(date), clock.wallMs()];
   return Math.abs(dateMs - wallMs) > CLOCKS_AGREE_MS ? dateMs : wallMs;

@@ -6,7 +6,7 @@ export type GetMetadata = (path: string) => Promise<MetadataAnswer>;
 export interface TokenRules {
   /** It carries the token. With "-ttl-seconds" after it, it asks for one. */
   readonly header: string;
-  /** The statuses that refuse a token. */
+  /** The statuses that reject a token. */
   readonly refusals: readonly number[];
   /** Turns the failure of a request for a token into the error to throw. */
   readonly explain?: (error: unknown) => unknown;
@@ -15,7 +15,7 @@ export interface TokenRules {
 const TOKEN_PATH = "/latest/api/token";
 const TOKEN_SECONDS = 21_600;
 
-/** All paths share one token, which is renewed after a refusal. */
+/** All paths share one token, which is renewed after a rejection. */
 export function withToken(ask: AskMetadata, rules: TokenRules): GetMetadata {
   let shared: Promise<string> | undefined;
   const getOnce = async (path: string): Promise<MetadataAnswer> => {

@@ -1,5 +1,5 @@
 /**
- * Reads each source of a cloud once a second, and knows which notices stand. A source that hangs delays no other.
+ * Polls the cloud once a second for notices that this machine will be terminated. A source that hangs delays no other.
  *
  * A failed read gives no notice, and withdraws none. The last valid answer stands until a minute after the end that it has announced.
  */

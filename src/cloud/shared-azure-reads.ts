@@ -8,7 +8,7 @@ import type { Logger } from "../telemetry/telemetry.ts";
 import { AZURE_HEADERS, EVENTS_PATH, FIRST_TIMEOUT_MS, NAME_PATH } from "./azure-notices.ts";
 import { type AskMetadata, METADATA_TIMEOUT_MS, type MetadataAnswer } from "./metadata-service.ts";
 
-/** How long an answer is used, from when it has arrived. A machine keeps its name. */
+/** How long a response is used, from when it has arrived. A machine keeps its name. */
 const FRESH_MS = 500;
 
 interface Read {

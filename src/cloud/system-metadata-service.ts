@@ -1,4 +1,4 @@
-/** AskMetadata on the runtime's `fetch`. A proxy would answer for its own machine, and a redirect would carry the token elsewhere. */
+/** Requests to the cloud's instance metadata service, without a proxy (it has its own machine) or redirects (they would leak the token). */
 import { messageOf, Trouble } from "../base/trouble.ts";
 import { type AskMetadata, badAnswer, METADATA_REMEDY, METADATA_TIMEOUT_MS, type MetadataAnswer } from "./metadata-service.ts";
 

@@ -35,7 +35,7 @@ export interface Addon extends BlockJobs {
   /** What is on a path, without opening it for writing: for `weir wal format` and start-up errors. */
   inspectDevice(path: string): DeviceInspection;
 
-  /** lz4 frame format (Kafka codec 3; block-independent, content checksum off) and snappy raw blocks (xerial framing is done in TypeScript). */
+  /** lz4 frame format (Kafka codec 3; block-independent, content checksum off) and snappy raw blocks (TypeScript frames them). */
   lz4FrameCompress(bytes: Uint8Array): Uint8Array;
   lz4FrameDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
   snappyCompress(bytes: Uint8Array): Uint8Array;
@@ -50,18 +50,18 @@ export interface Addon extends BlockJobs {
   favourThisThread(): void;
 
   /**
-   * Walks a batch's records (message format 2; `codec` 0 to 4), decompressing in passing. Null: not `count` whole records with offsets 0, 1, 2, ..., more
-   * content than `maxContentBytes`, or a timestamp beyond 2^53. Else greatest timestamp (-1: none is set), least one that is set (Infinity:
-   * none is), records without a key, length of the longest record, length of the content.
+   * Walks a batch's records (message format 2; `codec` 0 to 4), decompressing in passing. Null: not `count` whole records with offsets 0,
+   * 1, 2, ..., more content than `maxContentBytes`, or a timestamp beyond 2^53. Else greatest timestamp (-1: none is set), least one that
+   * is set (Infinity: none is), records without a key, length of the longest record, length of the content.
    */
   scanRecords(codec: number, bytes: Uint8Array, count: number, baseTimestampMs: number, maxContentBytes: number): number[] | null;
 
   /**
-   * Log compaction. `table` is memory that is all zero at first, 24 bytes for each slot; `secret` 16 bytes, always the same for a table; `records` a batch's uncompressed
-   * records. All of them answer null for damaged records.
+   * Log compaction. `table` is memory that is all zero at first, 24 bytes for each slot; `secret` 16 bytes, always the same for a table;
+   * `records` a batch's uncompressed records. All of them answer null for damaged records.
    *
-   * Notes the newest offset of each key. The number of new keys; -1: there are more than `room`, and some are noted. Null also when an offset is lower than the key's last one.
-   * `room` must leave an empty slot.
+   * Notes the newest offset of each key. The number of new keys; -1: there are more than `room`, and some are noted. Null also when an
+   * offset is lower than the key's last one. `room` must leave an empty slot.
    */
   noteKeys(table: Uint8Array, secret: Uint8Array, records: Uint8Array, count: number, baseOffset: number, room: number): number | null;
   /** Takes out the records that have no key or a newer one, and tombstones if asked to. */
@@ -82,9 +82,9 @@ export type KeyTables = Pick<Addon, "noteKeys" | "siftRecords" | "shiftTimestamp
 
 export interface SiftedRecords {
   readonly kept: number;
-  /** Of those that are kept. */
+  /** Among those that are kept. */
   readonly tombstones: number;
-  /** Of those that are taken out. */
+  /** Among those that are taken out. */
   readonly keyless: number;
   readonly maxTimestampDelta: number;
   /** There when some records are kept and some are not. */
@@ -97,8 +97,8 @@ export interface Certificate {
 }
 
 /**
- * How durable writes are made. `aio`: Linux AIO, submitted and completed on the event loop, for a raw block device only. `threads`: pwritev2 on
- * native threads. `auto`: `aio` for a block device where it works, else `threads`.
+ * How durable writes are made. `aio`: Linux AIO, submitted and completed on the event loop, for a raw block device only. `threads`:
+ * pwritev2 on native threads. `auto`: `aio` for a block device where it works, else `threads`.
  */
 export type WriteMethod = "auto" | "aio" | "threads";
 
@@ -118,7 +118,7 @@ export interface OpenDeviceOptions {
   readonly readOnly?: boolean;
 }
 
-/** Thrown by the addon; `code` is an errno name ("ENOENT", "ENOSPC", "EIO") or one of ours: "LOCKED", "MOUNTED", "NOT_A_DEVICE", "TOO_SMALL", "CLOSED", "AIO_REFUSED" for devices, "CORRUPT", "TOO_LARGE" for codecs. */
+/** Thrown by the addon; `code` is an errno name, or one of Weir's that README.md lists. */
 export interface AddonError extends Error {
   readonly code: string;
 }
@@ -127,16 +127,16 @@ export interface DeviceInspection {
   readonly exists: boolean;
   readonly kind: "file" | "block" | "other";
   readonly capacityBytes: number;
-  /** Mount points that use it or one of its partitions; also swap, RAID or LVM holders (from /proc/mounts, /sys/class/block/.../holders). */
+  /** Mount points that use it or one of its partitions; also swap, RAID or LVM holders (from /proc/mounts and sysfs). */
   readonly usedBy: readonly string[];
-  /** What the first MiB looks like: "" when blank (all zero), "weir" for our header, else a best guess ("ext4", "xfs", "partition table", "data"). */
+  /** By the first MiB: "" if all zero, "weir" for our header, or else a guess ("ext4", "xfs", "partition table", "data"). */
   readonly content: string;
 }
 
 export interface NativeDevice {
   readonly kind: "file" | "block";
   readonly capacityBytes: number;
-  /** How durable writes are made here, by a probe that only reads: "Linux AIO O_DIRECT|RWF_DSYNC x4". For the start-up line. The first write can still change it. */
+  /** The write method by a read-only probe, for the log: "Linux AIO O_DIRECT|RWF_DSYNC x4". The first write can still change it. */
   readonly strategy: string;
   readonly logicalBlockBytes: number;
 
@@ -145,7 +145,7 @@ export interface NativeDevice {
    * (O_DIRECT with RWF_DSYNC). Writes may complete in any order. Rejects with AddonError; what then lies in the range is unknown.
    */
   write(bytes: Uint8Array, deviceOffset: number): Promise<void>;
-  /** Private copy of the range (O_DIRECT; any alignment is taken and widened inside; not transferable to a worker). Rejects with AddonError. */
+  /** Private copy of the range (O_DIRECT; any alignment; not transferable to a worker). Rejects with AddonError. */
   read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array>;
   /** Makes everything that was ever read or written on it durable (fdatasync). */
   flush(): Promise<void>;

@@ -1,4 +1,4 @@
-/** Lets a few blocking calls run at a time, in order of arrival. A call that hangs keeps its place, but its caller stops waiting. */
+/** Limits how many blocking Kerberos calls run at a time. A call that hangs keeps its place, but its caller times out. */
 import type { Clock } from "../base/clock.ts";
 
 export interface CallLineOptions {

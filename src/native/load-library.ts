@@ -1,6 +1,7 @@
 /**
- * Brings a Rust addon into the process without writing a file: its bytes lie in the executable (or in build/native/ when running from source),
- * go into a memfd, and are loaded from /proc/self/fd. So a temporary directory that is missing, read-only or mounted noexec does no harm.
+ * Brings a Rust addon into the process without writing a file: its bytes lie in the executable (or in build/native/ when running from
+ * source), go into a memfd, and are loaded from /proc/self/fd. So a temporary directory that is missing, read-only or mounted noexec does
+ * no harm.
  */
 import { dlopen, FFIType } from "bun:ffi";
 import { closeSync, readFileSync, writeSync } from "node:fs";

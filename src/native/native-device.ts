@@ -1,6 +1,6 @@
 /**
- * NativeDevice over the addon's queues: every call becomes a numbered job for native threads or for the kernel (Linux AIO). The threads ring
- * when results wait, the kernel signals an eventfd. Either way all results are taken at once, on the event loop.
+ * Disk I/O for the WAL through the Rust addon. Every call becomes a numbered request for native threads or for Linux AIO. The threads call
+ * back when results wait, and the kernel signals an eventfd. The event loop then takes all results at once.
  *
  * Invariants: a job settles exactly once; the buffer of a write is referenced here until then, so that it cannot be collected while a
  * thread or the kernel reads it; the event loop stays alive while something is in flight, and only then.

@@ -1,6 +1,6 @@
 /**
- * The second Rust addon (native/parquet/src/bindings.rs), which only the workers of tables load. Every call blocks, keeps no reference to its
- * arguments, and throws an Error for wrong input. Row groups and columns are named by their index.
+ * The second Rust addon (native/parquet/src/bindings.rs), which only the workers of tables load. Every call blocks, keeps no reference to
+ * its arguments, and throws an Error for wrong input. Row groups and columns are named by their index.
  */
 import { loadLibrary } from "./load-library.ts";
 

@@ -1,4 +1,4 @@
-/** The addon's exports as they are (native/src/bindings.rs). Only this module sees them; everybody else has `addon.ts`. */
+/** The Rust addon's raw exports (native/src/bindings.rs). Other modules use `addon.ts`. */
 import type { GssContext } from "../base/gssapi.ts";
 import type { UnpackedBlock } from "../base/jobs.ts";
 import type { Addon, OpenDeviceOptions } from "./addon.ts";
@@ -12,7 +12,7 @@ export interface RawAddon extends Omit<Addon, "version" | "crc32c" | "crc64Nvme"
   unpackBlockNow(stored: Uint8Array, isZstd: boolean, target: Uint8Array): UnpackedBlock;
   /** Sets KRB5_CONFIG for the library. */
   setKerberosConfig(path: string): void;
-  /** Of a host, or else the default realm. Empty: none is configured. */
+  /** The realm of a host, or else the default realm. Empty: none is configured. */
   findKerberosRealm(host: string | undefined): Promise<string>;
   destroyTicketCache(name: string): Promise<void>;
   readonly RawGssContext: new () => RawGssContext;

@@ -1,5 +1,5 @@
 /**
- * `Gssapi` on MIT's library (`native/src/gssapi/`), which is loaded at the first call.
+ * Kerberos (GSSAPI) through MIT's library (`native/src/gssapi/`), which is loaded at the first call.
  *
  * Each blocking call has a thread of its own. The server's calls have one line, and each source of tickets has another. So a KDC that
  * hangs holds one thread for each source, and no login at this server.

@@ -1,16 +1,17 @@
 /**
- * A clock that compares this machine's wall time with a second time: that of the object store's answers, carried on by the monotonic clock.
+ * Checks this machine's wall clock against the Date headers of the object store, so that a wrong clock deletes nothing early.
  *
- * When the two disagree, nobody knows which is right. `earliestWallMs` and `latestWallMs` then lie around both. Whatever is stamped with the
- * latest and expired by the earliest is never expired early, if one of the two clocks is right at each broker (decision 0026).
+ * When the two disagree, nobody knows which is right. `earliestWallMs` and `latestWallMs` then lie around both. Whatever is stamped with
+ * the latest and expired by the earliest is never expired early, if one of the two clocks is right at each broker (decision 0026).
  *
- * A store without a clock, such as a directory, leaves only jumps to be noticed. The second time is then the time before the jump, for an hour.
+ * A store without a clock, such as a directory, leaves only jumps to be noticed. The second time is then the time before the jump, for an
+ * hour.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 
 /** Clocks that differ by less agree. */
 export const CLOCK_TOLERANCE_MS = 5_000;
-/** Of the Date header. */
+/** The resolution of the Date header. */
 const RESOLUTION_MS = 1_000;
 const JUMP_DOUBTED_MS = 3_600_000;
 
@@ -27,7 +28,7 @@ export class CheckedClock implements Clock {
     this.#offsetMs = machine.wallMs() - machine.monotonicMs();
   }
 
-  /** An answer of the store has arrived. `sentMs`: when its request was sent, by the monotonic clock. */
+  /** A response of the store has arrived. `sentMs`: when its request was sent, by the monotonic clock. */
   readonly noteStoreTime = (dateMs: number, sentMs: number): void => {
     // A slow answer allows a wide range, and so changes nothing.
     const [lowestMs, highestMs] = [dateMs - this.monotonicMs(), dateMs + RESOLUTION_MS - sentMs];

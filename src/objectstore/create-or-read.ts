@@ -1,10 +1,10 @@
-/** `createOnce` for a caller that must know whose object the key has. */
+/** Creates an object with a conditional PUT, or reads the existing one if another writer was first. */
 import { Trouble } from "../base/trouble.ts";
 import type { ObjectStore } from "./object-store.ts";
 
 const ATTEMPTS = 10;
 
-/** Resolves with the stored bytes, which are `bytes` unless somebody else came first. Rejects with a Trouble of the store. */
+/** Resolves with the stored bytes, which are `bytes` unless somebody else came first. Rejects with a store Trouble. */
 export async function createOrRead(store: ObjectStore, key: string, bytes: Uint8Array): Promise<Uint8Array> {
   for (let attempt = 1; ; attempt++) {
     try {

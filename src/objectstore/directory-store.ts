@@ -2,7 +2,7 @@
  * Objects as files below one directory: the embedded default. One file per key, the key's parts are folders.
  *
  * Create-once and crash safety: bytes go to a temporary file, are fsynced, and appear under their name by link(2), which fails when the
- * name exists; then the folder is fsynced. So a name never shows half an object, the answer "created" or "exists" is durable, and two
+ * name exists; then the folder is fsynced. So a name never shows half an object, the result "created" or "exists" is durable, and two
  * processes on one machine can share the directory. Temporary files of dead processes are removed at open.
  */
 import { constants as fsConstants } from "node:fs";

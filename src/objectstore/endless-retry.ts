@@ -1,6 +1,6 @@
 /**
- * Repeats a call for as long as it fails with a Trouble: with S3 away a broker goes on and waits.
- * One log line when it begins to fail, repeated at a low rate where asked for, and one when it works again. The state between is readable.
+ * Retries a call for as long as it fails with a Trouble, so that a broker waits out an outage of the object store. It logs when the
+ * failures begin, optionally again at a low rate, and when they end.
  */
 
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";

@@ -1,6 +1,6 @@
 /**
  * Writes one new file durably. Large contents go past the page cache (O_DIRECT): copying a segment object into fresh cache pages costs
- * several times the write itself, and what was just uploaded is read from ring or WAL, not from here. A file system that refuses O_DIRECT,
+ * several times the write itself, and what was just uploaded is read from ring or WAL, not from here. A file system that rejects O_DIRECT,
  * or memory that is not aligned, gets an ordinary write of the same bytes.
  */
 import { constants as fsConstants } from "node:fs";
@@ -41,7 +41,7 @@ export async function writeNewFile(path: string, bytes: Uint8Array, clock: Clock
   }
 }
 
-/** False when O_DIRECT is refused here; then nothing is left. */
+/** False when O_DIRECT is rejected here; then nothing is left. */
 async function tryWriteDirect(path: string, bytes: Uint8Array, clock: Clock): Promise<boolean> {
   if (await writeDirect(path, bytes, clock)) return true;
   await unlink(path).catch(() => {});
@@ -76,7 +76,7 @@ async function writeDirect(path: string, bytes: Uint8Array, clock: Clock): Promi
   }
 }
 
-/** Of one write for so many bytes in all. */
+/** The size of each write for a file of this size. */
 export function chooseWriteBytes(totalBytes: number): number {
   const share = Math.ceil(totalBytes / WRITES_OF_OBJECT / DIRECT_BLOCK_BYTES) * DIRECT_BLOCK_BYTES;
   return Math.min(Math.max(share, MIN_WRITE_BYTES), MAX_WRITE_BYTES);

@@ -1,6 +1,6 @@
 /**
  * The bucket as the code sees it. Keys are relative to the configured prefix, `/`-separated, ASCII, no empty part, and no key is another
- * key's folder (some S3 servers refuse that). Bodies: s3, directory, memory; decorators: retry, meter, faults.
+ * key's folder (some S3 servers reject that). Implementations: s3, directory, memory; decorators: retry, meter, faults.
  *
  * Outcomes that callers expect are values; everything else is a Trouble with code "store-unavailable" (retryable), "store-access-denied",
  * "store-no-bucket", "store-wrong-region", "store-clock-skew", "store-checksum-mismatch", ... "Unreadable is not absent": only a definite
@@ -14,8 +14,8 @@ import { assertFolder } from "./keys.ts";
 
 export interface PutResult {
   /**
-   * "created": this call's bytes are there. "exists": somebody's bytes are there, perhaps the caller's. "unknown" never leaves this interface: see
-   * createOnce.
+   * "created": this call's bytes are there. "exists": somebody's bytes are there, perhaps the caller's. "unknown" never leaves this
+   * interface: see createOnce.
    */
   readonly outcome: "created" | "exists";
 }
@@ -64,26 +64,26 @@ export interface StoreCallOptions {
   readonly waitsForKey?: boolean;
   /** True: an acknowledgement or the metadata log waits for it. Like the requests of a side's store, it then waits for no job. */
   readonly isAwaited?: boolean;
-  /** For `weir doctor`. True: a write carries the checksum of other bytes. Only a body with a server sends one. */
+  /** For `weir doctor`. True: a write carries the checksum of other bytes. Only a store with a server sends one. */
   readonly hasWrongChecksum?: boolean;
 }
 
 export interface GetOptions extends StoreCallOptions {
   /**
-   * Memory of the range's length that the body may read into; then the answer is that array. Nothing is written to it once the call has
+   * Memory of the range's length that the store may read into; then the result is that array. Nothing is written to it once the call has
    * settled. A body may as well answer with memory of its own.
    */
   readonly into?: Uint8Array;
 }
 
 export interface TailOptions extends StoreCallOptions {
-  /** The size that the caller expects. It saves a request to a store without suffix ranges. The answer still has the real size. */
+  /** The size that the caller expects. It saves a request to a store without suffix ranges. The result still has the real size. */
   readonly objectBytes?: number | undefined;
 }
 
 export interface ObjectTail {
   readonly bytes: Uint8Array;
-  /** Of the whole object. */
+  /** The size of the whole object. */
   readonly sizeBytes: number;
 }
 
@@ -131,16 +131,16 @@ export interface ObjectStore {
   /** The server's wall clock (Date header of the newest answer) minus ours, in ms; undefined when the body has no clock of its own. */
   readonly clockSkewMs: number | undefined;
 
-  /** True: the store refused the newest request to delete several keys, and each was deleted by a request of its own. */
+  /** True: the store rejected the newest request to delete several keys, and each was deleted by a request of its own. */
   readonly deletesSingly?: boolean;
 
   /** True: the store allows one write a second to a key, so a write must not be hedged. */
   readonly limitsKeyWrites?: boolean;
 
-  /** True: the answer to the newest write had a version id. Some stores ignore the condition of a create while they keep versions. */
+  /** True: the response to the newest write had a version id. Some stores ignore the condition of a create while they keep versions. */
   readonly isVersioned?: boolean;
 
-  /** Scheme, host and port of the server that answered last. Undefined before its first answer, and for a body without a server. */
+  /** Scheme, host and port of the server that answered last. Undefined before its first response, and for a store without a server. */
   readonly serverUrl?: string | undefined;
 
   /** Why the whole store is unavailable at present, where somebody watches (`store-watch.ts`); undefined while it answers. */

@@ -1,4 +1,4 @@
-/** From a place to a store with its decorators: schedule over retry over watch over meter over body. */
+/** Opens an object store with its decorators. From the outside in: bandwidth scheduling, retries, outage detection, metrics. */
 
 import { Bandwidth, type Priority } from "../base/network/bandwidth.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
@@ -16,7 +16,7 @@ export interface OpenStoreDependencies extends BodyParts {
   readonly metrics: Metrics;
   /** Counts what is asked of the store. */
   readonly storeUsage?: StoreUsage;
-  /** Of the process. Default: the store has the network for itself. */
+  /** Shared by the process. Default: the store has the network for itself. */
   readonly bandwidth?: Bandwidth;
 }
 

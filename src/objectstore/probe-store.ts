@@ -1,5 +1,5 @@
 /**
- * Whether Weir can use a store. A start asks, and `maintenance/store-checks.ts` asks again.
+ * Checks that an object store has conditional writes and ordered listings, at a start and in `maintenance/store-checks.ts`.
  *
  * It must honour If-None-Match: *: the metadata log's safety rests on it. A store that ignores it would let two brokers write one slot. The
  * probe uses a random key and removes it: four requests, one after another.
@@ -56,7 +56,7 @@ async function probeOnce(store: ObjectStore, random: Random, options?: StoreCall
   }
 }
 
-/** The keys of probes whose process ended before it deleted them, by half of `sweep.interval.ms`. Rejects with a Trouble of the store. */
+/** The keys of probes whose process ended before it deleted them, by half of `sweep.interval.ms`. Rejects with a store Trouble. */
 export async function* listLeftProbes(store: ObjectStore, clock: Clock, sweepIntervalMs: number): AsyncGenerator<string> {
   const leftAfterMs = Math.max(LEFT_AFTER.leastMs, LEFT_AFTER.shareOfSweeps * sweepIntervalMs);
   for await (const objects of listWholeFolder(store, PROBE_PREFIX)) {

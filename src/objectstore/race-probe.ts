@@ -1,6 +1,6 @@
 /**
- * Whether a store decides `If-None-Match: *` atomically. One that looks for the key first and writes later passes `probe-store.ts`, and still
- * lets two brokers win the same slot. A race can only prove the fault, so a store may pass by luck.
+ * Checks that an object store decides `If-None-Match: *` atomically. One that looks for the key first and writes later passes
+ * `probe-store.ts`, but lets two brokers write the same metadata log entry. A store may pass this race by luck.
  */
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";

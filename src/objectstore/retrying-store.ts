@@ -22,7 +22,7 @@ export interface RetryPolicy {
   /** The n-th pause is uniform in [0, min(maxPauseMs, firstPauseMs * 2^(n-1))]. */
   readonly firstPauseMs: number;
   readonly maxPauseMs: number;
-  /** Of the whole call, when the caller gives none. */
+  /** For the whole call, when the caller gives none. */
   readonly defaultDeadlineMs: number;
   /** An attempt is given up after this, and a second more for each 256 KiB that it moves; default: with the deadline of the whole call. */
   readonly attemptMs?: number;

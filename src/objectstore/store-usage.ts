@@ -58,7 +58,7 @@ export class StoreUsage {
   receivedBytes = 0;
   /** By zone. The other stats leave these buckets out. */
   readonly zoneBuckets = new Map<string, StoreUsage>();
-  /** Of uploaded segment objects: their size, and that of the record batches in them. */
+  /** The size of uploaded segment objects, and that of the record batches in them. */
   objectBytes = 0;
   payloadBytes = 0;
   /** Bytes of uploaded record batches by topic id. */

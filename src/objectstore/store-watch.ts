@@ -1,7 +1,6 @@
 /**
- * Whether the store answers, decided in one place from every request to it: one `store.unavailable` when it has stopped, repeated once a
- * minute while that lasts, one `store.recovered` at its first answer. A single refusal or lost reply says nothing: those are what retries
- * are for.
+ * Detects outages of the object store from the results of all requests. It logs `store.unavailable` once a minute during one, and
+ * `store.recovered` at the first response. A single rejection or lost response is left to the retries.
  *
  * While the store is unavailable only a few requests a second are let through to ask whether it is back (the others fail at once, certainly
  * not applied): what waits for it grows with connections and partitions, and a store that comes back must not be met by all of it at once.
@@ -13,7 +12,7 @@ import type { ObjectStore } from "./object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";
 import { type StoreTroubleCode, storeTrouble } from "./troubles.ts";
 
-/** Failures without an answer between them after which the store is unavailable; fewer when they lie far apart. */
+/** Failures without a response between them after which the store is unavailable; fewer when they lie far apart. */
 const FAILURES_IN_A_ROW = 5;
 const FEW_FAILURES = 2;
 const FEW_FAILURES_SPAN_MS = 10_000;
@@ -88,7 +87,7 @@ export class WatchedStore extends StoreDecorator {
       this.#noteAnswer();
       return value;
     } catch (error) {
-      // No client waits for a deletion, and stores refuse deletions alone (no permission, too many at once). So that is never an outage.
+      // No client waits for a deletion, and stores reject deletions alone (no permission, too many at once). So that is never an outage.
       if (error instanceof Trouble && operation !== "delete") this.#noteTrouble(error);
       throw error;
     }

@@ -1,7 +1,7 @@
 /**
- * The object stores' troubles, made in one place so that codes and remedies stay the same whichever body speaks.
+ * The object stores' troubles, made in one place so that codes and remedies stay the same for every store.
  *
- * For `createOnce` the code tells what is known: "store-unreachable", "store-unavailable", "store-conflict" and what the server refuses to
+ * For `createOnce` the code tells what is known: "store-unreachable", "store-unavailable", "store-conflict" and what the server rejects to
  * hear at all (credentials, clock) mean that the last request was *not applied*; "store-outcome-unknown" means it may have been. See
  * `ObjectStore.createOnce` for a request before it. For every other call all of them mean "try again".
  */

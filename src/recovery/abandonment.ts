@@ -124,7 +124,7 @@ export interface ContinueStep {
   readonly cluster: OpenedCluster;
   readonly walIds: readonly string[];
   readonly transactions: readonly TransactionAtGap[];
-  /** Of the registration that was checked. A broker that has started since is not fenced. */
+  /** The epoch of the registration that was checked. A broker that has started since is not fenced. */
   readonly expectedEpoch: number | undefined;
   /** No broker is left to take the partitions. The next one that starts gets them, whichever it is. */
   readonly isClusterLost: boolean;
@@ -166,7 +166,7 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   });
 }
 
-/** Answers whether all that was appended is in the object store. */
+/** Returns whether all that was appended is in the object store. */
 async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKey, StreamId>, step: ContinueStep): Promise<boolean> {
   const { metadata, storage, ownership, handOver } = acting;
   const { world, cluster, walIds, transactions, isClusterLost } = step;

@@ -1,7 +1,7 @@
 /**
- * Makes this process the owner of the partitions of a broker that does not run. It registers under that broker's node id without
- * listeners, so no client and no new partition is sent to it. The registration fences every earlier process of that broker.
- * The caller has proven before that the broker has ended, or seals the remote side of its WAL afterwards.
+ * Makes a recovery process the leader of a failed broker's partitions. It registers under that broker's node id without listeners, so it
+ * gets no clients and no new partitions. The registration fences every earlier process of that broker. The caller has proven that the
+ * broker has ended, or fences the WAL's remote replica afterwards.
  *
  * Neighbours: `evacuation.ts` does this with the broker's own WAL, `abandonment.ts` with an empty WAL in memory.
  */
@@ -62,7 +62,7 @@ export interface ActingBroker extends OwnedPartitions {
   readonly end: WalPosition;
   /** Rejects when the broker itself, or another process in its name, has registered. */
   readonly fenced: Promise<never>;
-  /** Ends the registration. Answers why it cannot, when a partition still depends on the WAL. */
+  /** Ends the registration. Returns why it cannot, when a partition still depends on the WAL. */
   leave(): Promise<string | undefined>;
 }
 

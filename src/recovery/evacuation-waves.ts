@@ -1,6 +1,6 @@
 /**
- * The partitions of a dead broker get new owners in waves, each as soon as its records are uploaded. So those with little to upload are back first, and one
- * upload is made while others are written and committed.
+ * Gives a failed broker's partitions new leaders in waves, each as soon as its WAL records are uploaded. So those with little to upload are
+ * back first, and one upload is built while others are written and committed.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Random } from "../base/random.ts";
@@ -8,7 +8,7 @@ import type { HandOver } from "../partition/hand-over.ts";
 import type { LocalStorage } from "../storage/local-storage.ts";
 import type { StreamId } from "../storage/types.ts";
 
-/** Of records in a wave, which are one object. Smaller ones cost more requests and slots than they save. */
+/** A wave's records are one object. Smaller waves cost more requests and slots than they save. */
 const WAVE_BYTES = 8 * 1024 * 1024;
 /** A larger rest is in larger waves. */
 const MAX_WAVES = 16;
@@ -20,7 +20,7 @@ export interface WavesOptions {
   readonly storage: Pick<LocalStorage, "getWaitingBytes">;
 }
 
-/** Answers how many partitions have moved. Rejects with a Trouble; waves that were handed over stay so. */
+/** Returns how many partitions have moved. Rejects with a Trouble; waves that were handed over stay so. */
 export async function handOverInWaves(ids: readonly StreamId[], { handOver, storage }: WavesOptions): Promise<number> {
   const waves = planWaves(ids.map((id) => ({ id, bytes: storage.getWaitingBytes([id]) })));
   let movedCount = 0;

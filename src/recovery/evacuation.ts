@@ -1,5 +1,5 @@
 /**
- * Gives the partitions of a failed broker to the living ones. It is the one takeover path for every kind of WAL:
+ * Failover (*evacuation*): recovers a failed broker's WAL, and gives its partitions to running brokers. Every kind of WAL takes this path:
  *
  * 1. Reach the WAL, and find the reason to fence its broker (`takeover-plan.ts`). Otherwise nobody is fenced.
  * 2. Fence: register in that broker's name, which ends its epoch.
@@ -142,7 +142,7 @@ interface TakeOverStep extends AttemptStep {
   readonly outcome: { readonly hasFailed: boolean };
 }
 
-/** Steps 2 to 5. Answers how many partitions have moved. */
+/** Steps 2 to 5. Returns how many partitions have moved. */
 async function takeOver(step: TakeOverStep): Promise<number> {
   const { config, world, order, attempts, relay, cluster, broker, plan, steps, undo, outcome } = step;
   const { nodeId, walId, brokerEpoch: expectedEpoch } = broker;
@@ -188,7 +188,7 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   return movedCount;
 }
 
-/** An operator deletes the volume after its evacuation, also if it holds copies, or more than a takeover has recovered. True: records were rescued. */
+/** An evacuated volume gets deleted, even with replicas or more than a takeover has recovered. True: records were rescued. */
 export async function saveRemains(devicePlace: string, { image, clusterStore }: OpenedCluster, world: World): Promise<boolean> {
   // The lock proves that no holder writes to these copies.
   const device = await world.openWalDevice(parseWal(devicePlace, "--device"));
@@ -213,7 +213,7 @@ function isDone(image: ClusterImage, broker: BrokerState): boolean {
   return hasLeft(broker) || image.getRemoteWal(broker.walId)?.retiredSlot !== undefined;
 }
 
-/** Answers how many partitions have moved. */
+/** Returns how many partitions have moved. */
 async function handOverAll({ storage, ownership, handOver, metadata }: ActingBroker, { random, logger }: World): Promise<number> {
   for (const id of storage.getRecoveredStreams())
     if (ownership.leaderEpochOf(id.topicId, id.partition) === undefined) storage.dropRecovered(id);

@@ -1,4 +1,4 @@
-/** The cluster in the object store, for processes that act in the name of a broker that does not run (`evacuation.ts`, `abandonment.ts`). */
+/** Opens a cluster's metadata in the bucket without ever creating a cluster, for the commands that recover a failed broker. */
 import { mistake } from "../base/trouble.ts";
 import { confirmAskedId } from "../broker/start/asked-id-check.ts";
 import { StartRetry } from "../broker/start/start-retry.ts";

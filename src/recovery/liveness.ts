@@ -1,6 +1,6 @@
 /**
- * The checks before a WAL is given up: its broker does not run, and the WAL is not on this machine. A running broker would be fenced, and would lose what it
- * has acknowledged and not uploaded.
+ * The checks before a WAL is given up: its broker does not run, and the WAL is not on this machine. A running broker would be fenced, and
+ * would lose what it has acknowledged and not uploaded.
  *
  * | Finding                                                                        | Result                                           |
  * |--------------------------------------------------------------------------------|--------------------------------------------------|
@@ -107,7 +107,7 @@ export class Liveness {
     }
   }
 
-  /** After `refuseRunning`, and only before a change, because it waits for an upload interval. Every broker reaches the bucket, whatever its address is. */
+  /** After `refuseRunning`, and only before a change, because it waits for an upload interval. Every broker reaches the bucket. */
   async refuseWriting(): Promise<void> {
     const { config, world, cluster } = this.#options;
     if (this.#silent.length === 0) return;

@@ -1,6 +1,7 @@
 /**
- * Lists the transactions that are open where a lost WAL begins, for the output of `weir restore` and `weir wal abandon`. It only reads the bucket.
- * `abandonment.ts` writes the markers of proven commits. The partitions' next owners end all others (`transaction/reconciliation.ts`).
+ * Lists the transactions that are open where a lost WAL begins, for the output of `weir restore` and `weir wal abandon`. It only reads the
+ * bucket. `abandonment.ts` writes the markers of proven commits. The partitions' next owners end all others
+ * (`transaction/reconciliation.ts`).
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -34,13 +35,13 @@ export interface TransactionAtGap extends StreamId {
   readonly firstOffset: number;
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** Of the producer's last marker in the partition; -1 before the first. */
+  /** From the producer's last marker in the partition; -1 before the first. */
   readonly coordinatorEpoch: number;
   /** The transaction is open at this offset. */
   readonly committedEndOffset: number;
   /** null: no uploaded record of a coordinator names the producer. */
   readonly transactionalId: string | null;
-  /** "undecided": the answer is in a WAL that is not given up, or cannot be read now. */
+  /** "undecided": the outcome is in a WAL that is not given up, or cannot be read now. */
   readonly outcome: "commit" | "abort" | "undecided";
 }
 

@@ -1,6 +1,6 @@
 /**
- * Tells an evacuation when to let go of the WAL. Without the object store it cannot finish, and a broker that is started again meanwhile
- * needs that WAL. Slow uploads do not tell an outage from a large tail, so a small probe is written while the evacuation lasts.
+ * Makes the recovery of a failed broker release the WAL during an outage of the object store. It cannot finish then, and the broker needs
+ * its WAL if it restarts. Slow uploads do not tell an outage from a large backlog, so a small probe object is written meanwhile.
  */
 
 import type { TimerHandle } from "../base/clock.ts";

@@ -1,5 +1,5 @@
 /**
- * Whether a broker lives, for processes that give partitions away and are no peers themselves: an evacuation, `weir wal abandon`.
+ * Tells whether a broker is alive and may receive partitions, for recovery commands, which have no connections to the brokers.
  *
  * A process that can be seen on this machine is looked at. Any other one must complete a TLS handshake at its `peer.listener` with the
  * certificate of its registration. Only that very process can, and only while it runs. The connection is closed at once.

@@ -1,4 +1,4 @@
-/** Writes the repair of lost pages (`audit/repair-plan.ts`) to the metadata log. Brokers may run meanwhile. */
+/** `weir object repair`: replaces lost metadata objects (*pages*) by the plan of `audit/repair-plan.ts`. Brokers may run meanwhile. */
 import { Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";

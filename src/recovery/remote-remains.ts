@@ -1,6 +1,6 @@
 /**
- * What the remote side of a WAL still offers before that WAL is given up. A WAL whose side or uploaded copy is in a bucket is not
- * lost: it is evacuated instead. A WAL whose holder runs is taken over by that holder.
+ * Checks whether a WAL still has a remote replica, before `weir wal abandon` gives it up. With a replica in a bucket or on a running
+ * broker, the WAL is not lost, and is recovered instead.
  *
  * `--force` gives such a WAL up only after a takeover has been tried, because then some of its records cannot be recovered.
  */

@@ -1,6 +1,4 @@
-/**
- * The listed side of a WAL, in each place where an evacuation may find it: its bucket, the recovering broker's region, and uploaded copies.
- */
+/** Finds the remote replica of a failed broker's WAL: in its bucket, on the recovering broker's device, or uploaded by another broker. */
 import { Trouble } from "../base/trouble.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import type { EvacuationOrder } from "../machine/evacuation-order.ts";
@@ -31,7 +29,7 @@ export class RemoteSources {
     return this.#remoteWal.side.place.kind === "bucket" && this.trouble !== undefined && isSideGone(this.trouble);
   }
 
-  /** Answers the sources that have not been reached before. */
+  /** Returns the sources that have not been reached before. */
   async reachMore(): Promise<readonly WalSource[]> {
     const step = this.#step;
     const { walId, side, attempt } = this.#remoteWal;

@@ -1,6 +1,6 @@
 /**
- * Gives a cluster back whose machines are lost: `weir restore`. The object store has everything that was uploaded. Each WAL that is lost is abandoned
- * (`abandonment.ts`), and each broker signs off, so that the next broker that starts, on any machine, gets all partitions.
+ * Gives a cluster back whose machines are lost: `weir restore`. The object store has everything that was uploaded. Each WAL that is lost is
+ * abandoned (`abandonment.ts`), and each broker signs off, so that the next broker that starts, on any machine, gets all partitions.
  */
 import { Trouble } from "../base/trouble.ts";
 import { getAskedId } from "../broker/start/asked-id-check.ts";
@@ -37,8 +37,8 @@ export interface ClusterLoss {
 const REMEDY = "to continue without the write-ahead log of one broker, use `weir wal abandon`; to restore, stop all brokers first";
 
 /**
- * `accept` is asked before anything is changed; false: nothing is. Rejects with a Trouble, also when a broker is alive or its WAL is on this machine.
- * `isForced`: as in `LivenessOptions`.
+ * `accept` is asked before anything is changed; false: nothing is. Rejects with a Trouble, also when a broker is alive or its WAL is on
+ * this machine. `isForced`: as in `LivenessOptions`.
  */
 export async function restoreCluster(
   config: Config,
@@ -56,7 +56,7 @@ export async function restoreCluster(
     const transactions = await listOpenTransactions({ config, world, cluster, walIds: wals.map(({ walId }) => walId) });
     if (!accept({ clusterId: image.clusterId, wals, recoverable, transactions })) return;
     await liveness.refuseWriting();
-    // Each of them may wait for the answer to a suspicion.
+    // Each of them may wait for the response to a suspicion.
     const evacuations = await Promise.allSettled(recoverable.map(({ nodeId }) => evacuate(config, world, { nodeId })));
     for (const evacuation of evacuations) if (evacuation.status === "rejected") throw evacuation.reason;
     // Under the first cluster format, an older registration can be renewed only when the newest one has signed off.

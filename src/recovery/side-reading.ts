@@ -1,8 +1,8 @@
 /**
- * Reads a WAL from all sides that an evacuation has reached. No single side is believed if another one may know better.
+ * Reads a failed broker's WAL from all replicas (*sides*) that can be reached. None is trusted alone if another may have more records.
  *
  * The end of a WAL is known if a side has noted it, or if both the device and the remote side were read. A fence in a bucket notes it,
- * and so does a holder that closes its copy. Otherwise it is assumed: the last commits may be damaged, or the volume may be a snapshot.
+ * and so does a holder that closes its replica. Otherwise it is assumed: the last commits may be damaged, or the volume may be a snapshot.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { World } from "../broker/world.ts";
@@ -24,7 +24,7 @@ interface FailedSurvey {
 
 export interface SealStep {
   readonly world: World;
-  /** The owner may run, so its remote side must refuse it. */
+  /** The owner may run, so its remote side must reject it. */
   readonly mustSeal: boolean;
   /** A side that cannot be read now fails the attempt, because the next one may read it. */
   readonly isPatient: boolean;

@@ -1,6 +1,6 @@
 /**
- * Before the fence, an evacuation that does not know the end of the WAL (`side-reading.ts`) waits for the other side. Machines that have
- * lost power together return one after the other.
+ * Makes a failover wait for the second replica of a WAL, if the first one may lack its end (`side-reading.ts`). The wait comes before the
+ * broker is fenced. Machines that have lost power together return one after the other.
  *
  * | What it has                                                     | It waits for            |
  * |-----------------------------------------------------------------|-------------------------|
@@ -24,7 +24,7 @@ export interface SideWaitStep extends RemoteStep {
   readonly remoteWal: RemoteWal;
   /** `takeover.side.wait.ms` */
   readonly mostMs: number;
-  /** Answers the sources that have not been reached before. */
+  /** Returns the sources that have not been reached before. */
   readonly reachMore: () => Promise<readonly WalSource[]>;
   /** Pauses and follows the log. Rejects if another process has begun the takeover. */
   readonly pause: (forMs: number) => Promise<void>;
@@ -33,7 +33,7 @@ export interface SideWaitStep extends RemoteStep {
 const GIVEN_UP_WAIT_MS = 10_000;
 const POLL_MS = 500;
 
-/** Answers the sources that can be read, at least one. Rejects with the Trouble of a source if there is none. */
+/** Returns the sources that can be read, at least one. Rejects with the Trouble of a source if there is none. */
 export async function awaitOtherSide(reached: readonly WalSource[], step: SideWaitStep): Promise<readonly WalSource[]> {
   if (reached.some(({ notesEnd }) => notesEnd)) return reached;
   const { world, remoteWal, mostMs } = step;
@@ -74,7 +74,7 @@ async function wasAssumed(read: readonly SourceSurvey[], { cluster, remoteWal }:
 }
 
 /**
- * A holder that has started again since has uploaded its copy before its registration, or has none. Without the device, only a recovering
+ * A holder that has started again since has uploaded its replica before registering, or has none. Without the device, only a recovering
  * broker expects it. Anybody else is the broker itself on another volume, or an operator's command.
  */
 function isOtherSideGivenUp({ cluster: { image }, remoteWal, order }: SideWaitStep, hasDevice: boolean): boolean {

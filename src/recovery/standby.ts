@@ -1,6 +1,6 @@
 /**
- * Keeps the metadata log in view for an evacuation that nobody has asked for yet. It only reads, and only when it is notified of a slot, so an idle cluster costs nothing more.
- * What it has read saves time and decides nothing: the evacuation reads to the end first.
+ * Follows the metadata log in a standby process, so that the next failover starts fast. It reads only when it is notified of a new entry,
+ * so an idle cluster costs nothing more. What it has read decides nothing: the failover reads the log to its end first.
  */
 import { Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";

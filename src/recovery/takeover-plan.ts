@@ -1,5 +1,5 @@
 /**
- * The first step of an evacuation: from where the WAL is read, and why its broker may be fenced.
+ * The first step of a failover: decides from where the failed broker's WAL is read, and proves that the broker may be fenced.
  *
  * | WAL                | Read from                      | The broker may be fenced because                            |
  * |--------------------|--------------------------------|-------------------------------------------------------------|
@@ -74,7 +74,7 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const pause = (forMs: number): Promise<void> => watchLog(step, () => forMs).then(step.onWaiting);
   const mostMs = remote.isGone && device !== undefined ? 0 : step.sideWaitMs;
   const sources = await awaitOtherSide(reached, { ...step, remoteWal, mostMs, reachMore: () => remote.reachMore(), pause });
-  // The controller refuses the claim of a side if the log lists another one by then.
+  // The controller rejects the claim of a side if the log lists another one by then.
   return { sources, claim: { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker } };
 }
 
@@ -115,7 +115,7 @@ async function refuseLiving(step: PlanStep): Promise<void> {
   if (allows(image, "sides")) await suspectAndWait(step);
 }
 
-/** Answers the slot of the suspicion that has stayed open. */
+/** Returns the slot of the suspicion that has stayed open. */
 async function suspectAndWait(step: PlanStep): Promise<number> {
   const { world, cluster, broker } = step;
   const { nodeId, brokerEpoch } = broker;

@@ -1,7 +1,6 @@
 /**
- * The places from which an evacuation can read a WAL: its device, its side in a bucket, the copy that the recovering broker holds, or a
- * copy that a holder has uploaded. A source is reached before anybody is fenced, and sealed after the fence is in the log.
- * Every kind then looks like a device.
+ * The places from which a failover can read a WAL: its device, or a replica in a bucket or on the recovering broker. A source is reached
+ * before the broker is fenced, and closed to writes (*sealed*) after the fence is in the metadata log. Every kind then looks like a device.
  *
  * A place without the WAL's header is unreachable, never empty. A WAL needs no place only if the log never saw it
  * opened, or if no partition depends on it.

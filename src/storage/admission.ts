@@ -1,6 +1,7 @@
 /**
- * Accepts only what can be durable soon, and what uploads keep up with. Beyond that, senders wait in their order of arrival. A sender that
- * uses far less than its share passes them. Appends without a sender, such as those of coordinators, never wait here.
+ * Back-pressure for producers: admits only the records that the WAL can make durable soon, and that uploads keep up with. Beyond that,
+ * producers wait in order of arrival. One that uses far less than its share passes the others. Internal appends, such as those of
+ * coordinators, never wait here.
  *
  * Nothing here is needed for safety. Neighbours: `base/network/bandwidth.ts` has the windows, and `wal/reservations.ts` the room itself.
  */
@@ -45,7 +46,7 @@ const SMALL = { share: 1 / 3, leastSenders: 4, leastBytes: 48 * 1024, allBytes: 
 const SMALL_LIMIT = { windows: 4, bytes: 4 * 1024 * 1024 };
 /** The rest of the WAL is kept for small senders. */
 const NEARLY_FULL = 7 / 8;
-/** Uploads are held up by the network if one has been sending for `afterMs`. One whose bytes cannot be seen is believed for `unwatchedMs`. */
+/** Uploads are held up by the network if one has been sending for `afterMs`. An unwatched one counts as sending for `unwatchedMs`. */
 const SENDING = { afterMs: 1_000, silentMs: 1_000, unwatchedMs: 12_000 };
 const THROTTLE = { fromMs: 500, times: 4, maxMs: 5_000 };
 /** Without a delivery for so long, senders wait for an outage. */
@@ -111,8 +112,8 @@ export class Admission {
   }
 
   /**
-   * The throttle time of a sender that has waited. Clients give a request up after some seconds, and send it again. So a long line must wait in the clients,
-   * where that costs nothing. A sender that is alone should not pause.
+   * The throttle time of a sender that has waited. Clients give a request up after some seconds, and send it again. So a long line must
+   * wait in the clients, where that costs nothing. A sender that is alone should not pause.
    */
   throttle(waitedMs: number): number {
     const { bandwidth } = this.#options;
@@ -124,14 +125,14 @@ export class Admission {
     return throttleMs;
   }
 
-  /** For `CallTimeout`. A sender is not refused while the line moves, because it would only send the same bytes again. */
+  /** For `CallTimeout`. A sender is not rejected while the line moves, because it would only send the same bytes again. */
   get silentMs(): number {
     return this.#line.size > 0 && this.#findResource() !== undefined
       ? this.#options.clock.monotonicMs() - this.#movedMs
       : Number.POSITIVE_INFINITY;
   }
 
-  /** The WAL has failed or is closing. It refuses all who wait. */
+  /** The WAL has failed or is closing. It rejects all who wait. */
   close(): void {
     this.#isClosed = true;
     this.#admitWaiting();

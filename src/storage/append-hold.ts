@@ -1,4 +1,4 @@
-/** Lets appends wait although the WAL has room, while their records could not be kept. */
+/** Blocks appends to the WAL while the bucket is not trusted to keep their records, even if the WAL has space. */
 export class AppendHold {
   #isHeld = false;
   readonly #waiters = new Set<() => void>();

@@ -1,6 +1,6 @@
 /**
- * `Storage` over one WAL: opens streams on what the WAL recovered, and joins WAL, uploader, block cache and readers. All that decides
- * when bytes are durable is the WAL's; all that decides what objects hold is the metadata's, through the ports.
+ * Implements `Storage` for one broker: joins its WAL, uploader, block cache and readers, and opens partition logs on what the WAL
+ * recovered. The WAL alone decides when bytes are durable. The metadata log alone decides what objects hold (`ports.ts`).
  */
 
 import { assert } from "../base/assert.ts";
@@ -118,7 +118,7 @@ export class LocalStorage implements Storage, MovableStorage {
   readonly #largeLoadBudget: MemoryBudget;
   readonly #fetchBudget: MemoryBudget;
   readonly #uploadBudget: MemoryBudget;
-  /** Of merging and log compaction. */
+  /** Used by merging and log compaction. */
   readonly #rewriteBuffers: BufferPool;
   readonly #open = new Map<StreamKey, LocalStream>();
   /** Open streams, and closed ones whose tail is not in objects yet. */
@@ -438,7 +438,7 @@ export class LocalStorage implements Storage, MovableStorage {
     return this.#objects.findBorder(id, offset);
   }
 
-  /** Of the objects that uploads have committed since the start. */
+  /** The size of the objects that uploads have committed since the start. */
   get uploadedBytes(): number {
     return this.#uploader.committedBytes;
   }

@@ -1,4 +1,4 @@
-/** What storage needs from the cluster's metadata; the metadata room implements it. */
+/** The interfaces through which storage reads and commits the cluster's metadata. `metadata/` implements them. */
 import type { StreamId, WalPosition } from "./types.ts";
 
 /** A run of offsets [baseOffset, endOffset) of one stream inside one segment object. */
@@ -120,7 +120,7 @@ export type RangeOutcome = "accepted" | "gone";
 export interface ObjectCommitPort {
   /**
    * Answers per range, after the metadata log holds the commit for certain. Calls are made in LSN order. Those of one turn
-   * are decided in that order, and the next ones wait for their answers. Waits out transient store faults.
+   * are decided in that order, and the next ones wait for their responses. Waits out transient store faults.
    */
   commitObject(commit: ObjectCommit): Promise<readonly RangeOutcome[]>;
   /** The writer will never commit this object: it may be deleted. Best effort. */

@@ -1,7 +1,4 @@
-/**
- * The storage room's face: append, group commit, read, upload, recover. One WAL, one memory ring, one uploader, one block cache.
- * Knows no Kafka and no metadata records; what it needs of them are the ports in `ports.ts`.
- */
+/** The interface of a broker's record storage: append, read, upload to the bucket, recover. It knows no Kafka messages. */
 
 import type { Admission } from "./admission.ts";
 import type { CommittedRange } from "./ports.ts";
@@ -34,7 +31,7 @@ export interface RangeReader {
 export interface Storage {
   readonly state: StorageState;
 
-  /** Room for `bytes` of batches (`batches` of them) in ring and WAL, or undefined when there is none now. `sender`: any object that stands for the client. With it, the append must also be admitted (`admission.ts`). */
+  /** Space in ring and WAL, or undefined if there is none. `sender` is any object for the client, whom `admission.ts` must admit too. */
   tryReserve(bytes: number, batches: number, sender?: object): Reservation | undefined;
   /**
    * Waits, first come first served. Rejects when `signal` aborts or storage has failed. A request larger than could ever fit rejects with

@@ -1,6 +1,6 @@
 /**
- * Words of the storage room. It knows no Kafka: a *stream* is one partition log, a *batch* is bytes that cover a run of offsets.
- * Offsets and LSNs are numbers asserted below 2^53. Timestamps are numbers too (range-checked where clients choose them).
+ * The basic types of storage. A *stream* is one partition log, and a *batch* is bytes that cover a run of offsets. Offsets and LSNs
+ * (positions in the WAL) are numbers asserted below 2^53. Timestamps are numbers too, range-checked where clients choose them.
  */
 import type { ByteSource } from "../base/byte-source.ts";
 
@@ -74,8 +74,8 @@ export interface ReadLimits {
 }
 
 /**
- * Of the first batch of a read. "ready": it needs no request to the object store. "coming": the request is under way. "failed": it was asked
- * for ahead, and could not be read or has left the cache.
+ * Of the first batch of a read. "ready": it needs no request to the object store. "coming": the request is under way. "failed": it was
+ * asked for ahead, and could not be read or has left the cache.
  */
 export type Readiness = "ready" | "coming" | "failed" | "absent";
 
@@ -149,7 +149,7 @@ export interface CheckpointSource {
   takeCheckpoint(force: boolean): Uint8Array | undefined;
 }
 
-/** Of a position as the metadata log has it. */
+/** Converts a position as the metadata log has it. */
 export function toWalPosition({ lsn, predecessorChecksum, walEpoch }: Record<keyof WalPosition, number>): WalPosition {
   return { lsn: lsn as Lsn, predecessorChecksum, walEpoch };
 }

@@ -27,7 +27,7 @@ const DOUBLING_MS = 3_000;
 const RECENT_MS = 15_000;
 /** A full network loses packets, and TCP repeats one after 0.2 s, 0.4 s, 0.8 s and so on. */
 const PAUSE_WHILE_FULL_MS = 3_000;
-/** A request whose bytes cannot be seen has time for them at this part of the known rate. Only sides and parcels expect more than 1 MB/s. */
+/** A request whose bytes cannot be seen is timed at this share of the known rate. Only sides and parcels expect more than 1 MB/s. */
 const UNWATCHED = { share: 1 / 4, fastestBytesPerMs: 1_000 };
 
 export class Bandwidth {
@@ -65,7 +65,7 @@ export class Bandwidth {
     // Where producers wait for uploads alone, fewer of them at once would only make it worse.
     const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? this.wal.bytes : Infinity);
     this.uploads = makeLine({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
-    // What is paced is the answer to the consumer. It leaves this machine, and may be many times as large as what was read.
+    // What is paced is the response to the consumer. It leaves this machine, and may be many times as large as what was read.
     this.reads = makeLine({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE }, yielding(1 / 32));
     this.background = makeLine({ queueMs: 4_000, firstBytes: 64 * MEBIBYTE }, { ...yielding(1 / 64), isPaced: true });
   }

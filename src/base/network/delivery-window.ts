@@ -70,7 +70,7 @@ export class DeliveryWindow {
     return bytes > SMALL_BYTES && tookMs > SLOW.ms + SLOW.times * (this.heldMs + (this.#usualMs ?? 0));
   }
 
-  /** Of a request with at most SMALL_BYTES. A single late one counts little. */
+  /** For a request with at most SMALL_BYTES. A single late one counts little. */
   noteUsual(tookMs: number): void {
     const usualMs = this.#usualMs ?? Math.min(tookMs, 2 * this.#queueMs);
     this.#usualMs = usualMs + (Math.min(tookMs, 2 * usualMs + 50) - usualMs) / 16;

@@ -1,4 +1,4 @@
-/** The transfers of one priority. They begin in their order of arrival, within the bytes and the rate that `bandwidth.ts` allows. */
+/** Queues the network transfers of one priority, within the bytes in flight and the rate that `bandwidth.ts` allows. */
 import type { Clock, TimerHandle } from "../clock.ts";
 import { abortableWait } from "../waits/abortable-wait.ts";
 import { DeliveryWindow, SMALL_BYTES, type WindowShape } from "./delivery-window.ts";

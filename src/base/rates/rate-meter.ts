@@ -1,6 +1,5 @@
 /**
- * Measures whether something comes faster than a rate, on average over a window: after a quiet time a window's worth may come at once, and what comes later as fast as the rate.
- * One number does it: the level rises by what comes and falls by the rate.
+ * A leaky bucket: measures whether events exceed a rate, on average over a window. After a quiet time, a window's worth may come at once.
  */
 
 export class RateMeter {

@@ -1,4 +1,4 @@
-/** The real body of Random, on the operating system's generator. The only file that touches it. */
+/** The real implementation of Random, on the operating system's generator. The only file that touches it. */
 import { randomFillSync, randomInt } from "node:crypto";
 import { assert } from "../assert.ts";
 import type { Random } from "../random.ts";

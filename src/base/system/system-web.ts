@@ -1,4 +1,4 @@
-/** AskWeb and SendHttp on the runtime's `fetch`, which reads files too. */
+/** Sends HTTP requests with the runtime's `fetch`, which also reads `file:` URLs. */
 import { hideSecrets } from "../hide-secrets.ts";
 import { toClientOptions, toFetchOptions } from "../tls-options.ts";
 import { type AskWeb, describeLongAnswer, type SendHttp, WEB_TIMEOUT_MS } from "../web.ts";

@@ -9,7 +9,7 @@ const openLibc = () =>
   dlopen("libc.so.6", { setsockopt: { args: [FFIType.i32, FFIType.i32, FFIType.i32, FFIType.ptr, FFIType.u32], returns: FFIType.i32 } });
 let libc: ReturnType<typeof openLibc> | undefined;
 
-/** After the socket's close, the kernel sends a reset as soon as the peer has acknowledged every byte. This process may have ended by then. */
+/** After the socket's close, the kernel sends a reset once the peer has acknowledged every byte. This process may have ended by then. */
 export function resetWhenDelivered(descriptor: number): void {
   libc ??= openLibc();
   libc.symbols.setsockopt(descriptor, IPPROTO_TCP, TCP_LINGER2, NO_WAIT, NO_WAIT.byteLength);

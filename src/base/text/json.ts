@@ -1,4 +1,4 @@
-/** JSON that others have written. */
+/** Parses JSON from outside, which may be malformed. */
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 export function isObject(value: unknown): value is JsonObject {

@@ -1,4 +1,4 @@
-/** A place in a setting: a path, and options after a question mark. */
+/** Parses a setting that has a path, and options after a question mark. */
 interface Place {
   readonly path: string;
   readonly options: ReadonlyMap<string, string>;

@@ -1,4 +1,4 @@
-/** A schema file as editors save it. The pages import this file, so it imports nothing. */
+/** Decodes a schema file in the encodings that editors save. The console's pages import this file, so it imports nothing. */
 
 /** By the first two bytes. JSON and .proto files begin with ASCII, so a zero byte shows UTF-16 also without a byte order mark. */
 function findEncoding([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {

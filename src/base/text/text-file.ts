@@ -1,6 +1,6 @@
 /**
- * The text of a file as editors save it. A byte-order mark says UTF-8 or UTF-16 and is no part of the text. Without one, bytes that are not valid UTF-8 are
- * ISO-8859-1, as in Java.
+ * The text of a file as editors save it. A byte-order mark says UTF-8 or UTF-16 and is no part of the text. Without one, bytes that are not
+ * valid UTF-8 are ISO-8859-1, as in Java.
  */
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -14,8 +14,8 @@ export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
 }
 
 /**
- * The text of a file as editors save it. A byte-order mark says UTF-8 or UTF-16 and is no part of the text. Without one, bytes that are not valid UTF-8 are
- * ISO-8859-1, as in Java.
+ * The text of a file as editors save it. A byte-order mark says UTF-8 or UTF-16 and is no part of the text. Without one, bytes that are not
+ * valid UTF-8 are ISO-8859-1, as in Java.
  */
 export function decodeTextFile(bytes: Uint8Array): string {
   const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : bytes[0] === 0xfe && bytes[1] === 0xff ? "utf-16be" : "utf-8";

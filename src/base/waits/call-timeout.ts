@@ -9,7 +9,7 @@ export class CallTimeout {
   readonly #onOuterAbort = (): void => this.#controller.abort(this.#outer?.reason);
   #expired = false;
 
-  /** `makeReason` gives what the signal aborts with at the deadline; default a "TimeoutError". With `progress`, the deadline counts from its last bytes. */
+  /** `makeReason`: the abort's reason, by default a "TimeoutError". With `progress`, the deadline counts from its last bytes. */
   constructor(
     clock: Clock,
     deadlineMs: number,

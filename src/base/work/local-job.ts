@@ -1,4 +1,4 @@
-/** A job on the thread that runs its steps: the job thread, or the only one of a process that serves no clients. */
+/** Runs the steps of a background job on the current thread: the job thread, or the only thread of a process without clients. */
 import { assert } from "../assert.ts";
 import type { BlockJobs, JobKind, JobSteps, Jobs, RunningJob } from "../jobs.ts";
 

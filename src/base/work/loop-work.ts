@@ -1,6 +1,6 @@
 /**
- * Names the work that the event loop begins, so that a long pause has a cause (`telemetry/loop-pauses.ts`). A name holds until the next one.
- * It only serves the log, so it is no part of a broker's world. Without a listener, naming does nothing.
+ * Names the work that the event loop begins, so that a long pause has a cause (`telemetry/loop-pauses.ts`). A name holds until the next
+ * one. It only serves the log, so it is no part of a broker's world. Without a listener, naming does nothing.
  */
 
 let listener: ((work: string) => void) | undefined;

@@ -1,4 +1,4 @@
-/** The XML of Azure Blob Storage: listings, and what a refusal means. */
+/** The XML of Azure Blob Storage: listings, and what a rejection means. */
 import type { HttpAnswer, Verdict } from "../http/dialect.ts";
 import type { ObjectInfo } from "../object-store.ts";
 
@@ -95,7 +95,7 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map<string, Verdict>([
 /** As `Dialect.judge`. The status is enough for ServerBusy (503) and OperationTimedOut (500). */
 export function judgeAnswer({ operation, status, headers, text }: HttpAnswer): Verdict {
   const { Code: inBody, Message: message, AuthenticationErrorDetail: detail } = toElement(parseXml(text)?.Error);
-  // The answer to HEAD has only the header.
+  // The response to HEAD has only the header.
   const code = headers.get("x-ms-error-code") ?? (typeof inBody === "string" ? inBody : "");
   // After its first sentence, the detail quotes the signature and the signed text.
   const reason = typeof detail === "string" ? detail.replace(/(?:\. |\n).*/s, "").replace(/'[\w+/=]{40,}'/g, "") : "";

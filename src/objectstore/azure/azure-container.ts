@@ -6,7 +6,7 @@ export interface AzureContainer {
   readonly account: string;
   readonly container: string;
   readonly prefix: string;
-  /** Of the Blob service, without a slash at its end. That of an emulator has the account as its path. */
+  /** The URL of the Blob service, without a slash at its end. That of an emulator has the account as its path. */
   readonly endpoint: string;
 }
 

@@ -3,7 +3,7 @@
  *
  * - Azure verifies the CRC-64 of a write but does not keep it. So it is also stored as metadata, and verifies each read of a whole blob.
  * - An account with a hierarchical namespace may only hold tables. It lists folders as empty blobs, and an empty object is a WAL's fence.
- *   Its answers to reads show it, so the probe at the start needs no further permission.
+ *   Its responses to reads show it, so the probe at the start needs no further permission.
  */
 import { messageOf } from "../../base/trouble.ts";
 import { CRC64 } from "../http/checksums.ts";

@@ -1,5 +1,5 @@
 /**
- * What `weir doctor` learns about a storage account from the Blob service. The answers to one write and its deletion show versioning and
+ * What `weir doctor` learns about a storage account from the Blob service. The responses to one write and its deletion show versioning and
  * soft delete, so no permission beyond a broker's own is needed for them.
  */
 import { messageOf } from "../../base/trouble.ts";
@@ -13,7 +13,7 @@ import { AzureDialect, FLAT_REMEDY } from "./azure-dialect.ts";
 import type { AzureLogin } from "./azure-login.ts";
 
 type Parts = Pick<BodyParts, "clock" | "random">;
-/** Resolves with the headers of a successful answer. */
+/** Resolves with the headers of a successful response. */
 type Ask = (request: HttpRequest, content?: Uint8Array) => Promise<Headers>;
 
 const TIMEOUT_MS = 10_000;

@@ -1,6 +1,6 @@
 /**
- * Tokens of Microsoft Entra ID, from Azure's library. Only a store without a key or a SAS loads this file. The classes are named one by one,
- * because `DefaultAzureCredential` also starts the tools of developers.
+ * Tokens of Microsoft Entra ID, from Azure's library. Only a store without a key or a SAS loads this file. The classes are named one by
+ * one, because `DefaultAzureCredential` also starts the tools of developers.
  */
 import {
   ClientCertificateCredential,
@@ -20,7 +20,7 @@ export interface AzureToken {
   readonly endMs: number;
 }
 
-/** Makes one attempt. Each has a new credential, so that it reads its files again. Only a managed identity's token may come from a cache. */
+/** Makes one attempt. Each has a new credential, which reads its files again. Only a managed identity's token may come from a cache. */
 export async function fetchToken(identity: Identity): Promise<AzureToken> {
   const found = await makeCredential(identity).getToken(SCOPE);
   // The runtime's error for a bad header would repeat it.

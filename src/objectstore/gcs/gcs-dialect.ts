@@ -1,4 +1,4 @@
-/** Cloud Storage's JSON API for `HttpStore`. A create is an upload with `ifGenerationMatch=0`. `gcs-errors.ts` judges refusals. */
+/** Cloud Storage's JSON API for `HttpStore`. A create is an upload with `ifGenerationMatch=0`. `gcs-errors.ts` judges rejections. */
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
 import type { Checksum } from "../http/checksums.ts";
 import type { DeletePace } from "../http/delete-pace.ts";

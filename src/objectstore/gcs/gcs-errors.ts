@@ -1,10 +1,10 @@
 /**
- * What the refusals of Cloud Storage's JSON API mean. The status alone often misleads:
+ * What the rejections of Cloud Storage's JSON API mean. The status alone often misleads:
  *
- * - 404 is also the answer for a missing bucket.
- * - 412 is also the answer when an organization policy forbids a write.
- * - 403 is also the answer for a rate limit, a retention policy and a closed billing account.
- * - Google does not promise that a write with the answer 503 was not applied. So the outcome of such a create is unknown.
+ * - 404 is also the response for a missing bucket.
+ * - 412 is also the response when an organization policy forbids a write.
+ * - 403 is also the response for a rate limit, a retention policy and a closed billing account.
+ * - Google does not promise that a write with the response 503 was not applied. So the outcome of such a create is unknown.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import type { HttpAnswer, Meaning, Verdict } from "../http/dialect.ts";

@@ -11,7 +11,7 @@ export interface GoogleToken {
 /** No token was issued. */
 export class TokenError extends Error {
   readonly remedy: string;
-  /** The service failed or did not answer. Otherwise the credentials are missing or were refused. */
+  /** The service failed or did not answer. Otherwise the credentials are missing or were rejected. */
   readonly isPassing: boolean;
 
   constructor(message: string, remedy: string, isPassing = false) {
@@ -24,7 +24,7 @@ export class TokenError extends Error {
 const TIMEOUT_MS = 8_000;
 const MAX_ANSWER_BYTES = 65_536;
 
-/** One request to a token service. Rejects when there is no answer. */
+/** One request to a token service. Rejects when there is no response. */
 export async function sendForToken(url: string, method: string, headers: Readonly<Record<string, string>>, text = "") {
   const limits = { timeoutMs: TIMEOUT_MS, maxAnswerBytes: MAX_ANSWER_BYTES };
   const { status, body } = await sendHttp({ url, method, headers, body: Buffer.from(text), tls: undefined, ...limits });

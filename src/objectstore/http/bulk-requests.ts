@@ -1,5 +1,5 @@
 /**
- * The requests of a store that jobs send: *bulk* requests. Signatures, retries, limits and the meaning of answers stay on the event loop.
+ * Moves large (*bulk*) object store transfers off the event loop. Signatures, retries, limits and error handling stay on it.
  *
  * Invariant: a call of the store settles only after its steps (`whenReturned`). Then no job reads its bytes, writes to its `into`, or
  * begins to send it.

@@ -1,14 +1,14 @@
 /**
- * Slows a process's deletions while a bucket refuses requests for their rate. Deletions count against the bucket's limit of writes, and no
+ * Slows a process's deletions while a bucket rejects requests for their rate. Deletions count against the bucket's limit of writes, and no
  * producer waits for them.
  *
- * A refusal stops them for a second, which is also how long a key that was just written to GCS cannot be deleted. They then go on at 100 a second.
- * Further refusals halve that, down to 25, and each calm 10 s undo one step.
+ * A rejection stops them for a second, which is also how long a key that was just written to GCS cannot be deleted. They then go on at 100
+ * a second. Further rejections halve that, down to 25, and each calm 10 s undo one step.
  */
 import type { Clock } from "../../base/clock.ts";
 
 const STOP_MS = 1_000;
-/** The refusals of this time count as one, so that deletions never stop altogether. */
+/** The rejections of this time count as one, so that deletions never stop altogether. */
 const STEP_MS = 2_000;
 const CALM_MS = 10_000;
 /** Between two deletions, for each step. */

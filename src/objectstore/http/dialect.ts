@@ -19,12 +19,10 @@ export interface HttpAnswer {
 }
 
 /**
- * | Meaning               | The answer says                                 | The store                                                     |
- * |-----------------------|-------------------------------------------------|---------------------------------------------------------------|
- * | `exists`              | the key of a create is taken                    | answers "exists"                                              |
- * | `missing`             | the bucket is there and the object is not       | answers undefined, or counts it as deleted                    |
- * | `perhaps-missing`     | the object or the bucket is not there           | lists that key to find out                                    |
- * | `credentials-refused` | the credentials are unknown, or no longer valid | renews them once. Then: expired if they have worked, or denied |
+ * - `exists`: the key of a create is taken.
+ * - `missing`: the bucket is there and the object is not. A read returns undefined, and a deletion counts as done.
+ * - `perhaps-missing`: the object or the bucket is not there. The store lists that key to find out.
+ * - `credentials-refused`: they are unknown or invalid, and are renewed once. Then they are expired if they have worked, or denied.
  *
  * "store-credentials-expired" renews them once too.
  */
@@ -41,7 +39,7 @@ export interface Verdict {
 export interface BulkDeletion {
   readonly request: HttpRequest;
   readonly content: Uint8Array;
-  /** The keys that a successful answer names as gone. */
+  /** The keys that a successful response names as gone. */
   listDeleted(answer: HttpAnswer): readonly string[];
 }
 
@@ -79,10 +77,10 @@ export interface Dialect<Held extends Expiring> {
   judgeObject?(answer: HttpAnswer): Verdict | undefined;
   /** For a write, a "get" or a deletion with a status below 300: whether the store has answered, and not a proxy with a page of its own. */
   isFromStore(answer: HttpAnswer): boolean;
-  /** For a successful write or whole "get": the object's checksum, spelled as `checksum` does. Undefined: the answer has none. */
+  /** For a successful write or whole "get": the object's checksum, spelled as `checksum` does. Undefined: the response has none. */
   findChecksum(answer: HttpAnswer): string | undefined;
-  /** Undefined: the answer does not describe an object. */
+  /** Undefined: the response does not describe an object. */
   parseHead(answer: HttpAnswer): Omit<ObjectInfo, "key"> | undefined;
-  /** Undefined: the answer is not a whole listing. The last page has no token. */
+  /** Undefined: the response is not a whole listing. The last page has no token. */
   parseListing(answer: HttpAnswer): FolderPage | undefined;
 }

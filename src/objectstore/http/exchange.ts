@@ -1,7 +1,7 @@
 /**
  * The requests of one call of an `HttpStore`: authorizes and sends them, and turns their failures into troubles.
  *
- * Invariants: a request is sent again only after its credentials were refused, and only once. A create is "certainly not applied" only if
+ * Invariants: a request is sent again only after its credentials were rejected, and only once. A create is "certainly not applied" only if
  * it was not sent or its status says so. No trouble has a query or a credential in its text, and none has a cause, because the runtime's
  * errors carry the URL.
  */
@@ -26,7 +26,7 @@ export interface ExchangeParts<Held extends Expiring> {
 }
 
 export interface Reply extends HttpAnswer {
-  /** Of a successful "get", still unread. */
+  /** The body of a successful "get", still unread. */
   readonly body: ReadableStream<Uint8Array> | null;
   /** Undefined: a success. */
   readonly verdict: Verdict | undefined;
@@ -60,7 +60,7 @@ export class Exchange<Held extends Expiring> {
     this.#key = key;
   }
 
-  /** Resolves with any answer that is whole, also with a refusal. */
+  /** Resolves with any answer that is whole, also with a rejection. */
   async send(operation: HttpOperation, request: HttpRequest, signal: AbortSignal, payload: Payload = {}): Promise<Reply> {
     const { credentials } = this.#parts;
     for (let isRenewed = false; ; isRenewed = true) {

@@ -1,7 +1,7 @@
 /**
- * What a failure means whichever vendor's server it came from.
+ * Classifies timeouts, network errors and HTTP statuses of object store requests, for all clouds.
  *
- * What matters most is whether a failed `createOnce` may have been applied. Certainly not: the request was refused before it was executed
+ * What matters most is whether a failed `createOnce` may have been applied. Certainly not: the request was rejected before it was executed
  * (4xx, 503, connection refused, name not found) or never sent. Everything else (500, a broken connection, a timeout) is unknown.
  */
 import { describeError, type StoreTroubleCode } from "../troubles.ts";
@@ -12,7 +12,7 @@ export interface CallFailure {
   readonly operation: string;
   readonly key: string;
   readonly error: unknown;
-  /** A request with these credentials has succeeded before: refused now, they were rotated or have expired. */
+  /** A request with these credentials has succeeded before: rejected now, they were rotated or have expired. */
   readonly credentialsWorked?: boolean;
   /** False when the call ended before its request went out. */
   readonly sent: boolean;
@@ -20,7 +20,7 @@ export interface CallFailure {
   readonly aborted: boolean;
 }
 
-/** The source of credentials is busy or down. It has not refused them. */
+/** The source of credentials is busy or down. It has not rejected them. */
 export class SourceDown extends Error {}
 
 export const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 307, 308]);
@@ -35,7 +35,7 @@ export function classifyEnded({ operation, sent, timedOut }: CallFailure): Store
   return timedOut ? "store-timeout" : undefined;
 }
 
-/** For a request that got no whole answer. */
+/** For a request that got no whole response. */
 export function classifyNetworkError({ operation, error }: CallFailure): StoreTroubleCode {
   const { code } = (error ?? {}) as { code?: unknown };
   // The runtime's message may quote the URL, and a bucket or a key may have any name.
@@ -44,7 +44,7 @@ export function classifyNetworkError({ operation, error }: CallFailure): StoreTr
   return operation === "createOnce" ? "store-outcome-unknown" : "store-unavailable";
 }
 
-/** For a refusal that the vendor's own codes do not explain. */
+/** For a rejection that the vendor's own codes do not explain. */
 export function classifyStatus(status: number, isCreate: boolean): StoreTroubleCode {
   if (status === 401 || status === 403) return "store-access-denied";
   if (status === 416) return "store-object-short";

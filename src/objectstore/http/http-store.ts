@@ -1,7 +1,7 @@
 /**
- * Objects at a server whose API a `Dialect` describes, through the runtime's `fetch`.
+ * An object store client on `fetch`, for Google Cloud Storage, Azure Blob Storage and Alibaba OSS. A `Dialect` describes each API.
  *
- * - Every write carries a checksum. Where an answer names the object's checksum, it is verified here.
+ * - Every write carries a checksum. Where a response names the object's checksum, it is verified here.
  * - A status of 200 proves nothing by itself, because a proxy may have sent it.
  * - Objects are deleted one by one, unless the dialect can delete many. One that is missing counts as deleted.
  *

@@ -1,4 +1,4 @@
-/** Repeats a task as long as anybody holds on, for `ObjectStore.keepWarm`. */
+/** Keeps credentials and connections to an object store ready while a WAL in it is idle (`ObjectStore.keepWarm`). */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 
 export const WARM_EVERY_MS = 5_000;

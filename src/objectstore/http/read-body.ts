@@ -1,4 +1,4 @@
-/** Reads the body of an answer, into the caller's memory if there is some. */
+/** Reads the body of a response, into the caller's memory if there is some. */
 
 export interface ReadBody {
   readonly bytes: Uint8Array;

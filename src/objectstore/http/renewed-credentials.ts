@@ -1,5 +1,5 @@
 /**
- * The credentials of any vendor, asked for again without a restart when they are about to expire and when the server refuses them.
+ * The credentials of any vendor, asked for again without a restart when they are about to expire and when the server rejects them.
  *
  * The vendors' libraries keep what has no expiry for ever, read their files once, and let requests wait or fail during a renewal, even
  * though the old credentials hold for some minutes more. So they are told to keep nothing, and this file does.
@@ -12,17 +12,17 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 
 /** Credentials are the same if all their members that are strings are. */
 export interface Expiring {
-  /** Absent: they hold until the server refuses them. */
+  /** Absent: they hold until the server rejects them. */
   readonly expiration?: Date | undefined;
 }
 
 /** Asked for new ones this long before the old ones end, as the SDK of AWS does. */
 const RENEW_BEFORE_MS = 300_000;
-/** Between two questions to the source while it has nothing better. */
+/** Between two requests to the source while it has nothing better. */
 const ASK_EVERY_MS = 2_000;
-/** From a question without an answer to the next one. */
+/** From a request without a response to the next one. */
 const ASK_AGAIN = { firstPauseMs: 10_000, maxPauseMs: 60_000 };
-/** After this, credentials that the server has refused are tried again. The refusal may have been its mistake. */
+/** After this, credentials that the server has rejected are tried again. The rejection may have been its mistake. */
 const REFUSED_WAIT_MS = 2_000;
 
 interface Renewal<Held> extends PromiseWithResolvers<Held> {
@@ -83,12 +83,12 @@ export class RenewedCredentials<Held extends Expiring> {
     return this.#generation;
   }
 
-  /** The server refuses those of `generation`: unless there are others already, the source is asked at the next request. */
+  /** The server rejects those of `generation`: unless there are others already, the source is asked at the next request. */
   noteRefused(generation: number): void {
     if (generation >= this.#generation) this.#isRefused = true;
   }
 
-  /** After a refusal of those of `generation`: whether there are others. It asks for them at once, and waits only briefly. */
+  /** After a rejection of those of `generation`: whether there are others. It asks for them at once, and waits only briefly. */
   async replace(generation: number): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs();
     if (generation >= this.#generation && (this.#renewal !== undefined || nowMs - this.#replacedMs >= ASK_EVERY_MS)) {
@@ -111,7 +111,7 @@ export class RenewedCredentials<Held extends Expiring> {
     return expiration.getTime() - (this.#clock.wallMs() + this.#getSkewMs());
   }
 
-  /** Settles with the first answer of the source. A question that hangs is not cancelled, because the source may only be slow. */
+  /** Settles with the first response of the source. A request that hangs is not cancelled, because the source may only be slow. */
   #renew(context: unknown): Promise<Held> {
     const nowMs = this.#clock.monotonicMs();
     if (this.#renewal !== undefined && nowMs - this.#askedMs < longestPauseMs(ASK_AGAIN, this.#renewal.questions))

@@ -1,11 +1,11 @@
 /**
- * The one `fetch` of all bodies. The runtime takes the proxy from HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
+ * The one `fetch` of all object stores. The runtime takes the proxy from HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
  *
  * Invariants: a request that was given up before its turn never looks at its body. `fetch` has copied the body when it returns (the runtime
  * does so, and the test of `s3/s3-http.ts` holds it to that). So once a call of the store has ended nobody reads the caller's bytes, even
  * where the copy is still being sent.
  *
- * The runtime sends a PUT again by itself if a reused connection closes before the answer. The first one may have been applied, and the
+ * The runtime sends a PUT again by itself if a reused connection closes before the response. The first one may have been applied, and the
  * caller only learns the result of the second. A streamed body would prevent that, but costs a quarter more CPU for a large object and
  * turns each idle connection that a server has closed into a failed write. See `ObjectStore.createOnce`.
  *

@@ -27,7 +27,7 @@ export interface StoreCallsOptions extends Pick<BodyParts, "clock" | "isForSides
 
 export interface AnswerFacts {
   readonly serverUrl: string;
-  /** Of the Date header. */
+  /** From the Date header. */
   readonly dateMs: number | undefined;
 }
 
@@ -67,7 +67,7 @@ export class StoreCalls {
     );
   }
 
-  /** Called for each request. Its result is called for the answer, also for a refusal. */
+  /** Called for each request. Its result is called for the response, also for a rejection. */
   readonly onSent = (): ((facts: AnswerFacts) => void) => {
     const { clock, onStoreTime } = this.#options;
     const sentMs = clock.monotonicMs();
@@ -176,7 +176,7 @@ export class StoreCalls {
   }
 
   /**
-   * The answer to a range must begin at `start`. One without Content-Range is the whole object, which some stores send for a range that
+   * The response to a range must begin at `start`. One without Content-Range is the whole object, which some stores send for a range that
    * they cannot satisfy.
    */
   verifyStart(key: string, start: number, contentRange: string | undefined): void {
@@ -198,7 +198,7 @@ export class StoreCalls {
   }
 }
 
-/** The object's size from "bytes 0-9/100". An answer without Content-Range is the whole object. */
+/** The object's size from "bytes 0-9/100". A response without Content-Range is the whole object. */
 export function findObjectSize(contentRange: string | undefined, receivedBytes: number): number {
   const size = Number(/\/(\d+)$/.exec(contentRange ?? "")?.[1]);
   return Number.isSafeInteger(size) ? size : receivedBytes;

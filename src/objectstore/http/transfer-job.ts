@@ -1,4 +1,4 @@
-/** The job that sends and sums many bytes for a store. A request arrives signed, so the job never asks for credentials. */
+/** Sends and checksums large object store requests off the event loop. A request arrives signed, so this needs no credentials. */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -39,7 +39,7 @@ export class TransferJob implements JobSteps {
     this.#checksums = [makeCrc32cChecksum(crc32c), MD5, CRC64];
   }
 
-  /** Resolves when the whole answer has arrived. Rejects as `sendRequest` does. */
+  /** Resolves when the whole response has arrived. Rejects as `sendRequest` does. */
   async send({ request, content, ca, into }: Transfer, signal: AbortSignal): Promise<Transferred> {
     const { status, statusText, headers, body } = await sendRequest(request, content, signal, { ca });
     const { bytes, receivedBytes } = await readBodyInto(body, status < 300 ? into : undefined, signal);

@@ -1,4 +1,4 @@
-/** Azure Blob Storage. */
+/** Registers `az://` (Azure Blob Storage) as a kind of object store. */
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import {
   AZURE_FORM,

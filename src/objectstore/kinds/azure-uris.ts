@@ -1,4 +1,4 @@
-/** The `abfss://` locations of outside Iceberg catalogs, and the properties that come with them. This file must not load Azure's library. */
+/** The `abfss://` locations of outside Iceberg catalogs, with their properties. This file must not load Azure's library. */
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { ACCOUNT_NAME, CONTAINER_NAME, checkEndpoint } from "../azure/azure-container.ts";
@@ -7,7 +7,7 @@ import { toAzurePlace } from "./azure-kind.ts";
 import type { StorageAccess } from "./store-kind.ts";
 import { type Fail, failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
-/** Of Azure's public and national clouds. Any other host could be a stranger's. */
+/** The hosts of Azure's public and national clouds. Any other host could be an attacker's. */
 const AUTHORITY = /^([^@]+)@(([^.]+)\.(?:dfs|blob)\.(core\.(?:windows\.net|chinacloudapi\.cn|usgovcloudapi\.net)))$/;
 const SOURCE = "the catalog's response";
 const SAS = /^adls\.sas-token(?:\.|$)/;

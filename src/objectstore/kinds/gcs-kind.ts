@@ -1,4 +1,4 @@
-/** Google Cloud Storage. */
+/** Registers `gs://` (Google Cloud Storage) as a kind of object store. */
 import type { Clock } from "../../base/clock.ts";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { GCS_FORM, type GcsBucket, parseGcsBucket } from "../gcs/gcs-bucket.ts";

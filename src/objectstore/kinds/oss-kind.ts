@@ -1,4 +1,4 @@
-/** Alibaba Cloud's Object Storage Service. */
+/** Registers `oss://` (Alibaba Cloud's Object Storage Service) as a kind of object store. */
 import type { Clock } from "../../base/clock.ts";
 import { findOssRegion, isPathStyle, type OssBucket, parseOssBucket } from "../oss/oss-bucket.ts";
 import type { OssKeys } from "../oss/oss-credentials.ts";

@@ -1,4 +1,4 @@
-/** The buckets that every release with remote sides can open. Their syntax is a stored format, so it stays when `s3://` gets more options. */
+/** The `s3://` URLs that every release can open as a WAL's bucket. They are stored, so this syntax stays when `s3://` gets more options. */
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
 
 export function isPlainS3(store: string): boolean {

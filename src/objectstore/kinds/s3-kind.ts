@@ -1,4 +1,4 @@
-/** Amazon S3 and the stores that speak its API. */
+/** Registers `s3://` (Amazon S3 and compatible stores) as a kind of object store. */
 import { isCloudflareR2, isDirectoryBucket, parseS3Bucket, type S3Bucket } from "../s3/s3-bucket.ts";
 import type { Credentials } from "../s3/s3-credentials.ts";
 import { S3_PRICES } from "../store-usage.ts";

@@ -45,7 +45,7 @@ export function locateFolder(uri: string, access: StorageAccess, own: StorePlace
   return kind.locate(path, access, own, fail);
 }
 
-/** Of all that a catalog says about a table, what is needed to reach its store. */
+/** Picks the properties of a table that are needed to reach its store. */
 export function pickAccess(properties: StorageAccess): StorageAccess {
   return Object.fromEntries(Object.entries(properties).filter(([name]) => URI_KINDS.some((kind) => kind.properties?.test(name))));
 }

@@ -1,4 +1,4 @@
-/** What the costs and the advice of a cluster depend on beside its bucket. The brokers are taken to run in the cloud that has the bucket. */
+/** Each cloud's prices for traffic between zones and for zone buckets. The brokers are assumed to run in the cloud of the bucket. */
 import { EXPRESS_PRICES, type ZoneBucketPrices } from "../store-usage.ts";
 
 export interface Vendor {
@@ -10,7 +10,7 @@ export interface Vendor {
   readonly bulkDelete?: string;
   /** How reports spell `wal=bucket:`. */
   readonly walName: string;
-  /** Of its buckets in one zone. Absent: it has none that Weir can use. */
+  /** For its buckets in one zone. Absent: it has none that Weir can use. */
   readonly zoneBucketPrices?: ZoneBucketPrices;
 }
 

@@ -79,7 +79,7 @@ export function findOssRegion(endpoint: string): string | undefined {
   return match?.[1] ?? match?.[2];
 }
 
-/** OSS refuses a bucket in the path. It stands there only for a host that can have no name before it. */
+/** OSS rejects a bucket in the path. It stands there only for a host that can have no name before it. */
 export const isPathStyle = (endpoint: string): boolean => /^(?:[\d.]+|\[.*\]|localhost)$/.test(new URL(endpoint).hostname);
 
 /** A slash and an object's name follow it. */

@@ -27,7 +27,7 @@ export interface OssKeys extends Expiring {
 
 export interface CredentialSources {
   readonly environment: Environment;
-  /** Of ECS's metadata service. */
+  /** The URL of ECS's metadata service. */
   readonly metadataUrl: string;
   readonly clock: Pick<Clock, "wallMs">;
 }

@@ -47,7 +47,7 @@ export class OssDialect implements Dialect<OssKeys> {
     "store-unreachable": "Check region and endpoint in the URL. The internal endpoint can be reached only from the bucket's region.",
   };
   readonly askCredentials: () => Promise<OssKeys>;
-  /** An answer has named an object's version. */
+  /** A response has named an object's version. */
   hasSeenVersion = false;
   readonly #place: OssBucket;
   readonly #signer: OssSigner;
@@ -96,7 +96,7 @@ export class OssDialect implements Dialect<OssKeys> {
     return { method: "DELETE", url: this.#signer.toUrl(key), headers: {} };
   }
 
-  /** OSS names no failures, so the answer must name the successes. */
+  /** OSS names no failures, so the response must name the successes. */
   toDeleteMany(keys: readonly string[]): BulkDeletion {
     const objects = keys.map((key) => `<Object><Key>${Bun.escapeHTML(key)}</Key></Object>`);
     const content = Buffer.from(`<?xml version="1.0" encoding="UTF-8"?><Delete><Quiet>false</Quiet>${objects.join("")}</Delete>`);
@@ -115,7 +115,7 @@ export class OssDialect implements Dialect<OssKeys> {
 
   judge({ operation, status, headers, text }: HttpAnswer): Verdict {
     if (status === 429 || status === 503) this.#pace.noteThrottled();
-    // The answer to HEAD has its document in a header.
+    // The response to HEAD has its document in a header.
     const error = tryParseDocument(text || Buffer.from(headers.get("x-oss-err") ?? "", "base64").toString(), "Error");
     const [code, message = "", endpoint] = ["Code", "Message", "Endpoint"].map((name) => findText(error, name));
     if (code === undefined) return operation === "head" && status === 404 ? { meaning: "perhaps-missing" } : {};

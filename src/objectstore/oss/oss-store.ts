@@ -1,7 +1,7 @@
 /**
  * Objects in a bucket of Alibaba Cloud's OSS.
  *
- * A bucket with versioning, also suspended, ignores the condition of a create. So a create whose answer names a version may have replaced
+ * A bucket with versioning, also suspended, ignores the condition of a create. So a create whose response names a version may have replaced
  * an object, and is never reported as created. No create is sent after that, because OSS cannot turn versioning off again.
  */
 import type { Clock } from "../../base/clock.ts";

@@ -34,7 +34,7 @@ class Sha256 {
 }
 
 export class AwsSigner {
-  /** Of `AWS_CA_BUNDLE`. */
+  /** From `AWS_CA_BUNDLE`. */
   readonly authorities: string | undefined;
   readonly #credentials: RenewedCredentials<Credentials>;
   readonly #signer: SignatureV4;

@@ -1,5 +1,5 @@
 /**
- * Which checksum S3's requests carry: a CRC32C, or with `checksum=md5` an MD5, for stores that refuse or ignore the former.
+ * Which checksum S3's requests carry: a CRC32C, or with `checksum=md5` an MD5, for stores that reject or ignore the former.
  *
  * With MD5, a whole read is verified against its ETag. Nothing promises that an ETag is the object's MD5, and a wrong guess would make the
  * object unreadable. So ETags count only after the store has answered each write of this process with one that is, and never for an
@@ -8,12 +8,12 @@
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type Checksum, MD5, makeCrc32cChecksum } from "../http/checksums.ts";
 
-/** What the headers of an answer say of an object. */
+/** What the headers of a response say of an object. */
 export interface ObjectMarks {
-  /** Of `x-amz-checksum-crc32c`. */
+  /** From `x-amz-checksum-crc32c`. */
   readonly checksum: string | undefined;
   readonly etag: string | undefined;
-  /** Of any header that begins with `x-amz-server-side-encryption`. */
+  /** From any header that begins with `x-amz-server-side-encryption`. */
   readonly encryption: string | undefined;
 }
 

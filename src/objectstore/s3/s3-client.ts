@@ -1,6 +1,6 @@
 /**
  * The AWS SDK's client as Weir uses it. It does not retry (`retrying-store.ts` does), and it sends nothing that stores beside Amazon's or
- * proxies in between are known to refuse: no `Expect`, no trailing checksums, and `Content-MD5` with DeleteObjects, which many of them
+ * proxies in between are known to reject: no `Expect`, no trailing checksums, and `Content-MD5` with DeleteObjects, which many of them
  * require and the SDK replaced by checksums of its own. A directory bucket gets the SDK's checksum.
  */
 import { createHash } from "node:crypto";
@@ -32,7 +32,7 @@ interface BuiltRequest {
   readonly body?: string | Uint8Array;
 }
 
-/** The chain afresh at each question. Only if it fails, its last answer is used for as long as that is valid. */
+/** Runs the chain again for each call. Only if it fails, its last answer is used for as long as that is valid. */
 export function askChain(
   given?: Credentials,
   access: S3Access = {},
@@ -60,7 +60,7 @@ export function askChain(
 export interface ClientOptions {
   /** True: no request has a header of S3's newer checksums. */
   readonly isMd5?: boolean;
-  /** Called for each request. Its result is called for the answer, also for a refusal. */
+  /** Called for each request. Its result is called for the response, also for a rejection. */
   readonly onSent?: () => (facts: AnswerFacts) => void;
   /** For a directory bucket. Without them, each request is signed with the ordinary credentials. */
   readonly sessions?: S3Sessions | undefined;

@@ -1,4 +1,4 @@
-/** The CreateSession request of `s3-sessions.ts`. */
+/** Sends CreateSession, which gives the short-lived credentials for an S3 Express One Zone bucket (`s3-sessions.ts`). */
 import { CreateSessionCommand } from "@aws-sdk/client-s3";
 import type { Clock } from "../../base/clock.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
@@ -21,7 +21,7 @@ export interface SessionRequest {
 
 /**
  * Undefined: the server at a configured endpoint has no sessions, and takes the ordinary credentials. Rejects with a Trouble, so that
- * the request that needed the session cannot mistake the answer for its own.
+ * the request that needed the session cannot mistake the response for its own.
  */
 export async function createSession({ place, description, credentials, clock }: SessionRequest): Promise<Session | undefined> {
   let serverMs: number | undefined;

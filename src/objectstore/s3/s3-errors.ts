@@ -60,7 +60,7 @@ const ELSEWHERE: ReadonlySet<string> = new Set([
   "IllegalLocationConstraintException",
 ]);
 
-/** Refusals of the credentials themselves, not of what they may do. */
+/** Rejections of the credentials themselves, not of what they may do. */
 const CREDENTIALS_REFUSED: ReadonlySet<string> = new Set([
   "ExpiredToken",
   "ExpiredTokenException",
@@ -80,7 +80,7 @@ export function classifyS3Error(failure: S3Failure): unknown {
     return code === undefined ? error : make(code, failure);
   }
   const name = error instanceof Error ? error.name : "";
-  // Only an answer that was read whole says anything; one that broke off in its body is a broken connection, whatever its status.
+  // Only a response that was read whole says anything; one that broke off in its body is a broken connection, whatever its status.
   const status = isServiceAnswer(error) ? statusOf(error) : undefined;
   if (name === "Error" && /Region is missing/.test(describeError(error))) return make("store-wrong-region", failure);
   // When a container's endpoint fails, the SDK drops the reason and tries again with a client that has no TLS.
@@ -122,7 +122,7 @@ export function toServiceError({ status, reason, body }: { status: number; reaso
   });
 }
 
-/** What a store says of one key in the answer to DeleteObjects. */
+/** What a store says of one key in the response to DeleteObjects. */
 export function classifyKeyError(code: string): StoreTroubleCode {
   return CODE_BY_S3_NAME.get(code) ?? (code === "InternalError" ? "store-unavailable" : "store-refused");
 }
@@ -142,7 +142,7 @@ function classifyElsewhere(failure: S3Failure, name: string): Trouble {
   return make("store-redirected", failure, { said: `to ${responseHeaders(error).location ?? "nowhere"}` });
 }
 
-/** The region that an answer names for the bucket: by header, in the error document, or in the endpoint to use instead. */
+/** The region that a response names for the bucket: by header, in the error document, or in the endpoint to use instead. */
 function regionIn(error: unknown): string | undefined {
   const { Region, Endpoint = "" } = error as { Region?: string; Endpoint?: string };
   return responseHeaders(error)["x-amz-bucket-region"] ?? Region ?? /\bs3[.-](?:dualstack\.)?([a-z0-9-]+)\.amazonaws\./.exec(Endpoint)?.[1];

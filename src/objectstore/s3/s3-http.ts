@@ -1,4 +1,4 @@
-/** The SDK's requests as fetches of the runtime. The SDK's own handler makes a Request, which keeps a copy of the body until it is collected. */
+/** Sends the AWS SDK's requests with `fetch`. The SDK's own handler keeps a copy of each body until garbage collection. */
 import { FetchHttpHandler } from "@smithy/fetch-http-handler";
 import { encodeUrlPart, type Send, sendRequest } from "../http/send-request.ts";
 

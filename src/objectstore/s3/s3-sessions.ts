@@ -2,7 +2,7 @@
  * The session of a directory bucket (S3 Express One Zone). CreateSession gives credentials that last five minutes.
  *
  * This replaces the AWS SDK's own cache, which remembers a failed CreateSession, leaves a failed renewal as an unhandled rejection, and
- * keeps a session that the server refuses. Here a session is renewed in the background, so requests wait only when there is none.
+ * keeps a session that the server rejects. Here a session is renewed in the background, so requests wait only when there is none.
  * An idle store renews nothing, unless it is kept warm (`http/keep-warm.ts`).
  */
 import type { Clock } from "../../base/clock.ts";
@@ -10,7 +10,7 @@ import type { Credentials } from "./s3-credentials.ts";
 
 export interface Session {
   readonly credentials: Credentials;
-  /** By the server's clock, counted from its answer. */
+  /** By the server's clock, counted from its response. */
   readonly lifetimeMs: number;
 }
 
@@ -18,7 +18,7 @@ export interface Session {
 const RENEW_AT = 0.6;
 const END_AT = 0.95;
 const RENEW_EVERY_MS = 2_000;
-/** The answer that there are no sessions may have been that of a proxy in trouble. */
+/** The response that there are no sessions may have been that of a proxy in trouble. */
 const UNSUPPORTED_FOR_MS = 60_000;
 
 interface HeldSession {
@@ -54,7 +54,7 @@ export class S3Sessions {
     return held.credentials;
   }
 
-  /** The server has refused a request. A newer session than that request's is kept. */
+  /** The server has rejected a request. A newer session than that request's is kept. */
   noteRefused(sessionToken: string): void {
     if (this.#held?.credentials.sessionToken === sessionToken) this.#held = undefined;
   }

@@ -61,7 +61,7 @@ export async function vendS3Credentials(
       lifetimeMs: Math.min(1_000 * LIFETIME_SECONDS, endMs - clock.latestWallMs()),
     };
   } catch (error) {
-    // The answer to a wrong signature repeats the request's headers, with the session token, after its first line.
+    // The response to a wrong signature repeats the request's headers, with the session token, after its first line.
     const said = escapeControls(describeError(error).split("\n")[0]!.slice(0, 400));
     throw new Trouble({
       code: "table-credentials-unavailable",
@@ -84,7 +84,7 @@ export function printReadPolicy(partition: string, bucket: string, folder: strin
     { Effect: "Allow", Action: "s3:GetObject", Resource: `${bucketArn}/${files}` },
     { Effect: "Allow", Action: "s3:ListBucket", Resource: bucketArn, Condition: { StringLike: { "s3:prefix": files } } },
   ];
-  // Without it, a bucket with a KMS key cannot be read. Other vendors refuse the condition.
+  // Without it, a bucket with a KMS key cannot be read. Other vendors reject the condition.
   const decrypt = { Effect: "Allow", Action: "kms:Decrypt", Resource: "*", Condition: { StringLike: { "kms:ViaService": "s3.*" } } };
   return JSON.stringify({ Version: "2012-10-17", Statement: isAws ? [...Statement, decrypt] : Statement });
 }

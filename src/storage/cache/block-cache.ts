@@ -1,14 +1,14 @@
 /**
- * Blocks at hand, in two lists. *Kept*: what somebody may still want. *Passed*: what a sequential reader has read to its end and nobody
- * asked for since; it is small, so that the memory of a scan goes round among few buffers instead of filling the whole cache with what is
- * read once. A passed block that is asked for again was worth keeping: it stays until it is the least recently used one.
+ * The LRU cache of record blocks read from the bucket, in two lists. *Kept* blocks may still be wanted. *Passed* blocks were read to their
+ * end by a sequential consumer. That list is small, so that a scan reuses a few buffers and does not flush the cache. A passed block that
+ * is requested again becomes a kept one.
  *
  * Invariant: the cache holds each block in it once (`held-block.ts`), and releases it when it falls out.
  */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { HeldBlock } from "./held-block.ts";
 
-/** Of blocks that were passed: what readers that follow each other closely share. */
+/** The limit for passed blocks: what readers that follow each other closely share. */
 const PASSED_MAX_BYTES = 8 * 1024 * 1024;
 
 interface CachedBlock {

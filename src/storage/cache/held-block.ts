@@ -1,6 +1,5 @@
 /**
- * A checked block in memory that is used again once nobody holds it: the cache is one holder, each reader that was handed the block
- * another.
+ * A reference-counted block of records in memory. The cache and each reader hold a reference. After the last, the memory is reused.
  *
  * Invariant: whoever holds it releases it exactly once, and looks at neither the block nor a view of its bytes after that. A holder that
  * never releases costs garbage, not damage: the memory then goes to the collector and not back to the pool.

@@ -1,6 +1,6 @@
 /**
- * Claims on a bounded number of bytes of private memory, as leases: what was claimed is given back by one object, once, also in parts.
- * Fair, and a claim larger than the whole budget passes alone (`base/byte-budget.ts`).
+ * A limit on the memory of reads. Each claim is an object that returns its bytes once, also in parts. Claims are granted in order, and one
+ * that is larger than the whole budget passes alone (`base/byte-budget.ts`).
  *
  * Whoever waits here while holding another lease of the same budget can wait for ever: such a caller uses `tryAcquire`, or a signal with a
  * deadline.
@@ -27,7 +27,7 @@ export class MemoryBudget {
   get capacityBytes(): number {
     return this.#budget.capacityBytes;
   }
-  /** 0 when nothing is held: the leak counter of M12. */
+  /** 0 when nothing is held. */
   get usedBytes(): number {
     return this.#budget.usedBytes;
   }

@@ -33,10 +33,10 @@ const MEMORY_IDLE_MS = 2_000;
 /** Checkpoints of an object that come with one request. Where they are larger, each is read by itself. */
 const CHECKPOINTS_READ_BYTES = 256 * 1024;
 const CHECKPOINTS_CACHE_BYTES = 4 * CHECKPOINTS_READ_BYTES;
-/** Of blocks that are being decompressed. */
+/** The limit for blocks that are being decompressed. */
 const OPENING_MAX_BYTES = 16 * 1024 * 1024;
 const SMALL_OBJECTS_MAX_BYTES = 32 * 1024 * 1024;
-/** With so many requests under way, nothing more is read ahead. The S3 client sends 192 at a time, and uploads must not queue behind reads. */
+/** With so many requests in flight, read-ahead pauses. The S3 client sends 192 at a time, and uploads must not queue behind reads. */
 const READ_AHEAD_REQUESTS = 128;
 
 export interface SegmentCacheOptions extends IndexSource {

@@ -1,6 +1,6 @@
 /**
- * Small objects of many streams, read whole. Consumers that follow their partitions to a new owner need a few kilobytes of each, from the
- * last objects of the old owner. One request for each block would be hundreds of requests for one megabyte.
+ * Reads a small segment object of many partitions with one GET. After a leader change, consumers need a few kilobytes of each partition
+ * from the old leader's last objects. One request for each block would be hundreds of requests for one megabyte.
  *
  * An object is read whole when a second stream of it is wanted, so a reader of one partition never pays for the others. The bytes are not
  * checked here.

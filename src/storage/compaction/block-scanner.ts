@@ -1,5 +1,5 @@
 /**
- * Reads a stream's committed ranges from the objects alone, in order, past the readers' caches: for work on whole logs.
+ * Reads a partition's uploaded records from the bucket in offset order, for log compaction. It bypasses the consumers' caches.
  *
  * Reads are started ahead of what is looked at. A partition of many has a small range in each object, and one request after the other would
  * take longer than its records took to arrive.
@@ -19,7 +19,7 @@ export interface BlockScannerOptions extends IndexSource {
 }
 
 export interface RangeBlock extends StoredBlock {
-  /** Of its range. The block may have batches behind it. */
+  /** The end of its range. The block may have batches behind it. */
   readonly endOffset: number;
 }
 
@@ -38,7 +38,7 @@ interface BlockRead {
   readonly sizeBytes: number;
   readonly isLast: boolean;
   readonly stored: Promise<Uint8Array>;
-  /** Of the pool. The store may read into it. */
+  /** Pooled memory. The store may read into it. */
   readonly memory: Uint8Array;
 }
 

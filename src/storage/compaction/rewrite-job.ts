@@ -1,4 +1,4 @@
-/** The part of a rewrite that looks at batches. It runs as a job, and a subclass says what becomes of each batch. */
+/** The part of log compaction that filters record batches off the event loop. A subclass decides what becomes of each batch. */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Turns } from "../../base/turns.ts";
 import type { DataBlock, IsBatchCompressed } from "../segment/data-block.ts";
@@ -32,9 +32,9 @@ export interface BatchRules {
   readonly empty: (batch: Uint8Array) => NewBatch;
 }
 
-/** Of the object that is being made. */
+/** The state of the object that is being made. */
 export interface RewriteProgress {
-  /** Of its closed blocks. */
+  /** The size of its closed blocks. */
   readonly storedBytes: number;
   readonly payloadBytes: number;
   /** It differs from its ranges by more than batches without content, which each run would find again at the end of a range. */
@@ -43,7 +43,7 @@ export interface RewriteProgress {
 
 export interface RewrittenObject {
   readonly bytes: Uint8Array;
-  /** Of its batches. */
+  /** The size of its batches. */
   readonly sizeBytes: number;
   readonly maxTimestampMs: number | undefined;
 }
@@ -96,7 +96,7 @@ class NewObject {
   readonly #options: ObjectOptions;
   readonly #blocks: RepackedBlock[] = [];
   #pending: RepackedBatch[] = [];
-  /** Of the pool. It has copies of the pending batches, because their blocks do not stay. */
+  /** Pooled memory. It has copies of the pending batches, because their blocks do not stay. */
   #staging: Uint8Array | undefined;
   #pendingBytes = 0;
   /** What stands for the last batch that was added, if nothing is left of it. */

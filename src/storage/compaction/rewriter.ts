@@ -1,8 +1,8 @@
 /**
- * Rewrites a stream's committed ranges, with other batches in them: the part of log compaction that knows no Kafka. What becomes of a batch
- * is decided by the caller's job (`rewrite-job.ts`). The event loop only reads, writes and commits.
+ * The I/O of log compaction: reads a partition's uploaded records, writes new objects with the remaining batches, and commits them to the
+ * metadata log. The caller's job decides what becomes of a batch (`rewrite-job.ts`).
  *
- * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log refuses ends the run.
+ * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log rejects ends the run.
  * Later ranges were compacted on the assumption that this one is replaced. The last batch of a new range stays, if need be without content,
  * so that no range ends with a gap.
  */
@@ -29,7 +29,7 @@ export interface RewriterOptions extends BlockScannerOptions {
   readonly objectBytes: number;
   /** Shared with uploads. */
   readonly budget: MemoryBudget;
-  /** Of the bytes that are read and written. Shared with merging. */
+  /** Paces the bytes that are read and written. Shared with merging. */
   readonly pacer: Pacer;
 }
 
@@ -47,7 +47,7 @@ export interface RewriteRules {
 }
 
 export interface RewriteResult {
-  /** False: something has changed meanwhile, so that the metadata log has refused an object or no more are wanted. */
+  /** False: something has changed meanwhile, so that the metadata log has rejected an object or no more are wanted. */
   readonly isComplete: boolean;
   readonly readBytes: number;
   readonly writtenBytes: number;
@@ -73,7 +73,7 @@ export class Rewriter {
     return this.#options.zstdLevel;
   }
 
-  /** Has the job visit every batch of the ranges, in order, until it wants no more. Answers how many ranges it has visited whole. */
+  /** Has the job visit every batch of the ranges, in order, until it wants no more. Returns how many ranges it has visited whole. */
   async scan(stream: StreamId, ranges: readonly CommittedRange[], job: RunningJob<ScanJob>, signal: AbortSignal): Promise<number> {
     const lease = await this.#options.budget.acquire(SCAN_BYTES, signal);
     let whole = 0;

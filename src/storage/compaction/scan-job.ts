@@ -1,4 +1,4 @@
-/** Shows the batches of stored blocks to a subclass. It runs as a job, and `Rewriter.scan` supplies the blocks. */
+/** Passes the record batches of stored blocks to a subclass, off the event loop. Log compaction reads keys in this way. */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { BlockJobs, JobSteps } from "../../base/jobs.ts";

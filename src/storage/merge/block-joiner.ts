@@ -1,6 +1,6 @@
 /**
- * Makes one block of several: the same batches, byte for byte, in one directory. What we had compressed is compressed again. So is
- * what an upload left uncompressed for lack of processor time, if the caller has that time now.
+ * Joins several blocks of record batches into one, when small segment objects are merged. The batches do not change. What Weir had
+ * compressed is compressed again. So is what an upload left uncompressed for lack of CPU time, if there is time now.
  *
  * Records outside the wanted offsets are left out. These lie below the log start, or behind the end of what a fork has of its source.
  */

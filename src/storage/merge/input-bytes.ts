@@ -1,6 +1,6 @@
 /**
- * The stored blocks that one merged object is made of, read with few requests: the streams of an output lie side by side in each input,
- * because all objects hold streams in the same order.
+ * Downloads the blocks that are merged into one segment object, with few GETs. All objects store partitions in the same order, so the
+ * blocks for one output are adjacent in each input.
  */
 import { assert } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";
@@ -14,7 +14,7 @@ interface Piece {
   readonly start: number;
   end: number;
   bytes: Uint8Array | undefined;
-  /** Of the pool. */
+  /** Pooled memory. */
   memory?: Uint8Array;
 }
 
@@ -23,8 +23,8 @@ const GAP_BYTES = 64 * 1024;
 /** At most so much of the bytes that are needed is read for nothing: it takes memory too. */
 const WASTE_SHARE = 1 / 4;
 /**
- * An output needs a piece of each of hundreds of uploads, so the store's latency bounds a pass. More reads at once take no more memory. They
- * grow with the rate that merging is allowed, and leave half of the store's connections to uploads and consumers.
+ * An output needs a piece of each of hundreds of uploads, so the store's latency bounds a pass. More reads at once take no more memory.
+ * They grow with the rate that merging is allowed, and leave half of the store's connections to uploads and consumers.
  */
 const BYTES_PER_SECOND_PER_READ = 16 * 1024 * 1024;
 const MIN_PARALLEL_READS = 4;
@@ -45,7 +45,7 @@ export class InputBytes {
     this.missing = missing;
   }
 
-  /** `bytesPerSecond`: the limit of merging. Rejects with a Trouble of the store. */
+  /** `bytesPerSecond`: the limit of merging. Rejects with a store Trouble. */
   static async read(
     { store, buffers }: { readonly store: ObjectStore; readonly buffers: BufferPool },
     runs: readonly PlannedRun[],

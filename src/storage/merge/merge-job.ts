@@ -1,4 +1,4 @@
-/** The job that makes one object of a merge: it joins blocks, keeps them, and then writes them into the object. */
+/** Builds one larger segment object from the blocks of small ones, off the event loop. */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { JobKind, JobSteps } from "../../base/jobs.ts";

@@ -1,4 +1,4 @@
-/** One object of a merge, made of blocks that are ready, and what it replaces. */
+/** One segment object that a merge writes, and the offset ranges that it replaces in the metadata log. */
 import { assert } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { RunningJob } from "../../base/jobs.ts";

@@ -1,6 +1,6 @@
 /**
- * Which committed ranges become one, and which of them share an object. Pure: reads the metadata's ranges and the objects' indexes, no
- * data.
+ * Plans a merge of small segment objects: which offset ranges of a partition become one, and which share an output object. Pure: it reads
+ * the metadata and the objects' indexes, and no records.
  *
  * Uploads make an object for all partitions every few seconds, so that a partition has a small range in each. A merge copies an hour of
  * them at once, partition by partition, so that a partition has one range an hour. `tier-plan.ts` chooses which of those are merged again.
@@ -119,8 +119,8 @@ export function findRuns(
 }
 
 /**
- * Memory of a pass, in units of `objectBytes`: a pack's inputs, what was read for nothing, and twice the objects. These are there with their
- * joined blocks at first, and with the store's copy later.
+ * Memory of a pass, in units of `objectBytes`: a pack's inputs, what was read for nothing, and twice the objects. These are there with
+ * their joined blocks at first, and with the store's copy later.
  */
 export const OUTPUT_MEMORY_SHARE = 3.25;
 /** Blocks that are not joined are in memory twice, so that a run of them can be this much larger than `objectBytes`. */

@@ -1,5 +1,6 @@
 /**
- * Merges segment objects: one *pass* copies what its streams have in many objects into few, and names the new places in the metadata log.
+ * Merges small segment objects in the bucket into larger ones. One *pass* copies the records of its partitions from many objects into few,
+ * and commits the new locations to the metadata log.
  *
  * No record of a log is removed: batches are copied byte for byte. Each stream of an object is judged by itself when it is committed, so
  * that a pass may run beside uploads, retention, deleted topics and other brokers' passes. What a crash leaves behind is an object that
@@ -60,13 +61,13 @@ export interface MergerOptions {
   readonly metrics: Metrics;
   readonly zstdLevel: number;
   readonly compression: Pick<CompressionBudget, "hasRoom">;
-  /** Of a merged object, about. */
+  /** The approximate size of a merged object. */
   readonly objectBytes: number;
   /** Shared with uploads. */
   readonly budget: MemoryBudget;
   /** Shared with log compaction. */
   readonly buffers: BufferPool;
-  /** Of the bytes that are read and written. Shared with log compaction. */
+  /** Paces the bytes that are read and written. Shared with log compaction. */
   readonly pacer: Pacer;
 }
 
@@ -74,7 +75,7 @@ export interface MergeStream extends MergeLimits {
   readonly stream: StreamId;
   /** Records below it are not copied. Nobody reads them any more. Default: all are copied. */
   readonly keepFrom?: number;
-  /** Only these runs are merged, and only where that saves ranges or gives one its own object. Default: everything that lies in the inputs. */
+  /** Only these runs are merged, and only where that saves ranges or gives one its own object. Default: everything in the inputs. */
   readonly runs?: readonly (readonly CommittedRange[])[];
 }
 
@@ -104,7 +105,7 @@ interface Pass {
   readonly sizes: RunSizes;
   /** Bounds the objects that are being built or written. */
   readonly window: MemoryBudget;
-  /** Of the newest packs. */
+  /** The commits of the newest packs. */
   readonly commits: Promise<void>[];
   outputCount: number;
   outputBytes: number;
@@ -210,8 +211,8 @@ export class Merger {
   }
 
   /**
-   * Keys of the small objects in which these streams have small ranges or their checkpoint. A month of 1,000 partitions has 720,000 ranges: others
-   * get their turns between.
+   * Keys of the small objects in which these streams have small ranges or their checkpoint. A month of 1,000 partitions has 720,000 ranges:
+   * others get their turns between.
    */
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
@@ -329,7 +330,7 @@ export class Merger {
     return await replacements.replaceRanges(request);
   }
 
-  /** Undefined: the object is missing or its index is damaged. Rejects with a Trouble of the store. */
+  /** Undefined: the object is missing or its index is damaged. Rejects with a store Trouble. */
   async readIndex(key: string, signal: AbortSignal, tailBytes = SHORT_TAIL_BYTES): Promise<SegmentIndex | undefined> {
     if (this.#damaged.get(key)?.has(WHOLE_OBJECT)) return undefined;
     const read = (): Promise<SegmentIndex | undefined> => readIndex(this.#options, key, tailBytes, signal);
@@ -433,7 +434,7 @@ export class Merger {
     await Promise.all(pass.commits);
   }
 
-  /** Answers the bytes of the pack's objects when their writes have begun. */
+  /** Returns the bytes of the pack's objects when their writes have begun. */
   async #startPack(packed: readonly PlannedRun[], pass: Pass): Promise<number> {
     const { buffers, pacer } = this.#options;
     const runs = packed.filter((run) => this.#isCurrent(run));
@@ -464,7 +465,7 @@ export class Merger {
     return { objectKey, objectSizeBytes, replacements };
   }
 
-  /** In one turn, so that the objects share a slot of the metadata log. Those that were written are committed even if another has failed. */
+  /** In one turn, so that the objects share a slot of the metadata log. Written ones are committed even if another has failed. */
   async #commit(writes: readonly Promise<ObjectReplacement>[], pass: Pass): Promise<void> {
     const { replacements } = this.#options;
     const commit = async (write: PromiseSettledResult<ObjectReplacement>): Promise<void> => {

@@ -1,5 +1,5 @@
 /**
- * Chooses ranges that were merged already and are merged again, so that a stream's ranges stay few however long it lives. Pure.
+ * Chooses which merged offset ranges of a partition are merged again, so that its metadata stays small however long it lives. Pure.
  *
  * Two rules bound the bytes that are written again:
  * - Tiny ranges are joined when 16 lie side by side and none is more than an eighth of the result. A byte is therefore copied once for each

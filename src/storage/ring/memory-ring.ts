@@ -84,7 +84,7 @@ export class MemoryRing {
     if (this.#head % this.capacityBlocks !== 0) this.claim(this.contiguousBlocks);
   }
 
-  /** Takes whole blocks that are durable, for reads only. Answers their position; -1: they are longer than the ring. */
+  /** Takes whole blocks that are durable, for reads only. Returns their position; -1: they are longer than the ring. */
   keep(blocks: Uint8Array): number {
     const count = blocks.length / WAL_BLOCK_BYTES;
     if (count > this.capacityBlocks) return -1;

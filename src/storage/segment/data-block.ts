@@ -1,6 +1,6 @@
 /**
- * The raw content of one block: a directory of batches, then the batches (drawn in `segment-format.ts`). One class serves both sides:
- * merging fills a new one, a reader opens one over decompressed bytes. Uploads write the directory straight into their object.
+ * The uncompressed content of one block of a segment object: a directory of record batches, then the batches (`segment-format.ts`). Merging
+ * fills a new one, and a reader opens one over decompressed bytes. Uploads write the directory straight into their object.
  */
 import { assert } from "../../base/assert.ts";
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
@@ -16,7 +16,7 @@ export function rawBlockBytes(batchCount: number, payloadBytes: number): number 
 /** Whether the batch at bytes[start] was compressed by its producer. The layer above knows the batch header. */
 export type IsBatchCompressed = (bytes: Uint8Array, start: number) => boolean;
 
-/** Of the block that begins at `start`. */
+/** For the block that begins at `start`. */
 export function writeBatchCount(view: DataView, start: number, batchCount: number): void {
   view.setUint32(start, batchCount);
 }

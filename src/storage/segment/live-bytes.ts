@@ -1,4 +1,4 @@
-/** How much of a segment object is in use, by its index and the parts that the metadata log refers to. Pure. */
+/** Computes how many bytes of a segment object the metadata log still refers to. Pure. */
 import { type StreamId, streamKey } from "../types.ts";
 import { BLOCK_ENTRY_BYTES, STREAM_ENTRY_BYTES } from "./segment-format.ts";
 import type { BlockEntry, SegmentIndex } from "./segment-index.ts";

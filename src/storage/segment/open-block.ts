@@ -1,4 +1,4 @@
-/** Stored bytes of a block -> its checked, raw content. Every read of an object's block comes through here. */
+/** Verifies and decompresses one block of record batches from a segment object. Every read of a block comes through here. */
 import { assert } from "../../base/assert.ts";
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { BlockJobs } from "../../base/jobs.ts";

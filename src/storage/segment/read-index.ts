@@ -1,4 +1,4 @@
-/** Reads the index of a segment object from the store, past the readers' caches. */
+/** Reads the index of a segment object from the bucket, bypassing the consumers' caches. */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ObjectStore, ObjectTail, TailOptions } from "../../objectstore/object-store.ts";
@@ -30,7 +30,7 @@ export async function readIndex(
   return tail && SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, crc32c);
 }
 
-/** As `readIndex`. Answers the end of the object, with the whole index. */
+/** As `readIndex`. Returns the end of the object, with the whole index. */
 export async function readTail(
   store: ObjectStore,
   objectKey: string,

@@ -1,4 +1,4 @@
-/** Makes a block of batches that come from other blocks, and an object of such blocks. Both use pooled memory, and run in jobs. */
+/** Packs record batches into new blocks and segment objects, for merging and log compaction. It uses pooled memory, and runs in jobs. */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { BlockJobs } from "../../base/jobs.ts";

@@ -106,7 +106,7 @@ export class SegmentWriter {
     this.#streams.push({ stream, checkpoint, topicId, blocks: [] });
   }
 
-  /** Of the stream that was begun last, in offset order. `stored` is copied. */
+  /** Adds to the stream that was begun last, in offset order. `stored` is copied. */
   addBlock({ stored, ...facts }: FinishedBlock): void {
     this.#object.set(stored, this.#position);
     this.takeBlock(stored.length, this.#crc32c(this.#object, this.#position, this.#position + stored.length), facts);

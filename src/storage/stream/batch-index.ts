@@ -1,7 +1,7 @@
 /**
- * Where the batches of one stream's tail lie: rows of numbers in a circular buffer rather than an object per batch, so that a tail of a
- * million batches is one array to the garbage collector. A batch is named by its *sequence*, which counts up from 0 for the life of the
- * index and is never used again; a reference into the index stays checkable after its batch was dropped.
+ * The in-memory index of where a partition's recent batches lie in the WAL. It is a circular buffer of numbers, so a million batches are
+ * one array to the garbage collector. A batch is named by its *sequence*, which counts up from 0 and is never reused. So a stale reference
+ * is noticed.
  *
  * Invariant: batches ascend without gaps (the next base is the last one's lastOffset + 1).
  */
@@ -27,7 +27,7 @@ export class BatchIndex {
   #mask = INITIAL_CAPACITY - 1;
   #head = 0;
   #end = 0;
-  /** Of the last batch, plus one. */
+  /** The last offset of the last batch, plus one. */
   #nextOffset = 0;
 
   /** Sequence of the oldest batch held. */

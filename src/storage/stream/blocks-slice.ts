@@ -1,6 +1,6 @@
 /**
- * Records where they lie in cached blocks, which it holds until `release`; charged to the catch-up budget meanwhile. Nothing is copied
- * until a connection sends it.
+ * The records of a Fetch response, as references to cached blocks. Nothing is copied until a connection sends them. Until `release`, the
+ * blocks are held and charged to the memory budget of catch-up reads.
  */
 import { assert } from "../../base/assert.ts";
 import type { MemoryLease } from "../cache/memory-budget.ts";

@@ -1,9 +1,9 @@
 /**
- * Reads that the ring cannot serve: WAL device, block cache, object store, in this order. Everything it hands out is private memory charged
- * to the catch-up budget, so that cold scans contend with each other and never with the tail.
+ * Reads older records for lagging consumers: from the WAL device, the block cache or the bucket, in this order. The results are charged to
+ * their own memory budget, so such reads compete with each other and never with reads of the newest records.
  *
- * An answer that is being put together may hold several slices, and wait for one more: waits for the slice budget end with Trouble
- * "catch-up-busy", so that such answers cannot hold each other up for ever. Slices of the tail that the ring has left behind are loaded
+ * A response that is being put together may hold several slices, and wait for one more: waits for the slice budget end with Trouble
+ * "catch-up-busy", so that such responses cannot hold each other up for ever. Slices of the tail that the ring has left behind are loaded
  * when they head their connection's output; they have a budget of their own, which is freed by sending alone.
  *
  * Claims above LARGE_BATCH_BYTES, which only a larger batch or a long slice of the tail needs, have budgets of their own: one of them may
@@ -30,11 +30,11 @@ import { ReadAheadRoom } from "./read-ahead-room.ts";
 import type { StreamLog } from "./stream-log.ts";
 import type { TailSource } from "./tail-slice.ts";
 
-/** Of one read from the device: batches, and groups of them that lie apart, each of which is a device read of its own. */
+/** The limits of one read from the device: batches, and groups of them that lie apart, each of which is a device read of its own. */
 const DEVICE_READ_BATCHES = 1_024;
 const DEVICE_READ_PLACES = 128;
 const BUDGET_WAIT_MS = 5_000;
-/** Of one sequential consumer, of blocks as they lie in memory. */
+/** The read-ahead of one sequential consumer, in bytes of blocks as they lie in memory. */
 const WINDOW_USUAL_BYTES = 16 * 1024 * 1024;
 const WINDOW_MAX_BYTES = 256 * 1024 * 1024;
 /** Times a read is planned again because the bytes moved (ring to device to object) under it. */
@@ -115,7 +115,7 @@ export interface CatchUpReaderOptions {
 export class CatchUpReader implements TailSource {
   readonly wal: Wal;
   readonly objects: ObjectReader;
-  /** Of the read-ahead from objects, for one consumer. */
+  /** The limits of the read-ahead from objects, for one consumer. */
   readonly windowLimits: WindowLimits;
   readonly #deviceAhead: DeviceReadAhead;
   readonly #clock: Clock;
@@ -389,7 +389,7 @@ export class CatchUpReader implements TailSource {
 
   /**
    * TailSource: exactly the batches [firstOffset, nextOffset), wherever they lie by now: the first ones may be in objects alone, the last
-   * ones in the tail alone. Where log compaction has been, objects may have others, which are no continuation of an answer that is half
+   * ones in the tail alone. Where log compaction has been, objects may have others, which are no continuation of a response that is half
    * sent.
    */
   readonly loadTail = async (log: StreamLog, firstOffset: number, nextOffset: number, target: Uint8Array): Promise<void> => {

@@ -1,8 +1,7 @@
 /**
- * Which streams a damaged WAL holds back. What lay in a gap is unknown, so a stream counts as unharmed only when it is proven: an entry of
- * it lies behind the last gap, and its entries go on from one to the next without a hole (offsets have none, so nothing of it was in a
- * gap). Of any other stream acknowledged records may be lost without a trace: it is not opened, and while one is held the WAL's committed
- * position stands still, so that a restart finds the gap again.
+ * Decides which partitions stay offline after a part of the WAL is found unreadable (a *gap*). A partition is unharmed only if it has an
+ * entry behind the last gap, and its offsets have no hole. Any other may have lost acknowledged records without a trace, and is not opened.
+ * Meanwhile the WAL's committed position stands still, so that a restart finds the gap again.
  *
  * A stream that came into being after this start has nothing in a gap.
  */

@@ -1,5 +1,5 @@
 /**
- * Reads the WAL device ahead of sequential consumers, so that the device works while an answer is on its way. A read that begins where an
+ * Reads the WAL device ahead of sequential consumers, so that the device works while a response is on its way. A read that begins where an
  * earlier one ended, with the same limit, is taken to be followed by more of its kind. Whenever such a consumer still has to wait, one more
  * read is kept ahead of it.
  *

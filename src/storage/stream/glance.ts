@@ -1,6 +1,6 @@
 /**
- * Looks at a stream for somebody who is no consumer. It begins no read-ahead, and a block that it fetches is kept only as one that a
- * reader has passed. So it takes nothing from the consumers.
+ * Reads a partition's records for monitoring, such as the lag of groups, without disturbing consumers. It starts no read-ahead, and the
+ * blocks that it fetches are among the first to leave the cache.
  */
 import type { Glance, ReadLimits, TimeEstimate } from "../types.ts";
 import { type CatchUpReader, copySelection, selectTail } from "./catch-up-reader.ts";

@@ -1,5 +1,5 @@
 /**
- * The owner's handle on one stream (the storage of a partition).
+ * The storage of one partition log at its leader: append, read, look up by time, trim.
  *
  * Append is the hot path: one copy into the ring and one row in the index, without a promise or a closure. Reads that the ring can serve
  * return references synchronously. All other reads use the catch-up reader.

@@ -1,6 +1,6 @@
 /**
- * Finds committed batches: metadata's ranges -> pages -> an object's index -> a block. A 404 is resolved again from the metadata, since
- * compaction may have moved the range; the same answer twice is a Trouble, never an empty result.
+ * Finds a partition's uploaded batches in the bucket: from the metadata's offset ranges to an object's index and its block. After a 404 it
+ * asks the metadata again, because compaction may have moved the range. A second 404 is a Trouble, never an empty result.
  */
 import type { HeldBlock } from "../cache/held-block.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
@@ -182,7 +182,7 @@ export class ObjectReader {
     }
   }
 
-  /** Of the block that holds `offset`. */
+  /** The state of the block that holds `offset`. */
   getReadiness(id: StreamId, offset: number): Readiness {
     const range = findCachedRange(this.ranges, id, offset);
     const index = range && this.cache.peekIndex(range.objectKey);

@@ -1,6 +1,6 @@
 /**
- * Finds the ranges of segment objects below pages (`metadata/pages/`). Every search begins at the newest image. Nothing changes inside a
- * page, so what lies below a range of the image is valid exactly as long as the image has that range.
+ * Finds which segment object has an old offset, through *pages*: objects that hold old metadata outside memory (`metadata/pages/`). Every
+ * search begins at the newest metadata image. A page never changes, so its content is valid as long as the image refers to it.
  */
 import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { CommittedRange, CommittedRangesPort } from "../ports.ts";

@@ -1,4 +1,4 @@
-/** Records in private memory that is charged to the catch-up budget until `release`, and then freed at once. */
+/** The records of a Fetch response, copied into memory that is charged to the budget of catch-up reads until `release`. */
 import { assert } from "../../base/assert.ts";
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { MemoryLease } from "../cache/memory-budget.ts";

@@ -3,13 +3,13 @@
  * unread, and each block would be fetched several times.
  *
  * A consumer may have most of what the others leave. So many consumers get equal parts, and some room is left for a new one.
- * No consumer says that it has left: it stops counting when it stays away much longer than it did before.
+ * No consumer says that it has left: it stops counting when it is idle much longer than it did before.
  */
 import type { Clock } from "../../base/clock.ts";
 
-/** Of what the other consumers leave. */
+/** A consumer's share of what the other consumers leave. */
 const OWN_PART = 3 / 4;
-/** Of the room. Announced reads leave it free, because they would take all that a window gives back. */
+/** A share of the cache's space for read-ahead. Announced reads leave it free, because they would take all that a window gives back. */
 const UNANNOUNCED_PART = 1 / 8;
 const MIN_ABSENCE_MS = 3_000;
 const MAX_ABSENCE_MS = 600_000;

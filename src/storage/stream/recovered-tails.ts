@@ -1,7 +1,6 @@
 /**
- * What the recovery scan found, until each stream's owner opens it (or the caller says that nobody ever will). While a stream waits here,
- * the WAL's committed position must not pass it. The same holds for streams of which a damaged WAL may have lost entries
- * (`damage-hold.ts`).
+ * Holds the records that WAL recovery found, until each partition is opened or dropped. While a partition waits here, the WAL's committed
+ * position must not pass it. The same holds for partitions of which a damaged WAL may have lost entries (`damage-hold.ts`).
  *
  * Only entries of the present ownership count (`findOwnEntries`).
  */
@@ -69,7 +68,7 @@ export class RecoveredTails {
     return this.#waiting.has(key) || this.#damageHold.has(key);
   }
 
-  /** Of the stream's entries above its committed end. */
+  /** The size of the stream's entries above its committed end. */
   getWaitingBytes(id: StreamId): number {
     return this.#waiting.get(streamKey(id))?.bytes ?? 0;
   }

@@ -1,6 +1,4 @@
-/**
- * Knows which streams wait for which WAL commit, so that a release touches just these. One record per commit, none per batch.
- */
+/** Tracks which partitions wait for which WAL write, so that only these are notified when it is durable. It keeps nothing per batch. */
 import { assert } from "../../base/assert.ts";
 import type { Lsn } from "../types.ts";
 import type { StreamLog } from "./stream-log.ts";
@@ -34,7 +32,7 @@ export class ReleaseTracker {
     }
   }
 
-  /** Raises the durable ends of what lies below `releasedThrough`; each stream once in the answer. */
+  /** Raises the durable ends of what lies below `releasedThrough`; each stream once in the result. */
   release(releasedThrough: Lsn): readonly StreamLog[] {
     const risen: StreamLog[] = [];
     this.#releases += 1;

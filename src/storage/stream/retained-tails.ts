@@ -1,7 +1,6 @@
 /**
- * References to committed batches stay usable for reads as long as ring or device hold the bytes, but their number is bounded over all
- * streams. The oldest commit's references go first, which is also the order in which the WAL reuses its ranges. Those of a stream that is
- * gone go with it.
+ * Limits the index entries of batches that are uploaded, but can still be read from the WAL or its memory buffer. The oldest go first,
+ * which is also the order in which the WAL reuses its space. Those of a partition that is gone go with it.
  */
 import type { Lsn } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";

@@ -1,6 +1,6 @@
 /**
- * The state of one stream that outlives its owner's handle: a closed stream whose tail is not yet in objects is still uploaded.
- * `LocalStream` is the owner's handle on it; the uploader and the release tracker work on it directly.
+ * The offsets and WAL index of one partition log. They outlive the leader's handle (`LocalStream`), because the records of a closed
+ * partition are still uploaded. The uploader and the release tracker work on them directly.
  *
  * Invariant: committedEndOffset <= cutOffset <= nextOffset, durableEndOffset <= nextOffset; none of them ever falls.
  */
@@ -13,7 +13,7 @@ export class StreamLog {
   readonly id: StreamId;
   readonly key: StreamKey;
   readonly index = new BatchIndex();
-  /** Of the one ownership that the log lives through: what commits are checked against. */
+  /** It never changes for this log. Commits are checked against it. */
   readonly leaderEpoch: number;
   checkpointSource: CheckpointSource | undefined;
   nextOffset: number;

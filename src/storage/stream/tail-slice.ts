@@ -1,6 +1,7 @@
 /**
- * A reference to batches of the tail: it holds no memory, so nothing a client does or omits can hold the ring. `tryCopy` and `tryView` resolve it in
- * the ring at socket time; when the ring has moved on, `load` brings the bytes into private memory from wherever they lie by then.
+ * The records of a Fetch response, as a reference to recent batches in the WAL's ring buffer. It holds no memory, so no client can block
+ * the ring. `tryCopy` and `tryView` resolve it when the socket is ready. If the ring was overwritten by then, `load` reads the bytes from
+ * the device or the bucket.
  */
 import { assert } from "../../base/assert.ts";
 import type { MemoryLease } from "../cache/memory-budget.ts";

@@ -1,7 +1,7 @@
 /**
  * ListOffsets by time, exact at batch level: ranges and index entries carry the greatest timestamp, so a lookup opens one object's
- * index and one block: two ranged reads, if a bound of the search does not cut through a block that hides the answer behind it.
- * A page carries the greatest timestamp too, and is read only if it can hold the answer.
+ * index and one block: two ranged reads, if a bound of the search does not cut through a block that hides the result behind it.
+ * A page carries the greatest timestamp too, and is read only if it can hold the result.
  */
 import type { CommittedRange } from "../ports.ts";
 import type { DataBlock } from "../segment/data-block.ts";
@@ -80,7 +80,7 @@ export async function findGreatestTime(
 }
 
 interface RangeWalk {
-  /** Of the image's ranges, and of those of each page. */
+  /** Orders the image's ranges, and those of each page. */
   order(ranges: readonly CommittedRange[]): readonly CommittedRange[];
   /** False for a page: none of its ranges is wanted. */
   isWanted(range: CommittedRange): boolean;

@@ -1,6 +1,6 @@
 /**
- * Whether a cut that is due by size waits, so that its ranges become large and are written only once (decision 0028), or so that a crowded
- * cluster has fewer ranges (decision 0029). Pure.
+ * Decides whether a WAL upload that is due by size waits for more records. It then writes large objects that need no merging (decision
+ * 0028), or adds less metadata in a cluster with many partitions (decision 0029). Pure.
  *
  * The WAL is reused in order. So a partition's range can only grow if the whole cut does, and all partitions wait together.
  */
@@ -24,9 +24,9 @@ export interface Crowding {
 
 export interface DueCut {
   readonly logs: readonly Pick<StreamLog, "dirtyBytes">[];
-  /** Of the WAL since the last cut. */
+  /** What was written to the WAL since the last cut. */
   readonly walBytes: number;
-  /** Of its oldest record. */
+  /** The age of its oldest record. */
   readonly ageMs: number;
 }
 

@@ -1,4 +1,4 @@
-/** One block of an upload on its way into the object: its batches are copied from ring or device, and then it is entered in the index. */
+/** Gathers one block of a partition's batches for an upload: copies them from the WAL's memory or device, and indexes the block. */
 import { assert } from "../../base/assert.ts";
 import { SPAN_FIELDS } from "../../base/jobs.ts";
 import { type IsBatchCompressed, rawBlockBytes, writeBatchCount, writeBatchEntry } from "../segment/data-block.ts";

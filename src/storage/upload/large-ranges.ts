@@ -1,4 +1,7 @@
-/** A *large* range has an object of its own, and is not merged again (decision 0028). Its size counts before Weir's compression. */
+/**
+ * The size from which a partition's records in an upload get their own object, which is never merged (decision 0028). It counts before
+ * Weir's compression.
+ */
 
 const LARGE_RANGE_BYTES = 8 * 1024 * 1024;
 

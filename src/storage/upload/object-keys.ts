@@ -7,7 +7,7 @@ import type { Random } from "../../base/random.ts";
 export interface KeyRequest {
   /** Adds the suffixes. */
   readonly name?: ((key: string) => string) | undefined;
-  /** Of the job. After it has aborted, a key that the job does not commit is written off. */
+  /** The job's signal. After it has aborted, a key that the job does not commit is written off. */
   readonly signal?: AbortSignal;
   /** A key of the same job that will never be committed. */
   readonly insteadOf?: string | undefined;

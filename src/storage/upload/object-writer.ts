@@ -1,6 +1,6 @@
 /**
- * Creates segment objects. An attempt that failed may have succeeded unseen, and so may one that was sent twice: what "exists" decides, by
- * its last bytes (size, place and CRCs of everything). Somebody else's means another key; a key has one content ever.
+ * Writes segment objects to the bucket with conditional PUTs. A failed or repeated attempt may have succeeded unseen. So if the key exists,
+ * the object's last bytes (size and CRCs) tell whose it is. If it is another writer's, a new key is taken: a key has one content for ever.
  */
 
 import type { Priority } from "../../base/network/bandwidth.ts";
@@ -32,7 +32,7 @@ export class ObjectWriter {
     this.#onWritten = listener;
   }
 
-  /** Answers the object's key. Waits out an object store that is unavailable. The caller commits the key or writes it off, unless `signal` aborts. */
+  /** Returns the object's key. Waits out an outage of the store. The caller commits the key or writes it off, unless `signal` aborts. */
   async write(bytes: Uint8Array, priority: Priority, signal: AbortSignal, name?: KeyRequest["name"]): Promise<string> {
     const { store, retry, makeObjectKey } = this.#options;
     const options = { signal, priority, deadlineMs: PUT_DEADLINE_MS };

@@ -1,6 +1,6 @@
 /**
- * Makes the object of a planned part, a group of blocks at a time. The event loop only writes the directories and the index. Three jobs
- * move the bytes: one copies the batches from the ring to the end of the object, one compresses the blocks where they lie, and one moves
+ * Builds one segment object of a WAL upload, a group of blocks at a time. The event loop only writes the directories and the index. Three
+ * jobs move the bytes: one copies the batches from the ring to the end of the object, one compresses the blocks in place, and one moves
  * them together and sums them. Batches that have left the ring are read from the device.
  */
 

@@ -1,4 +1,4 @@
-/** The state of an upload and of its parts, which `uploader.ts` advances. */
+/** The state of one upload of WAL records to the bucket, and of each of its objects (*parts*). `uploader.ts` advances it. */
 import type { ObjectCommit, RangeOutcome } from "../ports.ts";
 import type { StreamLog } from "../stream/stream-log.ts";
 import type { WalPosition } from "../types.ts";

@@ -1,6 +1,6 @@
 /**
- * From a cut to objects: what was appended up to one synchronous moment, divided into parts of bounded size, each of which becomes
- * one segment object. Pure: reads the streams' indexes, no bytes.
+ * Plans an upload of the WAL: divides what was appended up to one moment (the *cut*) into parts of bounded size. Each part becomes one
+ * segment object. Pure: it reads the partitions' indexes, and no records.
  */
 import { assert } from "../../base/assert.ts";
 import { BLOCK_TARGET_BYTES, INDEX_MAX_BYTES } from "../segment/segment-format.ts";
@@ -73,7 +73,7 @@ function divideEvenly(runs: readonly CutRun[], groupBytes: number): CutRun[][] {
   return groups;
 }
 
-/** A cut of up to twice `objectBytes` is one object; a larger one is divided into objects of about that size. The last one has `minRestBytes`. */
+/** A cut of up to twice `objectBytes` is one object. A larger one gives objects of about that size. The last one has `minRestBytes`. */
 export function planParts(
   runs: readonly CutRun[],
   totalBytes: number,

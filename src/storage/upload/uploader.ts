@@ -6,8 +6,8 @@
  * and is created once. Its memory is freed when all attempts to write it have settled. While there is nothing to upload, no timer runs, so
  * an idle broker stays idle.
  *
- * A cut gives each large range an object of its own, unless that would delay somebody who waits. These objects are committed together, in one slot of the
- * metadata log.
+ * A cut gives each large range an object of its own, unless that would delay somebody who waits. These objects are committed together, in
+ * one slot of the metadata log.
  *
  * Invariant: `walCommitted` of a commit covers only appends that are in this commit or in one that was answered, or whose stream was
  * deleted. It does not advance while recovered entries wait for their streams to be opened.
@@ -51,9 +51,9 @@ export interface UploaderOptions {
   readonly metrics: Metrics;
   readonly storeUsage?: StoreUsage;
   readonly builder: PartBuilder;
-  /** Of the object store and the metadata log. */
+  /** For the object store and the metadata log. */
   readonly retry: EndlessRetry;
-  /** Of the WAL's device. */
+  /** For the WAL's device. */
   readonly walRetry: EndlessRetry;
   readonly writer: ObjectWriter;
   /** Private copies of all uploads together. */
@@ -101,7 +101,7 @@ const WINDOW_CUT_SHARE = 1 / 3;
 const GROUP_SHARE = 8;
 /** The objects of a divided cut are small. Twice as many are sent at once, because each waits for the store's latency. */
 const DIVIDED_WEIGHT = 1 / 2;
-/** S3 takes 0.2 s for so much in one request. If somebody waits for twice as much, several requests are faster in spite of a second slot. */
+/** S3 takes 0.2 s for so much in one request. If somebody waits for twice as much, several requests are faster despite a second slot. */
 const URGENT_PIECE_BYTES = 16 * 1024 * 1024;
 
 export class Uploader {
@@ -115,7 +115,7 @@ export class Uploader {
   #committedBytes = 0;
   #dirty: StreamLog[] = [];
   #dirtyBytes = 0;
-  /** Of the parts that are cut and not stored, and what the last object has kept of its payload. */
+  /** The size of the parts that are cut and not stored, and what the last object has kept of its payload. */
   #unsentBytes = 0;
   #storedShare = 1;
   #dirtySinceMs = 0;
@@ -167,7 +167,7 @@ export class Uploader {
     metrics.observedGauge("weir_upload_parts", "Objects being uploaded or waiting for upload or commit.", () => this.#partCount);
   }
 
-  /** Of all objects that it has committed. */
+  /** The size of all objects that it has committed. */
   get committedBytes(): number {
     return this.#committedBytes;
   }
@@ -260,7 +260,7 @@ export class Uploader {
     this.#cut(false);
   };
 
-  /** The WAL has released or refused something: it must not fill up with what nobody cut. */
+  /** The WAL has released or rejected something: it must not fill up with what nobody cut. */
   noteWalPressure(): void {
     const wal = this.#wal;
     const isFull = wal.state.kind === "full";
@@ -414,7 +414,7 @@ export class Uploader {
     const last = group.at(-1)!.part;
     const reached = last.advances ? await last.durable : this.#reachedPosition;
     assert(reached.lsn >= this.#reachedPosition.lsn, "the WAL's committed position only rises");
-    // The log may refuse one commit of a group and take the others. So none of them speaks for the group.
+    // The log may reject one commit of a group and take the others. So none of them speaks for the group.
     const walCommitted = group.length === 1 ? reached : this.#reachedPosition;
     const uploadedMs = options.clock.latestWallMs();
     const send = async (each: UploadedPart): Promise<void> => {

@@ -1,4 +1,4 @@
-/** A commit in the memory ring, from its opening until its release. `group-commit-wal.ts` moves it through its states. */
+/** One group write of the WAL (a *commit*) in memory, from its first append until it is acknowledged. `group-commit-wal.ts` advances it. */
 import type { Lsn, WalPosition } from "../types.ts";
 import { COMMIT_HEADER_BYTES, type CommitKind } from "./wal-format.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Proves that no takeover had sealed this WAL when a request arrived. Only then was this broker's memory current while the request was
- * open, and an answer from it may be sent. There are two proofs:
+ * Protects against stale responses from a zombie broker: proves that no failover had fenced this broker's WAL when a request arrived. Only
+ * then may the broker respond from its memory. There are two proofs:
  *
  * - a call of `confirm` that began after the arrival has succeeded
  * - a commit that was submitted after the arrival has been released
@@ -38,7 +38,7 @@ export const CONFIRM_WITHIN_MS = 3_000;
 /** On average over BILLED_WINDOW_S. A call is two GETs, so clients that ask in a loop cause 20 GETs a second. */
 export const BILLED_CALLS_PER_S = 10;
 export const BILLED_WINDOW_S = 10;
-/** A call without an answer for so long does not hold up the next one, because its connection may be dead. */
+/** A call without a response for so long does not hold up the next one, because its connection may be dead. */
 const SLOW_CALL_MS = 500;
 const MAX_OPEN_CALLS = 4;
 const RETRY_MS = 100;
@@ -175,7 +175,7 @@ export function declareConfirmationMetrics(metrics: Metrics) {
 }
 
 /**
- * Gives an answer that comes from state which this broker owns, once it is confirmed. Otherwise rejects with a Trouble.
+ * Gives a response that comes from state which this broker owns, once it is confirmed. Otherwise rejects with a Trouble.
  * `isSafeIfStale`: this answer does no harm even if the broker was taken over, so it is given at once.
  */
 export async function answerConfirmed<Answer>(

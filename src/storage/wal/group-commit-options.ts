@@ -1,4 +1,4 @@
-/** What `group-commit-wal.ts` is made from. */
+/** The options of the WAL's implementation, `group-commit-wal.ts`. */
 import type { MemoryRing } from "../ring/memory-ring.ts";
 import type { WalPosition } from "../types.ts";
 import type { OpenWalOptions } from "./wal.ts";
@@ -17,9 +17,9 @@ export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
   /** Where the chain goes on. */
   readonly head: WalPosition;
   readonly writeDepth: number;
-  /** Of a commit of several batches. */
+  /** The limit for a commit of several batches. */
   readonly maxCommitBlocks: number;
-  /** Of any. */
+  /** The limit for any commit. */
   readonly largestCommitBlocks: number;
   readonly failAfterMs: number;
 }

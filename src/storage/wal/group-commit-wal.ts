@@ -1,6 +1,6 @@
 /**
- * Implements `Wal`. Appends are collected in an open commit at the head of the ring. Commits are written to the device and released
- * strictly in LSN order.
+ * The write-ahead log, with group commit. Appends are collected in an open commit at the head of the ring buffer. Commits are written to
+ * the device, and acknowledged (*released*) strictly in LSN order.
  *
  * A commit is sealed:
  * - if no write is in progress: at the end of the event-loop turn that appended, so an idle broker acknowledges after one device write

@@ -1,7 +1,6 @@
 /**
- * Notices a device that hangs: it neither finishes an operation nor fails it. Amazon Linux lets the kernel wait for
- * an NVMe volume without end, so a broken volume looks like this. Nothing fails then, and without this watch nobody
- * would be told why producing has stopped.
+ * Reports a WAL device that hangs: it neither finishes an operation nor fails it. Amazon Linux lets the kernel wait for an NVMe volume
+ * without end, so a broken volume looks like this. Nothing else would say why producing has stopped.
  *
  * The watch stands above the device interface, so it sees every implementation, and all that the WAL does with its
  * device: opening, header, recovery, commits and reads. It ends nothing by itself. What hangs may still succeed, and
@@ -12,7 +11,7 @@ import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { WalDevice } from "./wal-device.ts";
 
 /**
- * Far above what a healthy volume needs, and well below a producer's patience. The alert rule and docs/alerts.md
+ * Far above what a healthy volume needs, and well below a producer's timeout. The alert rule and docs/alerts.md
  * use the same number.
  */
 export const HANG_MS = 5_000;

@@ -1,6 +1,6 @@
 /**
- * Changes the WAL's header while the WAL is open: the newest metadata slot, and how long commits can be. One header write is in flight at a
- * time. Changes that arrive meanwhile are written together.
+ * Updates the header of an open WAL with the newest known metadata log entry and the largest size of a commit. One header write is in
+ * flight at a time. Changes that arrive meanwhile are written together.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { writeNextHeader } from "./header-store.ts";

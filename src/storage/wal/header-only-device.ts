@@ -1,6 +1,6 @@
 /**
- * The local part of `wal=s3:`. It keeps the header and drops commits, which are durable in the bucket. Readers find them in the ring,
- * which keeps every byte until the trim (`OpenWalOptions.isRingOnly`).
+ * A stand-in for the disk of a WAL that is stored only in a bucket. It keeps the header and drops the records. Readers find those in
+ * memory, which keeps every byte until it is uploaded (`OpenWalOptions.isRingOnly`).
  */
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { HEADER_COPIES } from "./wal-format.ts";

@@ -1,7 +1,4 @@
-/**
- * The two header copies on a device: read the newest valid one, write them in turn. Each write is durable before the next begins, so that a
- * crash leaves at least one whole copy.
- */
+/** Reads and writes the two copies of the WAL's header in turn. Each write is durable before the next, so a crash leaves one whole copy. */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
@@ -67,7 +64,7 @@ export async function confirmHeader(
   });
 }
 
-/** Something that a later release wrote is refused; it is neither skipped nor called damaged. */
+/** Something that a later release wrote is rejected; it is neither skipped nor called damaged. */
 export function newerFormat(device: Pick<WalDevice, "description">, what: string): Trouble {
   return new Trouble({
     code: "wal-newer-format",

@@ -1,6 +1,6 @@
 /**
- * The WAL device that is real: a file, a loop device or a raw block device, through the native addon. Turns the addon's error codes into
- * Troubles that name the path and what the operator can do. Neighbours: `wal-device.ts` (the face), `native/addon.ts` (what is below).
+ * The WAL's disk: a file, a loop device or a raw block device, through the Rust addon (`native/addon.ts`). It turns the addon's error codes
+ * into Troubles that name the path and a remedy.
  */
 import { constants, mkdirSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
@@ -12,13 +12,13 @@ import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 
 export interface OpenNativeWalOptions {
   readonly path: string;
-  /** `block` refuses a regular file and the other way round, so that a mistyped path is not taken for a device. Undefined takes either. */
+  /** `block` rejects a regular file and the other way round, so that a mistyped path is not taken for a device. Undefined takes either. */
   readonly kind?: "file" | "block";
   /** Make a missing file, with its folder, of this size (a multiple of WAL_BLOCK_BYTES). Never for `block`. */
   readonly createSizeBytes?: number;
   /** Writes in flight at most; 1..64. */
   readonly writeDepth: number;
-  /** Default `auto`. An `aio` that does not work here is refused. */
+  /** Default `auto`. An `aio` that does not work here is rejected. */
   readonly writeMethod?: WriteMethod;
   /** Look, do not touch: no lock, no write. For `weir wal inspect` and `verify`. */
   readonly readOnly?: boolean;
@@ -68,7 +68,7 @@ function refuseOtherKind(path: string, kind: "file" | "block" | undefined): void
   throw new Trouble({ ...unsuitable, message: `wal=${kind}:${path} cannot be opened: it is not ${expected}` });
 }
 
-/** What lies on `path` and who uses it, without opening it for writing. Throws the same Troubles; a missing path is an answer. */
+/** What lies on `path` and who uses it, without opening it for writing. Throws the same Troubles; a missing path is no error. */
 export function inspectWalDevice(addon: Addon, path: string): DeviceInspection {
   try {
     return addon.inspectDevice(path);

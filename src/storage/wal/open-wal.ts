@@ -1,7 +1,7 @@
 /**
  * Opens a WAL: header, claim, recovery scan, new epoch, in this order:
  *
- * 1. the newest valid header copy; refuse what is foreign, newer, damaged, or at odds with the metadata log;
+ * 1. the newest valid header copy; reject what is foreign, newer, damaged, or at odds with the metadata log;
  * 2. the scan from the committed position;
  * 3. flush: what the scan saw may so far have been only in the device's cache;
  * 4. claim and WAL epoch + 1, both header copies, durable; only then may anything be appended.
@@ -41,7 +41,7 @@ export const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum:
 /** What a new header says beyond the defaults, which are an unclaimed WAL on the whole device, without a remote side. */
 export type WalLayout = Partial<Pick<WalHeader, "walId" | "claimedBy" | "regionBlocks">>;
 
-/** Writes the header of a new WAL over whatever is there. Regions for copies stay as they are. Rejects with Trouble "wal-device-too-small". */
+/** Overwrites the header with that of a new WAL. Regions for replicas stay as they are. Rejects with Trouble "wal-device-too-small". */
 export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Random, layout: WalLayout = {}): Promise<WalHeader> {
   const capacityBlocks = capacityBlocksOf((layout.regionBlocks ?? 0) * WAL_BLOCK_BYTES || device.capacityBytes);
   if (capacityBlocks === 0) {

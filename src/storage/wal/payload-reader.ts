@@ -1,11 +1,10 @@
 /**
- * Payloads from the device. Those that lie near each other come with one read: a device read costs as much as the transfer of some tens of
- * KiB, and what lives for each (promises, arrays, native memory that the garbage collector takes late) was most of what a broker grew by
- * while it uploaded a backlog.
+ * Reads record batches back from the WAL device. Adjacent ones come with one read, because a read costs as much as transferring tens of
+ * KiB. The promises and buffers of single reads were also most of a broker's growth while it uploaded a backlog.
  *
  * Invariants: every payload is checked against its entry header before anybody sees it; at most READ_DEPTH spans of one call lie in memory,
- * and each is freed at once, unless `readOne` hands it on; all calls together read READING_BYTES at a time, however many partitions are opened or read at once; when a
- * call has settled, nothing of it is under way.
+ * and each is freed at once, unless `readOne` hands it on; all calls together read READING_BYTES at a time, however many partitions are
+ * opened or read at once; when a call has settled, nothing of it is under way.
  */
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -22,7 +21,7 @@ const LONG_SPAN_BYTES = 5 * 256 * 1024 - WAL_BLOCK_BYTES;
 /** What is read needlessly between two payloads rather than with a read of its own. */
 export const GAP_BYTES = 32 * 1024;
 const READ_DEPTH = 2;
-/** Of a sealed side, where a read may be a request to a bucket. */
+/** For a sealed side, where a read may be a request to a bucket. */
 const SIDE_READ_DEPTH = 32;
 const READING_BYTES = 32 * 1024 * 1024;
 /** A shorter read counts as much, so that at most 1,024 are under way: the device's queue is limited too. */
@@ -144,7 +143,7 @@ function blocksOf({ startAddress, endAddress }: Span): number {
   return Math.ceil(endAddress / WAL_BLOCK_BYTES) - Math.floor(startAddress / WAL_BLOCK_BYTES);
 }
 
-/** Of the entry's header. */
+/** The address of the entry's header. */
 function addressOf({ location }: PayloadPlace): number {
   return location.lsn * WAL_BLOCK_BYTES + location.offset - ENTRY_HEADER_BYTES;
 }

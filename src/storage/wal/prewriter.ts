@@ -24,7 +24,7 @@ const SMALL_COMMITS_IN_A_ROW = 16;
 export interface PrewriterOptions {
   readonly device: Pick<WalDevice, "write">;
   readonly header: WalHeader;
-  /** Where the first lap begins, for a copy. Default: 0. */
+  /** Where the first lap begins, for a WAL replica. Default: 0. */
   readonly firstLsn?: Lsn;
   readonly onBegun: (bytes: number) => void;
   readonly onSettled: () => void;

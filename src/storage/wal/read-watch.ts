@@ -1,8 +1,7 @@
 /**
- * Tells a device that has a bad place from one that is lost: when reads fail and none has succeeded for a while, the header is read. Who
- * reads the header of this opening has a device, and goes on repeating what fails. Who cannot for `failAfterMs`, or finds another header,
- * has none: what is acknowledged onto it could never be uploaded, so the owner must stop, also when it writes nothing (a write would tell
- * as much).
+ * Tells a WAL device with a bad block from one that is lost. When reads have only failed for a while, the header is read. If it is this
+ * WAL's, the failed reads are retried. If it is another one, or unreadable for `failAfterMs`, the broker must stop, even if it is idle:
+ * what it acknowledged could never be uploaded.
  *
  * Nothing is read while reads succeed, or while there are none: what lies on the device alone is read for its upload within
  * `upload.interval.ms`.

@@ -1,6 +1,6 @@
 /**
- * Room in ring and device, given first come first served. Counted in blocks at the worst case (each entry alone in a commit), so that
- * whatever was reserved can be appended without waiting; what an entry did not need comes back when it is appended.
+ * Reserves space in the WAL and its memory buffer before an append, in order of arrival. It counts the worst case, each entry alone in a
+ * commit, so a reserved append never waits. The unused rest is returned at the append.
  *
  * Invariant: held + reserved + slack <= capacity, for ring and device both. The slack covers what is lost where a commit would wrap.
  *

@@ -1,7 +1,7 @@
 /**
- * The recovery scan: follows the chain of commits from a position and stops at the first break, so that neither a stale lap nor a write
- * beyond a hole can return. Then it looks behind the break, as far as writes can have been in flight: a later commit of this WAL that
- * states the break's place to have been durable proves damage, and the scan goes on behind the damaged stretch.
+ * Crash recovery of the WAL: follows the chain of commits and stops at the first break, so that neither old data nor a write beyond a hole
+ * can return. Then it looks behind the break, as far as writes can have been in flight. If a later commit states that the break's position
+ * was durable, that is damage, and the scan continues behind it.
  *
  * A commit continues the chain when: its place says its own LSN (no stale lap), WAL id matches, it names the checksum of its predecessor,
  * its epoch is not below the chain's and not above the header's, it keeps inside the data area, and its own checksum holds over every

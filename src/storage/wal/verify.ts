@@ -4,7 +4,7 @@
  * lap that the device can still hold and below what the log states to have been durable, is damage. Commits beyond the log's end are
  * leftovers of writes that a crash cut off from the chain.
  *
- * Of a copy only the commits between its first position and its end count. Its region may still have others from an earlier side.
+ * In a replica only the commits between its first position and its end count. Its region may still have others from an earlier side.
  */
 import { type ScanOptions, WalScanner } from "./scan.ts";
 import type { CommitHeader, WalHeader } from "./wal-format.ts";

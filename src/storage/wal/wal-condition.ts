@@ -1,4 +1,4 @@
-/** The `WalState` of an open WAL: it collects what the writer, the reads and the reservations report, logs it, and tells listeners. */
+/** The health of an open WAL: serving, full, failing or failed. It logs each change, and notifies listeners. */
 import type { Trouble } from "../../base/trouble.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { WalState } from "./wal.ts";

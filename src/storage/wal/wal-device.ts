@@ -1,8 +1,4 @@
-/**
- * The device under a WAL as storage sees it: aligned blocks, durable writes. Bodies: `native-wal-device.ts` (the addon: file, loop
- * device, raw block device), `memory-wal-device.ts` (--memory and tests), `journaling-wal-device.ts` (tests: records
- * (offset, bytes, flush) in order and holds completions at will).
- */
+/** The interface of the disk under a WAL: aligned blocks and durable writes. `native-wal-device.ts` is the real one. */
 export const WAL_BLOCK_BYTES = 4096;
 
 export interface WalDevice {

@@ -19,7 +19,7 @@
  * Header copy (one block):
  *
  *   0    8   magic "WEIRWAL1"
- *   8    4   format version: 1, or 2 for a WAL with a remote side; a higher one is refused
+ *   8    4   format version: 1, or 2 for a WAL with a remote side; a higher one is rejected
  *   12   4   CRC32C of the block with this field zero
  *   16   16  WAL id
  *   32   8   generation: the copy with the higher one counts
@@ -38,12 +38,12 @@
  *
  * Version 2 continues:
  *
- *   256  8   blocks of a region; the device then has four, the first for this WAL and the others for copies of other WALs; 0: no regions
+ *   256  8   blocks of a region; the device then has four, the first for this WAL and the others for replicas of other WALs; 0: no regions
  *   264  8   side number, in the header of a remote side; 0 on the owner's device
  *   272  8   LSN of that side's first commit
  *   280  8   WAL epoch of the commit before it
  *   288  4   CRC32C of the commit before it
- *   292  1   1: this side is a copy that its holder has closed, and the next field counts
+ *   292  1   1: this side is a replica that its holder has closed, and the next field counts
  *   293  3   reserved
  *   296  8   LSN up to which that copy is complete; nothing behind it was answered as durable
  *
@@ -86,13 +86,13 @@ import { writeUuidBytes } from "../../base/uuid-bytes.ts";
 import type { Lsn, StreamId, WalPosition } from "../types.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 
-/** Of commits, and of the header of a device-only WAL. */
+/** The version of commits, and of the header of a device-only WAL. */
 export const WAL_FORMAT_VERSION = 1;
-/** Of the headers of a WAL with a remote side. It is the newest. */
+/** The version of the headers of a WAL with a remote side. It is the newest. */
 export const SIDES_HEADER_VERSION = 2;
 export const HEADER_COPIES = 2;
 export const DATA_START_BLOCK = 16;
-/** Of a device with regions: one for its own WAL, and the others for copies. */
+/** A device with regions has one for its own WAL, and the others for WAL replicas. */
 export const REGION_COUNT = 4;
 /** The smallest device that is worth formatting: 64 blocks of data. */
 export const MIN_CAPACITY_BLOCKS = 64;
@@ -125,7 +125,7 @@ export interface WalHeader {
   readonly metadataSlot: { readonly slot: number; readonly hash: string } | undefined;
   /** Absent for a device-only WAL. 0: the device has no regions for copies. */
   readonly regionBlocks?: number;
-  /** Only in the header of a remote side. `endLsn`: where a closed copy or a fenced bucket side ends. */
+  /** Only in the header of a remote side. `endLsn`: where a closed replica or a fenced bucket side ends. */
   readonly side?: { readonly number: number; readonly first: WalPosition; readonly endLsn?: Lsn };
 }
 
@@ -368,7 +368,7 @@ export function writtenBytesOf(header: { readonly kind: CommitKind; readonly blo
   return header.kind === "skip" ? WAL_BLOCK_BYTES : header.blockCount * WAL_BLOCK_BYTES;
 }
 
-/** Of the commit that `bytes` begins with: its header and entries, without the padding. */
+/** The size of the commit that `bytes` begins with: its header and entries, without the padding. */
 export function usedBytesOf(bytes: Uint8Array): number {
   return asBuffer(bytes).readUInt32LE(52);
 }

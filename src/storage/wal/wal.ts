@@ -1,6 +1,6 @@
 /**
- * The WAL as the rest of storage sees it: reserve, append, wait for durability, read back, trim. Made by `openWal` in `open-wal.ts`;
- * the body is `group-commit-wal.ts`; what lies on the device is drawn in `wal-format.ts`.
+ * The interface of the write-ahead log: reserve, append, wait for durability, read back, trim. `open-wal.ts` opens one,
+ * `group-commit-wal.ts` implements it, and `wal-format.ts` has its format on disk.
  *
  * Invariants that callers may rely on:
  * - Release is strictly in LSN order; nothing is released while an earlier byte is not durable.
@@ -102,7 +102,7 @@ export interface WalState {
    */
   readonly kind: "serving" | "full" | "device-failing" | "failed";
   readonly reason?: string;
-  /** Of the Trouble with which it has failed. */
+  /** The code of the Trouble with which it has failed. */
   readonly code?: string;
 }
 
@@ -111,7 +111,7 @@ export interface Wal {
   readonly walId: string;
   /** Epoch of this opening; durable in the header since before `openWal` resolved. */
   readonly walEpoch: number;
-  /** Largest commit; a reservation for more payload than fits in it is refused. */
+  /** Largest commit; a reservation for more payload than fits in it is rejected. */
   readonly maxCommitBytes: number;
   /** Largest payload one entry may have. */
   readonly maxPayloadBytes: number;
@@ -123,7 +123,7 @@ export interface Wal {
   readonly headLsn: Lsn;
   /** End of the newest commit whose write has begun. */
   readonly submittedLsn: Lsn;
-  /** Of the blocks that reservations may take on the device. At 1 the WAL is full. */
+  /** The used share of the blocks that reservations may take on the device. At 1 the WAL is full. */
   readonly usedShare: number;
   /** What is reserved or appended, and not released. */
   readonly pendingBytes: number;
@@ -199,7 +199,7 @@ export interface Wal {
   /** Notes the newest metadata slot seen, with its hash, in the header (durable when it resolves); calls in between are coalesced. */
   noteMetadataSlot(slot: number, slotHash: string): Promise<void>;
 
-  /** A write for another broker's copy begins on the same volume. It does not wait, and leaves less for this WAL. */
+  /** A write for another broker's WAL replica begins on the same volume. It does not wait, and leaves less for this WAL. */
   countReplicaWrite(bytes: number): void;
 
   /** Writes what was appended, waits for it, closes the device. New reservations reject. */

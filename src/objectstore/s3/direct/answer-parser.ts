@@ -1,7 +1,7 @@
 /**
  * Reads one HTTP/1.1 response (RFC 9112) from the chunks of a connection, in bounded memory.
  *
- * Invariant: an answer is returned only when its end is certain. Whatever could be read in two ways is an error.
+ * Invariant: a response is returned only when its end is certain. Whatever could be read in two ways is an error.
  *
  * Headers are read by plain loops. Between two answers the processor's caches go cold, and then regular expressions, `split` and a Map
  * cost several times as much.
@@ -56,7 +56,7 @@ export class AnswerParser {
   #lastModified: string | undefined;
   #body: Uint8Array = NO_BYTES;
   #filledBytes = 0;
-  /** Of the body or of the present chunk. */
+  /** What remains of the body or of the present chunk. */
   #leftBytes = 0;
 
   /** `into` receives the body of a success that announces exactly its length. */

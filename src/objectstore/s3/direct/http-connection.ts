@@ -32,7 +32,7 @@ export interface HttpRequest {
 }
 
 export interface ConnectionOwner {
-  /** It is ready for a request: after its handshake, unless one waits already, and after each answer. */
+  /** It is ready for a request: after its handshake, unless one waits already, and after each response. */
   onIdle(connection: HttpConnection): void;
   /** Called once. */
   onClosed(connection: HttpConnection): void;

@@ -5,7 +5,7 @@ import type { SigningScope } from "./s3-signer.ts";
 export interface S3Address extends SigningScope {
   /** Scheme, host and port. */
   readonly url: URL;
-  /** Of the Host header. */
+  /** The value of the Host header. */
   readonly host: string;
   /** Up to the key, with the store's prefix. */
   readonly path: string;

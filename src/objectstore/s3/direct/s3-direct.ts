@@ -1,6 +1,6 @@
 /**
- * Creates and reads that are signed here and sent on connections of the store's own (decision 0033). Those of bulk requests are on the
- * job thread. A request that this file declines goes through the SDK.
+ * The fast path to S3: PUTs and GETs without the AWS SDK, signed here and sent on Weir's own connections (decision 0033). Large ones use
+ * the job thread. A request that this file declines goes through the SDK.
  *
  * | What happens                                     | A create                        | A read          |
  * |--------------------------------------------------|---------------------------------|-----------------|
@@ -69,7 +69,7 @@ interface DirectWrite {
 /** The size of a whole object is not known before. This is enough for those of a WAL. */
 const MAX_WHOLE_BYTES = 8 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
-/** A refusal may pass, as one of expired credentials does. */
+/** A rejection may pass, as one of expired credentials does. */
 const REFUSED_FOR_MS = 60_000;
 const UNREACHABLE_FOR_MS = 10_000;
 /** These say nothing against the way in which the request was made. */

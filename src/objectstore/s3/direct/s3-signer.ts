@@ -16,15 +16,15 @@ export interface UnsignedRequest {
   readonly host: string;
   /** As it is sent, with its escapes. */
   readonly path: string;
-  /** Of `x-amz-checksum-crc32c`. */
+  /** The value of `x-amz-checksum-crc32c`. */
   readonly checksum?: string | undefined;
-  /** Of `Content-MD5`. */
+  /** The value of `Content-MD5`. */
   readonly md5?: string | undefined;
   /** True: `If-None-Match: *`. */
   readonly isCreate?: boolean;
-  /** Of `Range`. */
+  /** The value of `Range`. */
   readonly range?: string | undefined;
-  /** True: the answer should have the object's checksum. */
+  /** True: the response should have the object's checksum. */
   readonly wantsChecksum?: boolean;
 }
 

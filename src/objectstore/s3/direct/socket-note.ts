@@ -1,6 +1,7 @@
 /**
  * Lets the event loop see the bytes of a request move, on whichever thread its connection is. The connection notes its socket in an array
- * of the request, and the event loop asks the kernel. Layout: the descriptor as int32, or 0; at 8, the socket's bytes until then as float64.
+ * of the request, and the event loop asks the kernel. Layout: the descriptor as int32, or 0; at 8, the socket's bytes until then as
+ * float64.
  */
 import type { Movement } from "../../../base/network/progress.ts";
 import { descriptorOf } from "../../../base/socket-connection.ts";

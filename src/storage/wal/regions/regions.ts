@@ -42,7 +42,7 @@ function viewRegion(device: WalDevice, index: number, capacityBytes: number): Re
   };
 }
 
-/** Of the region that a replica of this WAL needs. */
+/** The size of the region that a replica of this WAL needs. */
 export function getReplicaBytes({ dataStartBlock, capacityBlocks }: WalHeader): number {
   return (dataStartBlock + capacityBlocks) * WAL_BLOCK_BYTES;
 }

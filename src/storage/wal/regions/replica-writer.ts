@@ -42,7 +42,7 @@ interface Piece {
   readonly lsn: number;
   readonly memoryAt: number;
   blocks: number;
-  /** Of the last commit that is complete with this piece. */
+  /** The end of the last commit that is complete with this piece. */
   completeLsn: Lsn;
   state: "waiting" | "writing" | "durable";
 }
@@ -52,7 +52,7 @@ interface Arriving {
   readonly header: CommitHeader;
   missingBytes: number;
   checksum: number;
-  /** Of the first block that is in no piece yet. */
+  /** The LSN of the first block that is in no piece yet. */
   lsn: number;
 }
 
@@ -64,7 +64,7 @@ export class ReplicaWriter {
   readonly #pieces: Piece[] = [];
   readonly #writes = new Set<Promise<void>>();
   #arriving: Arriving | undefined;
-  /** Of the memory: where the next byte goes, the bytes in use, and those of them that are in no piece yet. */
+  /** In the memory: where the next byte goes, the bytes in use, and those of them that are in no piece yet. */
   #headAt = 0;
   #usedBytes = 0;
   #looseBytes = 0;
@@ -98,7 +98,7 @@ export class ReplicaWriter {
     return Math.min(length - this.#usedBytes, length - this.#headAt, this.#pieceBytes - this.#looseBytes);
   }
 
-  /** `bytes`: the header as it is stored. Answers why the commit is refused, and nothing may follow then. */
+  /** `bytes`: the header as it is stored. Returns why the commit is rejected, and nothing may follow then. */
   begin(header: CommitHeader, bytes: Uint8Array): string | undefined {
     assert(this.#arriving === undefined, `the commit at LSN ${header.lsn} begins inside another`);
     const fault = this.#findFault(header);

@@ -1,5 +1,5 @@
 /**
- * Where a side lies in a bucket, below the cluster's folder.
+ * The object keys of a WAL replica (*side*) in a bucket, below the cluster's folder.
  *
  *   wal/<WAL id>/<side number>/header   one header block of `wal-format.ts`
  *   wal/<WAL id>/<side number>/<LSN>    whole consecutive commits from that LSN on; the end of the last one is the next key

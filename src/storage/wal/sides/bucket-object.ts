@@ -1,6 +1,6 @@
 /**
- * An object of a side in a bucket: a head, and whole consecutive commits of `../wal-format.ts` without their padding. Integers are
- * little-endian. The head names the next key, so an object that has lost its end is not mistaken for a shorter one.
+ * The format of one object of a WAL replica in a bucket: a head, and whole consecutive commits of `../wal-format.ts` without padding.
+ * Integers are little-endian. The head names the next key, so a truncated object is not mistaken for a shorter one.
  *
  *   0    8   magic "WEIRSID1"
  *   8    8   LSN of the first commit

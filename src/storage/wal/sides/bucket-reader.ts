@@ -1,5 +1,5 @@
 /**
- * Reads the objects of a side in a bucket for a takeover, in bounded memory. The tail of a mirror whose uploads were stuck has gigabytes.
+ * Reads a failed broker's WAL replica from a bucket, in bounded memory. It can have gigabytes if uploads were stuck.
  *
  * Whole objects stay in a cache, from which the oldest leave first. The scan reads them in order, and the next ones are fetched ahead of
  * it. Later reads of single batches use ranges, because they jump through the whole tail for each partition.
@@ -41,7 +41,7 @@ export type FoundObject = SideObject | "fence" | "damaged" | "missing";
 
 export const PARALLEL_REQUESTS = 48;
 const CACHE_BYTES = 64 * 1024 * 1024;
-/** A request without an answer is repeated on another connection after this time, which doubles. */
+/** A request without a response is repeated on another connection after this time, which doubles. */
 const FIRST_DEADLINE_MS = 3_000;
 const MAX_DEADLINE_MS = 30_000;
 const SLOWEST_BYTES_PER_MS = 2_048;
@@ -56,7 +56,7 @@ export class BucketReader {
   readonly #permits = new Semaphore(PARALLEL_REQUESTS);
   /** By LSN, oldest first. An object that is gone has no bytes. */
   readonly #cache = new Map<number, { readonly bytes: Promise<Uint8Array | undefined>; readonly sizeBytes: number }>();
-  /** Of each object that the scan has read, by its LSN. */
+  /** The commits of each object that the scan has read, by its LSN. */
   readonly #commits = new Map<number, readonly StoredCommit[]>();
   #cachedBytes = 0;
 

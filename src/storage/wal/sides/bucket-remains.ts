@@ -1,6 +1,6 @@
 /**
- * Reads what is left of a side in a bucket, for a rescue. Unlike a takeover it needs no header and no unbroken chain, because the bucket
- * may have lost some objects. Each batch whose own checksums hold is taken.
+ * Salvages records from a WAL replica in a bucket that has lost some objects. Unlike a failover, it needs no header and no unbroken chain.
+ * Each batch with valid checksums is taken.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import type { ObjectInfo, ObjectStore } from "../../../objectstore/object-store.ts";
@@ -15,7 +15,7 @@ export interface LeftBatch extends Pick<EntryFields, "stream" | "baseOffset" | "
 const GROUP_BYTES = 32 * 1024 * 1024;
 const PARALLEL_READS = 8;
 
-/** The batches from `fromLsn` on, in LSN order and in groups of bounded size. `objects`: of one side. Rejects with a Trouble of the store. */
+/** The batches from `fromLsn` on, in LSN order and in groups of bounded size. `objects`: of one side. Rejects with a store Trouble. */
 export async function* readLeftBatches(
   store: ObjectStore,
   objects: readonly ObjectInfo[],

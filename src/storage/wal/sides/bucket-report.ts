@@ -1,4 +1,4 @@
-/** What the owner of a side in a bucket tells its operator: metrics of its PUTs, and one line a minute while they fail. */
+/** Metrics of the PUTs that write a WAL to a bucket, and one log line a minute while they fail. */
 import type { Clock } from "../../../base/clock.ts";
 import type { Trouble } from "../../../base/trouble.ts";
 import type { Counter, Histogram, Logger, Metrics } from "../../../telemetry/telemetry.ts";

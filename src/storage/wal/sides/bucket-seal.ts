@@ -1,5 +1,5 @@
 /**
- * Seals a side in a bucket, and shows it as a device for an evacuation.
+ * Fences (*seals*) a failed broker's WAL replica in a bucket against further writes, and presents it as a device for recovery.
  *
  * It follows the keys from the committed position, and creates a fence object at the first missing one. The owner cannot release that
  * key, and so no later one. Listings only tell what is worth fetching early, and what lies behind the fence.

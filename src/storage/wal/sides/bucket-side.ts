@@ -1,5 +1,5 @@
 /**
- * A side in a bucket, as its owner writes it. Commits gather into objects (`bucket-object.ts`) under the keys of `bucket-keys.ts`.
+ * Writes a WAL replica (*side*) to a bucket. Commits gather into objects (`bucket-object.ts`) under the keys of `bucket-keys.ts`.
  *
  * An idle side sends at once. After that it sends all that waits once in each interval, and earlier only when enough bytes wait.
  * An owner that may have been taken over slows down. A takeover needs two requests for each object, and could not overtake it otherwise.
@@ -45,7 +45,7 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
 const OBJECT_BYTES = 4 * 1024 * 1024;
 const DOUBTED_PACE = { intervalMs: 50, sendBytes: OBJECT_BYTES };
 const MAX_OPEN_OBJECTS = 16;
-/** The WAL closes its open commit when the interval ends. This side waits a little longer, so that the commit need not wait for the next. */
+/** The WAL closes its open commit when the interval ends. This side waits a little longer, so the commit need not wait for the next. */
 const WAIT_FOR_OPEN_COMMIT_MS = 2;
 /** With `keepsRate`: how early an object may leave, and how much of its delay the next one makes up for. */
 const SLACK_MS = { early: 0.5, late: 1 };
@@ -70,7 +70,7 @@ export class BucketSide implements WalSide {
   #onFailed: ((trouble: Trouble) => void) | undefined;
   #waitingBytes = 0;
   #openObjects = 0;
-  /** Of the present interval. */
+  /** For the present interval. */
   #sendBytes: number;
   #intervalEndMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | undefined;

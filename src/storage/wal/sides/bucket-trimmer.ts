@@ -1,6 +1,6 @@
 /**
- * Deletes the objects of a side that lie below the WAL's committed position. Keys whose deletion has failed are not kept in memory,
- * because a bucket may refuse deletions for days. A listing finds them again.
+ * Deletes the objects of a WAL replica once their records are in segment objects. Keys whose deletion has failed are not kept in memory,
+ * because a bucket may reject deletions for days. A listing finds them again.
  *
  * Invariant: a fence is never deleted. What is left when the side is closed is swept (`controller/gc/wal-sweep.ts`).
  */

@@ -1,6 +1,6 @@
 /**
- * Creates the objects of one side. Every request for a key has the same bytes, so they may overlap. The first success settles the key,
- * the other requests are cancelled, and their answers are ignored.
+ * Sends the PUTs of a WAL replica in a bucket, with hedging and retries. Every request for a key has the same bytes, so they may overlap.
+ * The first success settles the key. The other requests are cancelled, and their responses are ignored.
  *
  * | Answer                            | What follows                                                                                   |
  * |-----------------------------------|------------------------------------------------------------------------------------------------|

@@ -1,4 +1,4 @@
-/** Reads released commits back from the owner's device, for the copy to a new side. A damaged commit is never copied. */
+/** Reads durable WAL commits back from the local device, to fill a new WAL replica. A damaged commit is never copied. */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import type { Lsn } from "../../types.ts";

@@ -1,6 +1,6 @@
 /**
- * Notices that a bucket has lost a side, as one does that returns empty. PUTs still succeed there, but no takeover accepts a side without
- * its header. So the header is looked for within a second of each write. No acknowledgement waits for that.
+ * Detects that a bucket has lost a WAL replica, as after the outage of a zone. PUTs still succeed there, but no failover accepts a replica
+ * without its header. So the header is checked within a second of each write. No acknowledgement waits for that.
  *
  * A WAL that changes sides leaves this one. Any other WAL writes the header again, but only when everything that the bucket may have lost
  * is in segment objects. Otherwise a takeover would take the rest for the whole side.
@@ -16,9 +16,9 @@ export interface HeaderWatchOptions {
   /** The header, which is durable. */
   readonly key: string;
   readonly bytes: Uint8Array;
-  /** Of the side's first commit. */
+  /** The LSN of the side's first commit. */
   readonly firstLsn: number;
-  /** Of the side, for messages. */
+  /** Names the side, for messages. */
   readonly description: string;
   /** False: only writes cause checks, because other checks watch this bucket. */
   readonly checksWhenIdle: boolean;

@@ -1,5 +1,5 @@
 /**
- * After how long an object is hedged: the p95 of the recent objects of a similar size.
+ * Decides when a slow PUT of the WAL is sent a second time (hedged): after the p95 of recent objects of a similar size.
  *
  * An object that was hedged counts with the time until its first success. That is still above the p95, so hedges do not move it.
  */

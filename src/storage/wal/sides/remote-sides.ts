@@ -1,5 +1,5 @@
 /**
- * The remote part of a WAL: passes each commit to the side that the metadata log lists, and changes from that side to another one.
+ * Replicates the WAL: passes each commit to the remote replica (*side*) that the metadata log lists, and switches to another replica.
  *
  * Invariant: every side that the log may list has all commits below `durableLsn`, from the committed position on. Nothing above
  * `durableLsn` is released. A change keeps it in these steps (R5 of `docs/decisions/0017-sides-and-takeovers-between-machines.md`):
@@ -28,7 +28,7 @@ import { SIDE_SEALED, type SideCommit, type WalSide } from "./wal-side.ts";
 export interface RemoteSidesOptions extends CommitSource {
   /** Its header is durable, and the metadata log lists it. */
   readonly first: WalSide;
-  /** Of the WAL, which holds nothing yet. */
+  /** The head of the WAL, which holds nothing yet. */
   readonly head: WalPosition;
   /** Another side takes the place of one that fails. */
   readonly changesSides: boolean;
@@ -51,7 +51,7 @@ export interface ChangeStatus {
   readonly step: ChangeStep;
 }
 
-/** Sends `set-side`, and resolves when its outcome is certain. Answers why it was refused. */
+/** Sends `set-side`, and resolves when its outcome is certain. Returns why it was rejected. */
 export type ProposeSide = () => Promise<string | undefined>;
 
 interface Change extends ChangeStatus {
@@ -120,7 +120,7 @@ export class RemoteSides {
     return Math.min(this.#listed.durableLsn, this.#joined?.durableLsn ?? Infinity) as Lsn;
   }
 
-  /** For how long a side that releases wait for has owed an answer without any progress. */
+  /** For how long a side that releases wait for has owed a response without any progress. */
   getStallMs(): number {
     return Math.max(this.#listed.stallMs, this.#joined?.stallMs ?? 0);
   }
@@ -159,7 +159,7 @@ export class RemoteSides {
   }
 
   /**
-   * Makes `side` the listed side. Answers why it has not become that. The log then never lists it, and it is closed. Rejects if `propose`
+   * Makes `side` the listed side. Returns why it has not become that. The log then never lists it, and it is closed. Rejects if `propose`
    * does. The outcome is unknown then, so releases wait for both sides from then on.
    */
   async changeTo(side: WalSide, propose: ProposeSide): Promise<Trouble | undefined> {
@@ -194,7 +194,7 @@ export class RemoteSides {
   }
 
   /**
-   * Resolves only if no takeover had sealed a side that the metadata log may list when the call began. If a holder refuses or is silent,
+   * Resolves only if no takeover had sealed a side that the metadata log may list when the call began. If a holder rejects or is silent,
    * the side that replaces it is asked. Rejects with a Trouble, at the latest after CONFIRM_WITHIN_MS.
    */
   confirm(): Promise<void> {
@@ -273,7 +273,7 @@ export class RemoteSides {
   }
 
   #noteFailure(feed: SideFeed, trouble: Trouble): void {
-    // A holder may seal its copy for a takeover that the log then refuses. A bucket is sealed only after the fence.
+    // A holder may seal its replica for a takeover that the log then rejects. A bucket is sealed only after the fence.
     const isTakenOver = trouble.code === SIDE_SEALED && feed.side.listing.place.kind === "bucket";
     if (isTakenOver || !this.#options.changesSides) this.fail(trouble);
     else if (feed === this.#change?.to && this.#change.step !== "proposed") this.#endChange(feed);

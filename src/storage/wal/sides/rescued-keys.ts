@@ -1,5 +1,5 @@
 /**
- * Where records are saved that a takeover lacked, below the cluster's folder (`controller/gc/rescue.ts`).
+ * The object keys for records that a failover missed and that were found later in another WAL replica (`controller/gc/rescue.ts`).
  *
  *   rescued/<WAL id>/topic=<name>/partition=<number>/<base offset>.log   record batches, as in a log segment of Kafka
  */

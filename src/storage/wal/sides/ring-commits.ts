@@ -1,7 +1,4 @@
-/**
- * The released commits of a WAL without a device, for the copy to a new side. Their bytes are in the ring, which keeps them until the
- * trim. It does for such a WAL what `commit-reader.ts` does for a mirror.
- */
+/** Reads the durable commits of a WAL without a disk back from memory, to fill a new WAL replica. See also `commit-reader.ts`. */
 import { assert } from "../../../base/assert.ts";
 import { findFirstIndex } from "../../../base/collections/lists.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";

@@ -1,6 +1,6 @@
 /**
- * A sealed side in the shape of a WAL device, so that one scan and one evacuation serve every kind of side. It is never written. The
- * header that an opening writes stays in memory.
+ * Presents a failed broker's fenced WAL replica as a read-only WAL device, so that one recovery serves every kind of replica. The header
+ * that recovery writes stays in memory.
  */
 import { assert } from "../../../base/assert.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";

@@ -1,4 +1,4 @@
-/** One remote side with what the owner knows of it: up to where it has all commits, for how long it has stalled, and whether it has failed. */
+/** Tracks the writes to one remote WAL replica: up to where it has all commits, for how long it has stalled, and whether it has failed. */
 import { assert } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { Trouble } from "../../../base/trouble.ts";
@@ -9,7 +9,7 @@ import type { SideCommit, WalSide } from "./wal-side.ts";
 
 export interface SideStatus {
   readonly side: WalSide;
-  /** For how long it has owed an answer while no byte has moved. 0: it owes none. */
+  /** For how long it has owed a response while no byte has moved. 0: it owes none. */
   readonly stallMs: number;
   /** Since it last answered a write. Infinity: it has answered none. */
   readonly sinceAnswerMs: number;
@@ -19,7 +19,7 @@ export interface SideStatus {
 
 export interface SideFeedOptions {
   readonly side: WalSide;
-  /** Of the first commit that it will receive. */
+  /** The LSN of the first commit that it will receive. */
   readonly firstLsn: Lsn;
   readonly clock: Clock;
   readonly writeSeconds: Histogram;

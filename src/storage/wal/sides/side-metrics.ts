@@ -1,11 +1,11 @@
-/** Metrics of a WAL that has a remote side. */
+/** Metrics of a WAL's remote replica (*side*). */
 import type { Counter, Histogram, Metrics } from "../../../telemetry/telemetry.ts";
 import { CLUSTER_STORE, type SidePlace } from "./wal-side.ts";
 
 const WRITE_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5];
 const KINDS = ["peer", "cluster-bucket", "other-bucket"] as const;
 
-/** Answers the histogram of the sides' writes. */
+/** Returns the histogram of the sides' writes. */
 export function declareSideMetrics(metrics: Metrics, getPlace: () => SidePlace, getStallMs: () => number): Histogram {
   for (const kind of KINDS) {
     const read = (): number => Number(kindOf(getPlace()) === kind);

@@ -1,4 +1,4 @@
-/** The content of a side that lies in several places, at the offsets that it has on the owner's device. What no piece covers is blank. */
+/** Assembles a WAL replica from pieces in several places, at the offsets of the original device. What no piece covers is blank. */
 import { freeNow } from "../../../base/buffer-pool.ts";
 import { WAL_BLOCK_BYTES } from "../wal-device.ts";
 import { deviceOffsetOf, type WalHeader } from "../wal-format.ts";
@@ -12,7 +12,7 @@ export interface Stretch {
 
 /** It does not cross the end of the data area. */
 export interface SidePiece extends Stretch {
-  /** `at` counts from the start of the piece. The answer is private memory. */
+  /** `at` counts from the start of the piece. The result is private memory. */
   read(at: number, lengthBytes: number): Promise<Uint8Array>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * What the sides of a WAL have, and one side that is made of them all. One process writes a WAL with a remote side, so its sides have the
- * same bytes at the same LSN. A commit that is whole on any side is therefore the right one, and the longest side says where the WAL ends.
+ * Compares the replicas of a failed broker's WAL, and combines them into one. One process wrote them all, so they have the same bytes at
+ * the same LSN. A commit that is whole on any replica is therefore correct, and the longest replica says where the WAL ends.
  */
 import type { Clock } from "../../../base/clock.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";

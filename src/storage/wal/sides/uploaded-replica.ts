@@ -1,5 +1,5 @@
 /**
- * A closed replica that its holder has uploaded to the cluster's bucket, so that any evacuation can read it without the holder.
+ * A replica of another broker's WAL, uploaded to the cluster's bucket by the broker that stored it. Any broker can then recover from it.
  *
  *   wal/<WAL id>/<side number>/copy.<id>.<LSN>       the blocks of the region from that LSN on, as they are, also if they are damaged
  *   wal/<WAL id>/<side number>/copy.<id>.end.<LSN>   the replica's header block, whose `side.first` is where the upload begins
@@ -37,7 +37,7 @@ export interface UploadTools extends SurveyTools {
 const PART_BLOCKS = 2_048;
 const PARALLEL_PARTS = 4;
 
-/** Rejects with a Trouble of the store. */
+/** Rejects with a store Trouble. */
 export async function listUploadedReplicas(store: ObjectStore, walId: string, sideNumber: number): Promise<readonly UploadedReplica[]> {
   const copies: UploadedReplica[] = [];
   for await (const objects of listWholeFolder(store, sidePrefix(walId, sideNumber))) {

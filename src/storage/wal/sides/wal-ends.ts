@@ -1,5 +1,6 @@
 /**
- * Where a takeover or an abandonment has ended a WAL. A side that returns later learns from it whether it has more.
+ * Stores in the bucket where the recovery of a failed broker has ended its WAL. A WAL replica that returns later learns from it whether it
+ * has more records.
  *
  *   wal-ends/<WAL id>/<LSN>.<checksum of the commit before>.<WAL epoch>.<known|assumed>   an empty object
  *

@@ -1,6 +1,6 @@
 /**
- * A remote side as the WAL's owner uses it: a place outside this machine that stores the same commit bytes as the device. The bodies are
- * `bucket-side.ts` and the copy on another broker. `docs/decisions/0017-sides-and-takeovers-between-machines.md` has the rules.
+ * The interface of a remote WAL replica (*side*): a bucket or another broker that stores the same bytes as the local device.
+ * `docs/decisions/0017-sides-and-takeovers-between-machines.md` has the rules.
  */
 import type { Trouble } from "../../../base/trouble.ts";
 import type { Lsn } from "../../types.ts";
@@ -29,7 +29,7 @@ export interface SideCommit {
   readonly bytes: Uint8Array;
 }
 
-/** The code of the Trouble with which a side refuses its owner for ever. */
+/** The code of the Trouble with which a side rejects its owner for ever. */
 export const SIDE_SEALED = "wal-side-sealed";
 
 export interface WalSide {

@@ -1,6 +1,6 @@
 /**
- * Holds reads of the WAL device until the volume has room for them. Reads get what the writes leave. Each purpose also has a reserve that
- * writes cannot take, so no read waits for ever. Uploads go first, because a full WAL stops producers.
+ * Delays reads of the WAL device to stay within the volume's IOPS and throughput. Reads get what the writes leave. Each purpose also has a
+ * reserve that writes cannot take, so no read waits for ever. Uploads go first, because a full WAL stops producers.
  */
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import type { ReadPurpose } from "../wal.ts";

@@ -1,5 +1,5 @@
 /**
- * Notices when the volume holds writes back. A stall is a write that takes much longer than this volume usually needs.
+ * Detects that the WAL's cloud volume throttles writes. A stall is a write that takes much longer than usual on this volume.
  *
  * A pause of the event loop also makes a write look slow. So a write counts only if a timer finds it overdue twice, because the event loop
  * takes completions between two timers. The timer runs only for some seconds after a slow write, so a healthy volume costs nothing.

@@ -23,9 +23,9 @@ export interface Throttling {
   readonly kind: "periodic" | "queued";
   /** Reads and writes together. */
   readonly delivered: Rates;
-  /** Of the time, between 0 and 1. */
+  /** A share of the time, between 0 and 1. */
   readonly stalledShare: number;
-  /** Of the operations, between 0 and 1. */
+  /** A share of the operations, between 0 and 1. */
   readonly readShare: number;
 }
 

@@ -5,7 +5,7 @@
  * - A small commit waits for its turn and gathers more requests meanwhile (`write-pace.ts`). The first writes after a quiet time never
  *   wait.
  * - A commit that cannot save an operation by growing waits only for limits that a setting states.
- * - Writes for the copies of other brokers never wait, because their owners pace them. They leave less for this WAL's commits and reads.
+ * - Writes for other brokers' replicas never wait, because their owners pace them. They leave less for this WAL's commits and reads.
  * - Reads get what the writes leave (`read-queue.ts`). While no limit is known, that of a gp3 volume is assumed, and rises as the load
  *   needs.
  * - When the volume throttles all the same, what it delivered is its limit (`stall-watch.ts`, `throttle-detector.ts`, `volume-limit.ts`).
@@ -27,9 +27,9 @@ import { WritePace } from "./write-pace.ts";
 const LOWEST: Rates = { operations: 200, bytes: 10_000_000 };
 export const USUAL_WRITES_PER_SECOND = 800;
 const FEWEST_WRITES_PER_SECOND = 150;
-/** Of the operations, while reads need some too. Writes can gather, and reads cannot. */
+/** The writes' share of the operations, while reads need some too. Writes can gather, and reads cannot. */
 const WRITE_SHARE = 0.5;
-/** Of the operations for writes, this WAL keeps its own part among four regions, whatever the copies use. */
+/** This WAL keeps its quarter of the write operations, whatever the replicas in the other three regions use. */
 const OWN_WRITE_SHARE = 0.25;
 /** Copies that exceed a stated limit by themselves would otherwise delay this WAL's commits without end. */
 const COPY_DELAY_MS = 10;
@@ -141,7 +141,7 @@ export class VolumeBudget {
     this.#report.writes.count(bytes, 0);
   }
 
-  /** A write for another broker's copy. It does not wait. */
+  /** A write for another broker's WAL replica. It does not wait. */
   countReplicaWrite(bytes: number): void {
     const nowMs = this.#clock.monotonicMs();
     this.#lastWriteMs = nowMs;

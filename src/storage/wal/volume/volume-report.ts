@@ -18,7 +18,7 @@ export interface VolumeReportOptions {
   readonly bytes: VolumeLimit;
 }
 
-/** Of reads, or of writes. */
+/** The metrics of reads, or of writes. */
 export class DirectionMeters {
   readonly #operations: Counter;
   readonly #bytes: Counter;

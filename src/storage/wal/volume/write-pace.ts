@@ -1,6 +1,6 @@
 /**
- * Chooses how many small commits are written each second. The usual pace is low enough for small volumes. It costs nothing but half a
- * millisecond while requests arrive regardless of acknowledgements, because each commit then gathers more of them.
+ * Chooses how many small WAL writes are made each second. The usual pace is low enough for small volumes. It costs only half a millisecond
+ * while requests arrive regardless of acknowledgements, because each write then gathers more of them.
  *
  * Clients that wait for an acknowledgement before they send more would lose throughput. Short trials tell the two kinds of load apart:
  *
@@ -42,7 +42,7 @@ export class WritePace {
   #writes = 0;
   #bytes = 0;
   #idleMs = 0;
-  /** Of the last windows, oldest first. */
+  /** The rates of the last windows, oldest first. */
   #bytesPerMs: readonly number[] = [];
   /** Follows `#bytesPerMs`. It is stored because every commit that waits asks for it. */
   #isFastVolume = false;
