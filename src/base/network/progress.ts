@@ -15,27 +15,27 @@ export interface Movement {
 /** Undefined: the connection is gone, or is not open yet. It is called only when somebody asks, so a request in time costs nothing. */
 export type ReadMovement = () => Movement | undefined;
 
-export interface Patience {
+export interface GracePeriods {
   /** The time for the request's bytes. `isWatched`: their movement can be seen. */
   getSendingMs(isWatched: boolean): number;
   /** A pause that says nothing at present. */
   getPauseMs(): number;
 }
 
-const NO_PATIENCE: Patience = { getSendingMs: () => 0, getPauseMs: () => 0 };
+const NO_GRACE: GracePeriods = { getSendingMs: () => 0, getPauseMs: () => 0 };
 
 export class Progress {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #patience: Patience;
+  readonly #grace: GracePeriods;
   readonly #whole: Progress | undefined;
   #sources: readonly ReadMovement[] = [];
   #beganMs: number;
   #movedMs = Number.NEGATIVE_INFINITY;
   #movedBytes = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs">, patience = NO_PATIENCE, whole?: Progress) {
+  constructor(clock: Pick<Clock, "monotonicMs">, grace = NO_GRACE, whole?: Progress) {
     this.#clock = clock;
-    this.#patience = patience;
+    this.#grace = grace;
     this.#whole = whole;
     this.#beganMs = clock.monotonicMs();
   }
@@ -61,8 +61,8 @@ export class Progress {
       this.#movedBytes = movement.bytes;
       this.#movedMs = Math.max(this.#movedMs, nowMs - movement.agoMs);
     }
-    const sinceMs = Math.max(this.#movedMs, this.#beganMs + this.#patience.getSendingMs(this.isWatched));
-    return Math.max(0, nowMs - sinceMs - this.#patience.getPauseMs());
+    const sinceMs = Math.max(this.#movedMs, this.#beganMs + this.#grace.getSendingMs(this.isWatched));
+    return Math.max(0, nowMs - sinceMs - this.#grace.getPauseMs());
   }
 
   /** The request begins then, by the monotonic clock. Infinity: it waits for its turn. */
@@ -72,7 +72,7 @@ export class Progress {
 
   /** For one request of several. What it moves also counts here. */
   beginAttempt(): Progress {
-    return new Progress(this.#clock, this.#patience, this);
+    return new Progress(this.#clock, this.#grace, this);
   }
 
   /** For a sender that can see its connection. Returns the function that ends that. */

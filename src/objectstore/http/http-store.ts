@@ -175,8 +175,8 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     const reply = await call.send("list", this.#dialect.toList(call.wholeKey, from === undefined ? undefined : keyPrefix + from, token));
     const page = reply.verdict === undefined ? this.#dialect.parseListing(reply) : undefined;
     if (page === undefined) throw call.toTrouble(reply);
-    const stray = page.objects.find(({ key }) => !key.startsWith(call.wholeKey));
-    if (stray !== undefined) throw this.calls.makeTrouble("store-refused", "list", call.key, `${stray.key} does not have this prefix`);
+    const foreign = page.objects.find(({ key }) => !key.startsWith(call.wholeKey));
+    if (foreign !== undefined) throw this.calls.makeTrouble("store-refused", "list", call.key, `${foreign.key} does not have this prefix`);
     return { objects: page.objects.map((object) => ({ ...object, key: object.key.slice(keyPrefix.length) })), token: page.token };
   }
 

@@ -45,15 +45,15 @@ export async function vendS3Credentials(
   });
   const timeout = new CallTimeout(clock, DEADLINE_MS, undefined);
   try {
-    const { Credentials: lent } = await endingWith(timeout.signal, client.send(command, { abortSignal: timeout.signal }));
-    if (!lent?.AccessKeyId || !lent.SecretAccessKey || !lent.SessionToken) throw new Error("the response has no credentials");
-    const endMs = lent.Expiration?.getTime() ?? clock.wallMs() + 1_000 * LIFETIME_SECONDS;
+    const { Credentials: vended } = await endingWith(timeout.signal, client.send(command, { abortSignal: timeout.signal }));
+    if (!vended?.AccessKeyId || !vended.SecretAccessKey || !vended.SessionToken) throw new Error("the response has no credentials");
+    const endMs = vended.Expiration?.getTime() ?? clock.wallMs() + 1_000 * LIFETIME_SECONDS;
     const usedRegion = await client.config.region();
     return {
       access: {
-        "s3.access-key-id": lent.AccessKeyId,
-        "s3.secret-access-key": lent.SecretAccessKey,
-        "s3.session-token": lent.SessionToken,
+        "s3.access-key-id": vended.AccessKeyId,
+        "s3.secret-access-key": vended.SecretAccessKey,
+        "s3.session-token": vended.SessionToken,
         "s3.session-token-expires-at-ms": String(endMs),
         "s3.region": usedRegion,
         "client.region": usedRegion,
