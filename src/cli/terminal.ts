@@ -46,3 +46,8 @@ export function renderEnd(error: unknown): { readonly line: string; readonly exi
   const stack = stackOf(error);
   return { line: `weir: broker.crashed: this is a bug, please report it: ${stack}`, exitCode: 1 };
 }
+
+export function endWithBug(error: unknown): never {
+  writeLine(2, renderEnd(error).line);
+  process.exit(1);
+}

@@ -36,8 +36,8 @@ const HUNG_MS = 10_000;
 const HUNG_REMEDY = "look at the kernel log and the volume's health; a volume that hangs must be detached or the machine restarted";
 /** A device slower than this keeps acknowledgements from being single-digit milliseconds. */
 const SLOW_FLUSH_MS = 10;
-/** AWS refuses signatures beyond 15 minutes; Weir wants far less. */
 const RACES = 5;
+/** AWS rejects signatures beyond 15 minutes; Weir wants far less. */
 const MAX_SKEW_MS = 60_000;
 const WARN_SKEW_MS = 2_000;
 const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
@@ -50,18 +50,12 @@ export async function checkDevice(
   world: World,
   addon: Addon,
 ): Promise<{ readonly rows: readonly Check[]; readonly isRunning: boolean }> {
-  const { walWriteMethod } = config;
+  const writing = { writeDepth: WAL_WRITE_DEPTH, writeMethod: config.walWriteMethod };
   const wal = getWalKind(config.wal);
-  if (wal.path === undefined && config.walRemote !== undefined) {
-    return { rows: [ok("device", "not needed: records are acknowledged when the WAL's bucket has them")], isRunning: false };
-  }
+  const idle = (...rows: Check[]) => ({ rows, isRunning: false });
   if (wal.path === undefined) {
-    // The rows of the bucket say what such a WAL survives.
-    if (config.walRemote !== undefined) return { rows: [], isRunning: false };
-    return {
-      rows: [warning("device", "wal=memory: loses all records when the process ends", "use wal=block:DEVICE or wal=file:PATH")],
-      isRunning: false,
-    };
+    if (config.walRemote !== undefined) return idle(ok("device", "not needed: records are acknowledged when the WAL's bucket has them"));
+    return idle(warning("device", "wal=memory: loses all records when the process ends", "use wal=block:DEVICE or wal=file:PATH"));
   }
   const place = `wal=${wal.describe()}`;
   try {
@@ -69,27 +63,18 @@ export async function checkDevice(
     const found = addon.inspectDevice(wal.path);
     if (!wal.formatsItself && found.content !== "weir") {
       const holds = found.exists ? `holds ${found.content === "" ? "nothing" : found.content}` : "does not exist";
-      return {
-        rows: [failed("device", `${place} ${holds}`, `run \`weir wal format ${wal.path}\` once for a new volume`)],
-        isRunning: false,
-      };
+      return idle(failed("device", `${place} ${holds}`, `run \`weir wal format ${wal.path}\` once for a new volume`));
     }
     if (wal.filePath === undefined) {
-      const device = openNativeWalDevice(addon, {
-        path: wal.path,
-        kind: "block",
-        writeDepth: WAL_WRITE_DEPTH,
-        writeMethod: walWriteMethod,
-      });
-      return { rows: await measureOpen(place, wal.path, device, config, world), isRunning: false };
+      const device = openNativeWalDevice(addon, { path: wal.path, kind: "block", ...writing });
+      return idle(...(await measureOpen(place, wal.path, device, config, world)));
     }
     if (found.exists) await openNativeWalDevice(addon, { path: wal.path, kind: "file", writeDepth: 1 }).close();
     // A file's latency is that of its file system: a scratch file beside it tells it without touching the log.
     const scratch = `${wal.path}.doctor`;
     try {
-      const options = { path: scratch, createSizeBytes: 16 * WAL_BLOCK_BYTES, writeDepth: WAL_WRITE_DEPTH, writeMethod: walWriteMethod };
-      const rows = await measureOpen(place, scratch, openNativeWalDevice(addon, options), config, world);
-      return { rows, isRunning: false };
+      const device = openNativeWalDevice(addon, { path: scratch, createSizeBytes: 16 * WAL_BLOCK_BYTES, ...writing });
+      return idle(...(await measureOpen(place, scratch, device, config, world)));
     } finally {
       rmSync(scratch, { force: true });
     }
@@ -103,7 +88,7 @@ export async function checkDevice(
         isRunning: true,
       };
     }
-    return { rows: [failedBy("device", error, "check the path and the permissions of this user")], isRunning: false };
+    return idle(failedBy("device", error, "check the path and the permissions of this user"));
   }
 }
 

@@ -23,7 +23,7 @@ import { showWait } from "../progress.ts";
 import { buildConfig, listBrokers, readBrokerConfig, type StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { resolveRack } from "../resolve-rack.ts";
-import { renderEnd, writeLine } from "../terminal.ts";
+import { endWithBug, writeLine } from "../terminal.ts";
 import { checkAdvertised, checkDevice, checkFileSystem, checkStore } from "./doctor-checks.ts";
 import { checkCloud } from "./doctor-cloud.ts";
 import { asksForRelaying, checkAskedId, checkBucketFormat, checkFormat, checkRack } from "./doctor-cluster.ts";
@@ -51,10 +51,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const { config, warnings } = resolved instanceof Trouble ? loaded : resolved;
   const clock = new SystemClock({ holdsProcess: true });
   const logger = new StructuredLogger({ clock, level: "error", format: "text", write: (line) => writeLine(2, line) });
-  const world = makeSystemWorld(config, logger, (error) => {
-    writeLine(2, renderEnd(error).line);
-    process.exit(1);
-  });
+  const world = makeSystemWorld(config, logger, endWithBug);
   const addon = loadAddon();
   // Waits of the store's retries do not hold the process.
   const hold = clock.schedule(LONGEST_RUN_MS, () => {});

@@ -1,6 +1,6 @@
 /**
  * `weir doctor`: whether this machine reaches the running brokers, and whether they could reach it. A broker gets a TLS handshake at its
- * peer listener and an ApiVersions request at each of its listeners. Neither needs a login or changes anything.
+ * peer listener and an ApiVersions request at each of its listeners. Neither authenticates or changes anything.
  */
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import { type AddressState, askListeners } from "../../broker/start/peer-check.ts";
@@ -65,7 +65,7 @@ async function findHostProblem(host: string, routes: Routes): Promise<string | u
 
 /**
  * Rows for each running broker but those with `ownNodeIds`. A broker that answers nowhere is only a warning, because the log does not
- * notice a death. A closed peer port of a living broker fails a WAL with a remote side, whose takeovers and copies depend on it.
+ * notice a death. A closed peer port of a living broker fails a replicated WAL, whose failover and replication depend on it.
  */
 export async function checkPeers(
   config: Config,
@@ -89,7 +89,7 @@ async function checkPeer(config: Config, image: ClusterImage, { nodeId, listener
   const isElsewhere = member?.machineId !== world.describeProcess(config).machineId;
   const judge = async (check: string, { host, port }: { host: string; port: number }, problem: string | undefined): Promise<Check> => {
     const place = formatHostAndPort(host, port);
-    if (problem === undefined) return ok(check, `${place} answers`);
+    if (problem === undefined) return ok(check, `${place} responds`);
     const hostProblem = isElsewhere ? await findHostProblem(host, world.routes) : undefined;
     if (hostProblem !== undefined)
       return warning(check, `${place} ${problem}: ${host} ${hostProblem}`, `on broker ${nodeId}, ${HOST_REMEDY}`);

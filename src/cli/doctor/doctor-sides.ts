@@ -45,7 +45,7 @@ interface BucketRole {
 const WAL_BUCKET: BucketRole = {
   name: "WAL bucket",
   setting: "wal",
-  /** A side sends a PUT a second time after so long at the latest. */
+  /** A WAL in a bucket sends a PUT a second time after so long at the latest. */
   slowPutMs: 250,
   slowRemedy: "an acknowledgement from this bucket waits for such a PUT; use a bucket in this region",
 };
@@ -148,7 +148,7 @@ export function judgePutLatency(tookMs: readonly number[], { name, slowPutMs, sl
   return warning(`${name} latency`, detail, slowRemedy);
 }
 
-/** With `peer:`, the device also holds copies of other WALs. No rows for a device that `checkDevice` reports as missing. */
+/** With `peer:`, the device also stores replicas of other WALs. No rows for a device that `checkDevice` reports as missing. */
 export async function checkHolderDevice(config: Config, world: World, addon: Addon, isRunning: boolean): Promise<readonly Check[]> {
   const { path, createSizeBytes = 0 } = getWalKind(config.wal);
   if (config.walRemote?.kind !== "peer" || path === undefined) return [];
@@ -195,7 +195,7 @@ async function checkThroughput(config: Config, world: World, addon: Addon, isRun
       writeDepth: TRANSFER_DEPTH,
     });
     const bytes = world.allocateRing(TRANSFER_BYTES);
-    const rate = await measureRate((_, lane) => device.write(bytes, lane * TRANSFER_BYTES), world);
+    const rate = await measureRate((_, worker) => device.write(bytes, worker * TRANSFER_BYTES), world);
     await device.close();
     return judgeThroughput(rate, "in durable writes");
   } finally {
@@ -203,17 +203,17 @@ async function checkThroughput(config: Config, world: World, addon: Addon, isRun
   }
 }
 
-/** Bytes a second. Each lane has one transfer in flight. */
-async function measureRate(transfer: (index: number, lane: number) => Promise<unknown>, world: World): Promise<number> {
+/** Bytes a second. Each worker has one transfer in flight. */
+async function measureRate(transfer: (index: number, worker: number) => Promise<unknown>, world: World): Promise<number> {
   const { clock } = world;
   const startedMs = clock.monotonicMs();
   let count = 0;
-  const runLane = async (_: unknown, lane: number): Promise<void> => {
+  const runWorker = async (_: unknown, worker: number): Promise<void> => {
     while (count < MOST_TRANSFERS && clock.monotonicMs() - startedMs < LONGEST_TRANSFER_MS) {
-      await inTime(transfer(count++, lane), world, "a transfer of 1 MiB");
+      await inTime(transfer(count++, worker), world, "a transfer of 1 MiB");
     }
   };
-  await Promise.all(Array.from({ length: TRANSFER_DEPTH }, runLane));
+  await Promise.all(Array.from({ length: TRANSFER_DEPTH }, runWorker));
   return (count * TRANSFER_BYTES * 1000) / (clock.monotonicMs() - startedMs);
 }
 

@@ -8,7 +8,7 @@
  * A process that a broker has started ends with that broker. An evacuation can be cut short at any step, and the next broker repeats it.
  */
 import { SystemClock } from "../../base/system/system-clock.ts";
-import { mistake, stackOf, Trouble } from "../../base/trouble.ts";
+import { stackOf, Trouble, usage } from "../../base/trouble.ts";
 import { makeSystemWorld } from "../../broker/system-world.ts";
 import type { CopiedAnswer, Relay } from "../../controller/controller-client.ts";
 import type { EvacuationOrder } from "../../machine/evacuation-order.ts";
@@ -22,7 +22,7 @@ import { dieWithParent } from "../../server/libc.ts";
 import { LOG_LEVELS, StructuredLogger } from "../../telemetry/logger.ts";
 import { inherit } from "../inheritance.ts";
 import { readConfig, type StartOptions } from "../read-config.ts";
-import { renderEnd, renderTrouble, writeLine } from "../terminal.ts";
+import { endWithBug, renderTrouble, writeLine } from "../terminal.ts";
 import { readDeviceOrder, readNodeOrder } from "./device-order.ts";
 
 export interface EvacuationFlags {
@@ -33,7 +33,7 @@ export interface EvacuationFlags {
 
 export async function runEvacuation({ node, device, isStandby }: EvacuationFlags, options: StartOptions): Promise<number> {
   if (isStandby ? process.send === undefined : device === undefined ? !/^\d+$/.test(node ?? "") : node !== undefined)
-    throw mistake("usage", "name one broker", "give either its node.id with --node, or its WAL with --device");
+    throw usage("name one broker", "give either its node.id with --node, or its WAL with --device");
   const isChild = process.send !== undefined;
   if (isChild) {
     // The signal also ends a process that is stopped or busy. The event covers a parent that has ended before this line.
@@ -55,8 +55,7 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
   const onBug = (error: unknown): never => {
     logger.flush();
     logger.error("broker.crashed", "WAL recovery for the failed broker exits because of a bug", { error: stackOf(error) });
-    writeLine(2, renderEnd(error).line);
-    process.exit(1);
+    return endWithBug(error);
   };
   const world = makeSystemWorld(config, logger, onBug, inherited?.inheritance);
   getStartRetry(world, isChild);

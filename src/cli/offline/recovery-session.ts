@@ -10,7 +10,7 @@ import { StructuredLogger } from "../../telemetry/logger.ts";
 import { type OutputForm, renderTable } from "../output.ts";
 import { showWait } from "../progress.ts";
 import { readConfig, type StartOptions } from "../read-config.ts";
-import { renderEnd, writeLine } from "../terminal.ts";
+import { endWithBug, writeLine } from "../terminal.ts";
 
 export interface RecoveryOptions extends StartOptions {
   readonly isLossAccepted: boolean;
@@ -25,8 +25,7 @@ export async function withRecoveryWorld(options: StartOptions, body: (config: Co
   const logger = new StructuredLogger({ clock: new SystemClock(), level: "warn", format: "text", write: (line) => writeLine(2, line) });
   const world = makeSystemWorld(config, logger, (error) => {
     logger.flush();
-    writeLine(2, renderEnd(error).line);
-    process.exit(1);
+    return endWithBug(error);
   });
   try {
     using _ = showWait(clock, "working on the cluster's bucket");

@@ -19,7 +19,7 @@ import { type OutputForm, parseOutput } from "../output.ts";
 import { showWait } from "../progress.ts";
 import { readPropertiesFile } from "../properties-file.ts";
 import { printAll } from "../stdout.ts";
-import { renderEnd, warn, writeLine } from "../terminal.ts";
+import { endWithBug, warn } from "../terminal.ts";
 
 export { printAll };
 
@@ -102,9 +102,4 @@ export function makeClient({ registry: _, ...settings }: ClientSettings): KafkaC
     random: new SystemRandom(),
     softwareVersion: VERSION,
   });
-}
-
-function endWithBug(error: unknown): never {
-  writeLine(2, renderEnd(error).line);
-  process.exit(1);
 }

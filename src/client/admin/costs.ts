@@ -2,27 +2,26 @@
 
 import { mistake } from "../../base/trouble.ts";
 import { COSTS_CALL, type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
+import type { OwnCall } from "../../protocol/own-tags.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
 import { type Spent, sumZoneBucketCosts } from "./zones/zone-bucket-costs.ts";
 import { sumZoneCosts } from "./zones/zone-costs.ts";
 
-/** One of each broker. Tries once, and rejects with a Trouble. It needs DESCRIBE on the cluster. */
-export async function readCostReports(client: KafkaClient): Promise<readonly CostReportFields[]> {
-  const read = async (nodeId: number): Promise<CostReportFields> => {
-    const report = await askBroker(
-      await client.broker(nodeId),
-      COSTS_CALL,
-      null,
-      task(`the costs of broker ${nodeId} cannot be read`, "see the costs", ["DESCRIBE", "cluster"]),
-    );
-    if (report !== undefined) return report;
-    const message = `broker ${nodeId} does not report costs`;
-    throw mistake("usage", message, "upgrade it to this release of Weir");
+/** One report of each broker. Tries once, and rejects with a Trouble. `what` names the report if a broker is too old for it. */
+export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnCall<null, Report>, what: string): Promise<Report[]> {
+  const read = async (nodeId: number): Promise<Report> => {
+    const failure = task(`the costs of broker ${nodeId} cannot be read`, "see the costs", ["DESCRIBE", "cluster"]);
+    const report = await askBroker(await client.broker(nodeId), call, null, failure);
+    if (report === undefined) throw mistake("usage", `broker ${nodeId} does not report ${what}`, "upgrade it to this release of Weir");
+    return report;
   };
   return Promise.all((await client.listBrokers()).map(read));
 }
+
+/** It needs DESCRIBE on the cluster. */
+export const readCostReports = (client: KafkaClient) => readFromAllBrokers(client, COSTS_CALL, "costs");
 
 export function sumCosts(reports: readonly CostReportFields[]) {
   const sum = (read: (report: CostReportFields) => number): number => reports.reduce((total, report) => total + read(report), 0);

@@ -1,6 +1,6 @@
 /** Lists, describes and drops Iceberg tables, for `weir table` and the console. Each function tries once, and rejects with a Trouble. */
 import { toShellWord } from "../../base/text/shell-word.ts";
-import { keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
+import { keepTrouble, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import {
   DROP_TABLE_CALL,
@@ -60,7 +60,7 @@ export async function resumeTable(client: KafkaClient, topic: string, isDryRun: 
   if (answer !== undefined && "passed" in answer) return answer.passed;
   const unsupported = { code: "unsupported-version", message: "this server is not Weir, or it runs an earlier release", remedy: null };
   const { code, message, remedy } = answer?.problem ?? unsupported;
-  throw new Trouble({ code, message: `${failure}: ${message}`, ...(remedy === null ? {} : { remedy }), retryable: false });
+  throw nonRetryable(code, `${failure}: ${message}`, remedy ?? undefined);
 }
 
 /** A dry run changes nothing, and says what would be lost. */
@@ -70,7 +70,7 @@ export async function dropTable(client: KafkaClient, topic: string, { isDryRun =
   const answer = await askBroker(await client.any(), DROP_TABLE_CALL, { topic, isDryRun }, wanted);
   if (answer !== undefined && "dropped" in answer) return answer.dropped;
   const { code, message, remedy } = answer?.problem ?? { code: "unsupported-version", message: UNSUPPORTED, remedy: null };
-  throw new Trouble({ code, message: `${failure}: ${message}`, ...(remedy === null ? {} : { remedy }), retryable: false });
+  throw nonRetryable(code, `${failure}: ${message}`, remedy ?? undefined);
 }
 
 /** The table may have rows that cannot be built from the topic again. */

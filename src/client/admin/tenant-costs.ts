@@ -1,9 +1,8 @@
 /** Each tenant's bill, summed over the brokers. */
-import { mistake } from "../../base/trouble.ts";
+
 import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
 import type { KafkaClient } from "../kafka-client.ts";
-import { askBroker } from "../own-calls.ts";
-import { task } from "../plain-errors.ts";
+import { readFromAllBrokers } from "./costs.ts";
 
 export interface Bill {
   readonly producedBytes: number;
@@ -22,16 +21,10 @@ export interface TenantCosts extends Bill {
 
 /**
  * All tenants with DESCRIBE on the cluster, and otherwise those that the client is a member or an administrator of. Any other client is
- * refused. Tries once, and rejects with a Trouble.
+ * rejected. Tries once, and rejects with a Trouble.
  */
 export async function readTenantCosts(client: KafkaClient): Promise<TenantCosts> {
-  const read = async (nodeId: number): Promise<TenantCostReport> => {
-    const failure = task(`the costs of broker ${nodeId} cannot be read`, "see the costs", ["DESCRIBE", "cluster"]);
-    const report = await askBroker(await client.broker(nodeId), TENANT_COSTS_CALL, null, failure);
-    if (report !== undefined) return report;
-    throw mistake("usage", `broker ${nodeId} does not report costs by tenant`, "upgrade it to this release of Weir");
-  };
-  return sumTenantCosts(await Promise.all((await client.listBrokers()).map(read)));
+  return sumTenantCosts(await readFromAllBrokers(client, TENANT_COSTS_CALL, "costs by tenant"));
 }
 
 export function sumTenantCosts(reports: readonly TenantCostReport[]): TenantCosts {
