@@ -143,7 +143,7 @@ function explainOrphan(key: string, image: ClusterImage, hasLostPages: boolean):
   if (epoch > image.slot)
     return "its writer is newer than the metadata log, which may be an old copy or have lost its end; do not delete it";
   if (hasLostPages && isSettled(image, key)) return "it may be listed in a page that cannot be read; do not delete it";
-  if (isBelowSettled(image, key)) return "nothing names it; it can be deleted";
+  if (isBelowSettled(image, key)) return "the metadata does not refer to it; it can be deleted";
   if (!hasEnded(epoch, image)) return "its writer has not committed it; it is deleted after the next restart of that broker";
   const isSwept = isAwaitingSweep(epoch, image);
   return `its writer stopped before it was committed; ${isSwept ? "a running broker deletes it within about an hour" : "it can be deleted"}`;

@@ -181,6 +181,6 @@ class PageWalk {
 }
 
 function tooBusy(): Trouble {
-  const message = "the pages of the cluster change faster than they can be read";
+  const message = "the cluster's metadata pages change faster than they can be read";
   return new Trouble({ code: "pages-changing", message, remedy: "repeat the command", retryable: true });
 }

@@ -83,7 +83,7 @@ function explainOrphan(key: string, before: ClusterImage, after: ClusterImage, i
   if (epoch === undefined || epoch > after.slot) return "no broker of this cluster wrote it; it can be deleted";
   if (!hasEnded(epoch, before)) return undefined;
   const end = isSwept(epoch) ? "a running broker deletes it within about an hour" : "it can be deleted";
-  return `it is a parcel of a broker that has stopped; ${end}`;
+  return `it is a relay object (parcel) of a broker that has stopped; ${end}`;
 }
 
 /** The key in the cluster's folder of a URL or a path. Undefined: it names no parcel. Throws a Trouble for one of another cluster. */
@@ -102,7 +102,7 @@ export async function reportParcel(key: string, cluster: AuditedCluster, openSid
   let info = await cluster.store.head(key);
   if (place !== undefined) info ??= await withFolder(await openSideStore(place), cluster.clusterId, (bucket) => bucket.head(key));
   if (info === undefined) {
-    const message = `${key} is not in the bucket. Brokers delete their parcels after a minute`;
+    const message = `${key} is not in the bucket. Brokers delete their relay objects (parcels) after a minute`;
     throw new Trouble({ code: "object-missing", message, retryable: false });
   }
   const writer = hasEnded(brokerEpoch, image) ? undefined : image.brokers().find((broker) => broker.brokerEpoch === brokerEpoch);

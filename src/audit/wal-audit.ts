@@ -94,7 +94,7 @@ async function auditPlace(place: string, store: ObjectStore, summary: WalSummary
     else if ((await store.head(key)) !== undefined) report({ finding: "orphaned", key, sizeBytes, detail: orphan, unreadable: [] });
   }
   for (const key of before.intersection(listHeaderKeys(log.image, place))) {
-    const detail = `${where}its WAL cannot be taken over from this side; restart its broker with SIGTERM, and check the lifecycle rules`;
+    const detail = `${where}its WAL cannot be recovered from this replica in the bucket; restart its broker with SIGTERM, and check the lifecycle rules`;
     report({ finding: "missing", key, sizeBytes: 0, detail, unreadable: [] });
   }
 }

@@ -242,7 +242,8 @@ export class Broker {
   private describeRemains(ended: unknown, isWalEmpty: boolean): string | undefined {
     const { world, replicas, recovered, owned } = this.parts;
     const walIds = replicas.listDependentWals().join(",");
-    const keep = "other WALs still depend on their copies on this broker's device: keep the device, and start the broker with it again";
+    const keep =
+      "the WALs of other brokers still depend on their replicas on this broker's device: keep the device, and start the broker with it again";
     if (walIds !== "") world.logger.warn("broker.keeps-copies", keep, { walIds });
     if (ended === "late") return "the drain deadline has passed; records that are not uploaded yet stay in the WAL";
     if (ended !== "done") return messageOf(ended);

@@ -132,7 +132,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     },
     getWarnings() {
       const difference = access?.difference;
-      const ofAccess = difference === undefined ? [] : [`the brokers of the cluster do not check their clients alike: ${difference}`];
+      const ofAccess = difference === undefined ? [] : [`the brokers of the cluster differ in how they authorize clients: ${difference}`];
       return [...(leaving.status?.isReady === true ? [leaving.status.text] : []), ...ofAccess, ...fitness.describe().warnings];
     },
     beginDrain,

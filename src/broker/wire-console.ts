@@ -47,7 +47,7 @@ export function wireConsole(
     let app: Promise<HttpHandler> | undefined;
     const answer = async (...[request, caller]: Parameters<HttpHandler>): Promise<Response> => {
       app ??= load().catch((error: unknown) => {
-        world.logger.error("request.failed", "the code behind an HTTP listener cannot be loaded", { error: stackOf(error) });
+        world.logger.error("request.failed", "the request handlers of an HTTP listener cannot be loaded", { error: stackOf(error) });
         throw error;
       });
       return (await app)(request, caller);

@@ -69,8 +69,8 @@ function warnOfHttpPasswords({ config, world, metadata }: RegisteredParts, login
     if (hasWarned || logins.credentials.users().length === 0) return;
     hasWarned = true;
     const message =
-      "Kafka's listeners take no passwords, but stored SCRAM passwords still work over HTTP: " +
-      "set http.passwords.enable to false to refuse them, or to true to keep them";
+      "Kafka's listeners accept no passwords, but stored SCRAM passwords still work over HTTP: " +
+      "set http.passwords.enable to false to reject them, or to true to keep them";
     world.logger.warn("config.warning", message, { key: listeners.join(", ") });
   };
   check();

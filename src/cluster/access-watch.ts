@@ -16,9 +16,9 @@ const ASK_WITHIN_MS = 2_000;
 
 const MODES = {
   open: "has no authorizer",
-  "log-only": "only logs what ACLs would refuse",
+  "log-only": "only logs what ACLs would deny",
   acls: "obeys ACLs",
-  "acls-or-everybody": "obeys ACLs, and lets everybody use what has none",
+  "acls-or-everybody": "enforces ACLs, and allows everybody to use resources without one",
 } as const;
 /** Brokers tell each other this word. */
 export type AuthorizerMode = keyof typeof MODES;
@@ -49,7 +49,7 @@ export class AccessWatch {
     this.#tasks = new PeriodicTasks(options);
     options.metrics.observedGauge(
       "weir_authorizer_differs",
-      "1 while living brokers of the cluster differ in whether and how they check ACLs.",
+      "1 while running brokers of the cluster differ in whether and how they check ACLs.",
       () => Number(this.#difference !== undefined),
     );
   }
@@ -74,9 +74,9 @@ export class AccessWatch {
     const before = this.#difference;
     this.#difference = describeDifference(modes);
     if (this.#difference === before) return;
-    if (this.#difference === undefined) logger.info("authorizer.agrees", "all living brokers check their clients alike again");
+    if (this.#difference === undefined) logger.info("authorizer.agrees", "all running brokers have the same authorizer settings again");
     else
-      logger.warn("authorizer.differs", `the brokers of the cluster do not check their clients alike: ${this.#difference}`, {
+      logger.warn("authorizer.differs", `the brokers of the cluster differ in how they authorize clients: ${this.#difference}`, {
         remedy: "give all brokers the same authorizer.class.name, authorizer.log.only and allow.everyone.if.no.acl.found",
       });
   }

@@ -12,7 +12,7 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 export const LEASE_MS = 10_000;
 const REPORT_EVERY_MS = 1_000;
 
-export const NO_LEASE = `this broker has reached neither the metadata log nor a holder of its WAL for ${LEASE_MS / 1000} s, and may have been taken over`;
+export const NO_LEASE = `this broker has reached neither the metadata log nor the broker that stores its WAL replica for ${LEASE_MS / 1000} s, and its partitions may have failed over`;
 
 export interface LeaseOptions {
   /** When the newest question began that the listed holder has confirmed, by the monotonic clock. Negative infinity: never. */
@@ -36,7 +36,7 @@ export class Lease {
     this.#renewedMs = options.clock.monotonicMs();
     this.#tasks = new PeriodicTasks(options);
     this.#tasks.every(REPORT_EVERY_MS, () => this.#reportChange());
-    const help = "1 while a broker with a remote side holds its lease. At 0 it sends its clients to other brokers.";
+    const help = "1 while a broker with a remote WAL replica holds its lease. At 0 it sends its clients to other brokers.";
     options.metrics.observedGauge("weir_lease_held", help, () => (this.isHeld ? 1 : 0));
   }
 
@@ -71,7 +71,8 @@ export class Lease {
     const { logger } = this.#options;
     if (isHeld === this.#wasHeld) return;
     this.#wasHeld = isHeld;
-    if (isHeld) logger.info("broker.lease-renewed", "this broker was not taken over, and serves its clients again");
+    if (isHeld)
+      logger.info("broker.lease-renewed", "this broker has renewed its lease: no failover has happened, and it serves its clients again");
     else logger.warn("broker.lease-lost", `${NO_LEASE}; clients get retriable errors until it reaches the object store again`);
     if (!isHeld) for (const listener of this.#lostListeners) listener();
   }

@@ -27,7 +27,7 @@ export function followMembers({ metadata, peers, nodeId, logger }: MembershipOpt
     ended = listEnded(image);
     for (const id of ended) {
       if (id !== nodeId && !endedBefore.has(id))
-        logger.info("broker.ended", `broker ${id} has left the cluster; others own its partitions`, { peer: id });
+        logger.info("broker.ended", `broker ${id} has left the cluster; other brokers lead its partitions`, { peer: id });
     }
     // When this broker has left, the others cut it off: there is nobody to miss.
     const isCutOff = ended.has(nodeId);

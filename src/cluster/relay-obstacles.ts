@@ -20,7 +20,7 @@ export function logRelayObstacles({ config, metadata, isShared, logger }: RelayO
   };
   const check = (): void => {
     if (config.get("zone.relay").trim() === "none") return;
-    if (!isShared) log("alone", "this broker has cluster.brokers=one, so it relays for nobody");
+    if (!isShared) log("alone", "this broker has cluster.brokers=one, so there is no other broker to relay requests to");
     else if (config.rack === undefined) log("rack", "this broker has no zone. Set broker.rack");
     else if (!allows(metadata.image, "zones")) log("format", describeFormatNeed("zones", "relaying"));
   };

@@ -41,13 +41,13 @@ export async function compareTokenKeys({ metadata, tokens, nodeId, clock, logger
   const issued = [...tokens.list()].length;
   if (others.length > 0) {
     const message =
-      "delegation.token.secret.key is not the same on all brokers: tokens of one broker are refused by others. Set the same key everywhere";
+      "delegation.token.secret.key is not the same on all brokers: tokens of one broker are rejected by others. Set the same key everywhere";
     logger.warn("token.key-differs", message, {
       brokers: others.sort((left, right) => left - right).join(","),
       isSetHere: tokens.isEnabled,
     });
   } else if (former !== undefined && former !== mark && issued > 0) {
-    const message = "delegation.token.secret.key was changed: clients cannot log in with the tokens that were issued before";
+    const message = "delegation.token.secret.key was changed: clients cannot authenticate with the tokens that were issued before";
     logger.warn("token.key-changed", message, { tokens: issued });
   }
 }

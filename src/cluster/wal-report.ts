@@ -75,16 +75,16 @@ function describeRemote({ image, objectStore }: Evidence, { number, place }: Sid
 
 function judgeReplica({ image, reports }: Evidence, report: BrokerReport, holderId: number): Protection {
   const weakened = (survives: Survival, degraded: string): Protection => ({ survives, caveat: null, degraded });
-  if (!isAnswered(reports.get(holderId))) return weakened("process", `its holder, broker ${holderId}, is down`);
-  if (!isAnswered(report)) return weakened("process", "only its copy may be left");
+  if (!isAnswered(reports.get(holderId))) return weakened("process", `broker ${holderId}, which stores its replica, is down`);
+  if (!isAnswered(report)) return weakened("process", "only its replica may be left");
   const [ownMachine, holderMachine] = [report.nodeId, holderId].map((nodeId) => image.getMember(nodeId)?.machineId ?? "");
-  if (ownMachine !== "" && ownMachine === holderMachine) return weakened("process", "its holder is on the same machine");
+  if (ownMachine !== "" && ownMachine === holderMachine) return weakened("process", "its replica is on the same machine");
   const [ownRack, holderRack] = [report.nodeId, holderId].map((nodeId) => image.getBroker(nodeId)?.rack);
   if (ownRack === undefined || holderRack === undefined) {
     return { survives: "machine", caveat: "the zones are unknown without broker.rack", degraded: null };
   }
   return ownRack === holderRack
-    ? weakened("machine", "its holder is in the same zone")
+    ? weakened("machine", "its replica is in the same zone")
     : { survives: "zone", caveat: null, degraded: null };
 }
 
@@ -106,9 +106,9 @@ function judgeBucket({ image, objectStore, zoneBuckets }: Evidence, report: Brok
 function describeFallback(configured: WalRemoteConfig | undefined, store: string, objectStore: StorePlace): string | null {
   if (configured === undefined || (configured.kind === "bucket" && configured.store === store)) return null;
   if (configured.kind === "express")
-    return store === CLUSTER_STORE ? "its side is in the cluster's bucket instead of a fast bucket of another zone" : null;
+    return store === CLUSTER_STORE ? "its replica is in the cluster's bucket instead of a zone bucket of another zone" : null;
   const wanted = configured.kind === "bucket" ? `in ${findSideStore(configured.store, objectStore).name}` : "on a peer";
-  return `its side is in the cluster's bucket instead of ${wanted}`;
+  return `its replica is in the cluster's bucket instead of ${wanted}`;
 }
 
 function findTakeover(image: ReportedImage, { nodeId, walId }: BrokerReport): TakeoverReport | null {

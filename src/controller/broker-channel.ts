@@ -168,7 +168,7 @@ export function fencedTrouble(message: string): Trouble {
 export function takenOverTrouble(evidence: string): Trouble {
   return new Trouble({
     code: "broker-fenced",
-    message: `this broker was taken over (${evidence}); other brokers serve its partitions with all acknowledged records, and no action is needed`,
+    message: `this broker was taken over (${evidence}) in a failover; other brokers serve its partitions with all acknowledged records, and no action is needed`,
     remedy: "None. If it is started again, it joins the cluster with a new WAL.",
     retryable: false,
     exitCode: 70,

@@ -418,7 +418,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   async writeOffObject(objectKey: string): Promise<void> {
     const outcome = await this.#deps.keys.submit({ kind: "write-off-object", objectKey, walId: this.#deps.walId });
     if (outcome.kind !== "refused") return;
-    this.#deps.logger.warn("objects.write-off-refused", outcome.message, { objectKey });
+    this.#deps.logger.warn("objects.write-off-refused", `the controller did not mark an unused object for deletion: ${outcome.message}`, {
+      objectKey,
+    });
   }
 
   /**

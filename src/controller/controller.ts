@@ -83,22 +83,26 @@ export class Controller {
     this.#deps = dependencies;
     this.#incarnation = randomUuid(dependencies.random);
     const { metrics, log } = dependencies;
-    this.#slotsWon = metrics.counter("weir_metadata_slots_total", "Slots of the metadata log that this broker tried to write.", {
+    this.#slotsWon = metrics.counter("weir_metadata_slots_total", "Metadata log entries (slots) that this broker tried to write.", {
       outcome: "won",
     });
-    this.#slotsLost = metrics.counter("weir_metadata_slots_total", "Slots of the metadata log that this broker tried to write.", {
+    this.#slotsLost = metrics.counter("weir_metadata_slots_total", "Metadata log entries (slots) that this broker tried to write.", {
       outcome: "lost",
     });
     metrics.observedGauge("weir_controller_reigning", "1 while this broker is the controller.", () => (this.isActiveController ? 1 : 0));
-    metrics.observedGauge("weir_metadata_slot", "Newest applied slot of the metadata log.", () => log.image.slot);
+    metrics.observedGauge(
+      "weir_metadata_slot",
+      "Number of the newest metadata log entry (slot) that this broker has applied.",
+      () => log.image.slot,
+    );
     metrics.observedGauge(
       "weir_metadata_snapshot_slot",
-      "Slot of the newest metadata snapshot that this broker knows. A broker that starts reads the slots after it.",
+      "Metadata log entry (slot) of the newest snapshot that this broker knows. A broker that starts reads the later entries.",
       () => log.snapshots.newestSlot,
     );
     metrics.observedGauge(
       "weir_metadata_ranges",
-      "Ranges of the whole cluster, with those that are kept for weir topic restore-uncleaned. Every broker has all of them in memory.",
+      "Offset ranges in the cluster's metadata, with those that are kept for weir topic restore-uncleaned. Every broker has all of them in memory.",
       () => log.image.countRanges(),
     );
     log.onImage((image) => {

@@ -79,7 +79,7 @@ export class KeyLedger {
     );
     metrics.observedGauge(
       "weir_unsettled_object_age_seconds",
-      "Age of this broker's oldest object that is neither committed nor written off. Its later objects stay in the image until then.",
+      "Age of this broker's oldest object that is neither committed nor written off. Until then, its later objects stay in the metadata in memory.",
       () => (this.#oldest === undefined ? 0 : (clock.monotonicMs() - this.#oldest.madeMs) / 1_000),
     );
   }
@@ -151,7 +151,8 @@ export class KeyLedger {
     const oldest = this.#oldest;
     if (oldest === undefined || oldest.key === this.#warnedOf || nowMs - oldest.madeMs < WARN_AFTER_MS) return;
     this.#warnedOf = oldest.key;
-    const message = "an object is neither committed nor written off, so this broker's later objects cannot be paged out";
+    const message =
+      "an uploaded segment object is neither committed nor abandoned, so the metadata of this broker's later objects stays in memory";
     logger.warn("objects.unsettled", message, { objectKey: oldest.key, waitedMs: Math.round(nowMs - oldest.madeMs) });
   }
 

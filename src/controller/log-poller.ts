@@ -200,7 +200,7 @@ export class LogPoller {
     const { log, nodeId, brokerEpoch } = this.#deps;
     const current = log.image.getBroker(nodeId)?.brokerEpoch;
     if (current !== brokerEpoch) {
-      const replaced = `another process registered as broker ${nodeId} in slot ${current}`;
+      const replaced = `another process registered as broker ${nodeId} in metadata log entry ${current}`;
       this.#end(this.#hasRemoteSide ? takenOverTrouble("the metadata log has ended its registration") : fencedTrouble(replaced));
       return;
     }
@@ -240,7 +240,7 @@ export class LogPoller {
     } catch (error) {
       if (!(error instanceof Trouble)) return this.#end(error);
       this.#nextTrySlot = slot + Math.ceil(snapshotEverySlots / 10);
-      logger.warn("metadata.snapshot-failed", error.message, { slot, code: error.code });
+      logger.warn("metadata.snapshot-failed", `a metadata snapshot could not be written: ${error.message}`, { slot, code: error.code });
     }
   }
 

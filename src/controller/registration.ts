@@ -179,7 +179,7 @@ export function changedTrouble(nodeId: number): Trouble {
 export function unretiredTrouble(nodeId: number): Trouble {
   return new Trouble({
     code: "wal-unretired",
-    message: `another process has just registered with node.id=${nodeId}, and its WAL has a remote side`,
+    message: `another process has just registered with node.id=${nodeId}, and its WAL has a remote replica`,
     remedy: "give each broker its own node.id, or none",
     retryable: true,
   });

@@ -52,7 +52,7 @@ export function removeWal(editor: RecordEditor, walId: string): ChangeOutcome {
   const { draft } = editor;
   if (!isSweptTwice(readSweepNote(draft, walId))) return refused("wal-not-swept", `WAL ${walId} has not been swept twice`);
   if (isStillNeeded(draft, draft.takeovers.remoteWals.values(), walId))
-    return refused("wal-still-needed", `partitions or copies depend on WAL ${walId} or its broker`);
+    return refused("wal-still-needed", `partitions or WAL replicas depend on WAL ${walId} or its broker`);
   const broker = findRegistration(draft, walId);
   if (broker !== undefined) {
     const { nodeId, brokerEpoch } = broker;

@@ -36,13 +36,14 @@ export function closeSuspicion(editor: Editor, { nodeId }: BrokerState): ChangeO
 export function setSide(editor: Editor, side: SideListing, { nodeId, walId }: BrokerState): ChangeOutcome {
   const { draft } = editor;
   const remoteWal = draft.takeovers.remoteWals.get(walId);
-  if (!isInUse(remoteWal) || remoteWal.attempt !== undefined) return refused("wal-without-side", `WAL ${walId} cannot change sides`);
+  if (!isInUse(remoteWal) || remoteWal.attempt !== undefined)
+    return refused("wal-without-side", `WAL ${walId} cannot change its remote replica`);
   if (side.number <= remoteWal.side.number)
     return refused("side-stale", `side ${side.number} of WAL ${walId} after ${remoteWal.side.number}`);
   if (side.place.kind === "peer") {
     const holder = draft.getBroker(side.place.nodeId);
     if (holder === undefined || holder.nodeId === nodeId || !isRunning(holder))
-      return refused("holder-gone", `broker ${side.place.nodeId} cannot hold a copy`);
+      return refused("holder-gone", `broker ${side.place.nodeId} cannot store a WAL replica`);
   }
   editor.add({ type: "side-listed", walId, side });
   return { kind: "done" };
@@ -72,5 +73,5 @@ export function retireWal(editor: Editor, walId: string): void {
 /** A holder that left would leave its owners without a remote side. */
 export function findHeldReplica(draft: ImageDraft, nodeId: number): ChangeOutcome | undefined {
   const [held] = listHeldBy(draft.takeovers.remoteWals.values(), nodeId);
-  return held && refused("broker-holds-copies", `broker ${nodeId} holds the copy of WAL ${held.walId}`);
+  return held && refused("broker-holds-copies", `broker ${nodeId} stores the replica of WAL ${held.walId}`);
 }

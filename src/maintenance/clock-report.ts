@@ -35,7 +35,7 @@ export class ClockReport {
     const what = hasStoreTime()
       ? `is ${minutes} ${aheadMs > 0 ? "ahead of" : "behind"} the object store's`
       : `has jumped ${minutes} ${aheadMs > 0 ? "ahead" : "back"}`;
-    return `this machine's clock ${what}, so nothing expires before both times say so`;
+    return `this machine's clock ${what}, so data expires only when it is due by both times`;
   }
 
   close(): void {
@@ -46,7 +46,7 @@ export class ClockReport {
     const { clock, logger } = this.#options;
     const [{ warning }, nowMs] = [this, clock.monotonicMs()];
     if (warning === undefined) {
-      if (this.#loggedMs !== undefined) logger.info("clock.trusted", "this machine's clock is trusted again");
+      if (this.#loggedMs !== undefined) logger.info("clock.trusted", "this machine's wall clock is correct again, and expiry follows it");
       this.#loggedMs = undefined;
     } else if (this.#loggedMs === undefined || nowMs - this.#loggedMs >= LOG_EVERY_MS) {
       this.#loggedMs = nowMs;

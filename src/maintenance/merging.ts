@@ -151,7 +151,7 @@ export class Merging {
     } catch (error) {
       if (signal.aborted) return undefined;
       if (!(error instanceof Trouble)) throw error;
-      const message = `segment objects could not be merged, which is tried again: ${error.message}`;
+      const message = `segment objects could not be merged, and the merge is retried: ${error.message}`;
       this.#options.logger.warn("merge.failed", message, { code: error.code });
       return undefined;
     }
@@ -187,7 +187,7 @@ export class Merging {
     };
     const streams = this.#listStreams(findTierLimits, isWorthALook);
     const { result, hasMore } = await this.#mergeRuns(streams, (each) => this.#planTiers(each), maxBytes);
-    if (result !== undefined) logger.info("merge.tiered", "ranges of segment objects were merged again", result);
+    if (result !== undefined) logger.info("merge.tiered", "segment objects from earlier merges were merged into still larger ones", result);
     return hasMore;
   }
 
@@ -196,7 +196,8 @@ export class Merging {
     const { metadata, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return false;
     const { result, hasMore } = await this.#mergeRuns(this.#listStreams(findTierLimits), (each) => this.#planSeparation(each), maxBytes);
-    if (result !== undefined) logger.info("merge.separated", "ranges that shared segment objects were given their own", result);
+    if (result !== undefined)
+      logger.info("merge.separated", "large offset ranges were copied out of shared segment objects into objects of their own", result);
     return hasMore;
   }
 
@@ -237,7 +238,7 @@ export class Merging {
       const inputs = new Set(keys.slice(at, at + YIELDED_INPUTS));
       const result = await merger.merge(this.#listStreams(findTierLimits), inputs, this.#tasks.signal, true);
       if (result.outputCount > 0)
-        logger.info("merge.compressed", "blocks that uploads had left uncompressed were compressed", { ...result });
+        logger.info("merge.compressed", "segment objects that had been uploaded without compression were compressed", { ...result });
       bytes += result.outputBytes;
     }
     return false;

@@ -190,7 +190,10 @@ export class Retention {
       this.#log(trims);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      logger.warn("retention.failed", error.message, { code: error.code, partitions: starts.length });
+      logger.warn("retention.failed", `retention could not delete old records: ${error.message}`, {
+        code: error.code,
+        partitions: starts.length,
+      });
     }
   }
 

@@ -114,10 +114,11 @@ export class StoreChecks {
     const { clock, logger } = this.#options;
     const [known, nowMs] = [this.#faults.get(fault), clock.monotonicMs()];
     if (trouble === undefined) {
-      if (this.#faults.delete(fault)) logger.info("store.fault-gone", "the object store has passed this check again", { fault });
+      if (this.#faults.delete(fault))
+        logger.info("store.fault-gone", "the object store passes a periodic health check that it had failed", { fault });
     } else if (known === undefined || nowMs - known.loggedMs >= LOG_EVERY_MS) {
       this.#faults.set(fault, { trouble, loggedMs: nowMs });
-      const effect = CHECKS[fault].stopsWrites ? "this broker acknowledges nothing" : "no broker can start or be taken over";
+      const effect = CHECKS[fault].stopsWrites ? "this broker acknowledges nothing" : "no broker can start or fail over";
       logger.error("store.fault", `${effect}: ${trouble.message}`, { fault, code: trouble.code, remedy: trouble.remedy });
     }
   }

@@ -98,7 +98,7 @@ export class FramedStream<Message> implements ConnectionEvents {
         if (frame === undefined) return;
         message = this.#protocol.decode(frame);
       } catch (error) {
-        this.close(`it sent something else than messages: ${messageOf(error)}`);
+        this.close(`it sent an invalid message: ${messageOf(error)}`);
         return;
       }
       this.#events.message(message);

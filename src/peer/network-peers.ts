@@ -113,7 +113,7 @@ export class NetworkPeers implements PeerNetwork {
       this.clients.delete(nodeId);
       this.former.push(client.place.fingerprint);
       if (this.former.length > FORMER_MAX) this.former.shift();
-      const reason = place === undefined ? "it is no broker of this cluster any more" : "it was started again";
+      const reason = place === undefined ? "it is no longer a broker of this cluster" : "it was started again";
       client.close(reason);
       if (place?.fingerprint === client.place.fingerprint) continue;
       this.inboundChannels.get(nodeId)?.close(reason);
@@ -147,7 +147,7 @@ export class NetworkPeers implements PeerNetwork {
     const startMs = clock.monotonicMs();
     try {
       const client = this.clients.get(nodeId);
-      if (client === undefined) throw unreachable(nodeId, "it is no broker of this cluster, or not known yet");
+      if (client === undefined) throw unreachable(nodeId, "it is not a broker of this cluster, or not known yet");
       const answer = await client.request(call, request, deadlineMs);
       this.metrics.requestSeconds[kind].observe((clock.monotonicMs() - startMs) / 1000);
       return answer;
@@ -169,7 +169,7 @@ export class NetworkPeers implements PeerNetwork {
 
   async openStream(nodeId: number, events: ConnectionEvents): Promise<TransportConnection> {
     const client = this.clients.get(nodeId);
-    if (client === undefined) throw unreachable(nodeId, "it is no broker of this cluster, or not known yet");
+    if (client === undefined) throw unreachable(nodeId, "it is not a broker of this cluster, or not known yet");
     return this.streams.open(client.place, events);
   }
 
@@ -291,7 +291,7 @@ export class NetworkPeers implements PeerNetwork {
   private refuse(remoteAddress: string, reason: string, fingerprint?: string): void {
     this.metrics.refusedConnections.add(1);
     const level = fingerprint !== undefined && this.former.includes(fingerprint) ? "debug" : "warn";
-    this.options.logger[level]("peer.refused", "a connection to peer.listener was refused", {
+    this.options.logger[level]("peer.refused", "a connection to the listener for other brokers (peer.listener) was rejected", {
       address: remoteAddress,
       reason,
       fingerprint,

@@ -93,13 +93,13 @@ export class PeerClient {
   request<Request, Reply>(kind: PeerCall<Request, Reply>, body: NoInfer<Request>, deadlineMs: number): Promise<Reply> {
     const { nodeId } = this.place;
     if (this.state === "pausing" || this.state === "closed") return Promise.reject(unreachable(nodeId, this.lastFailure));
-    if (this.open.size >= OPEN_REQUESTS_MAX) return Promise.reject(unreachable(nodeId, `${this.open.size} requests wait for its answer`));
+    if (this.open.size >= OPEN_REQUESTS_MAX) return Promise.reject(unreachable(nodeId, `${this.open.size} requests wait for its response`));
     const id = this.nextId++;
     return new Promise((resolve, reject) => {
       const frame = encodeFrame({ type: "request", id, kind, body });
       const timer = this.parts.clock.schedule(deadlineMs, () => {
         this.open.delete(id);
-        const message = `broker ${nodeId} did not answer "${kind}" within ${deadlineMs} ms`;
+        const message = `broker ${nodeId} did not respond to "${kind}" within ${deadlineMs} ms`;
         reject(new Trouble({ code: "peer-timeout", message, retryable: true }));
       });
       this.open.set(id, { resolve: (reply) => resolve(reply as Reply), reject, timer });
@@ -117,7 +117,7 @@ export class PeerClient {
     const nowMs = this.parts.clock.monotonicMs();
     if (this.pingedAtMs !== undefined) {
       this.pingedAtMs = Math.min(nowMs, this.pingedAtMs + ownDelayMs);
-      if (nowMs - this.pingedAtMs > SILENCE_MAX_MS) this.channel?.close(`it has not answered for ${SILENCE_MAX_MS} ms`);
+      if (nowMs - this.pingedAtMs > SILENCE_MAX_MS) this.channel?.close(`it has not responded for ${SILENCE_MAX_MS} ms`);
       return;
     }
     this.pingedAtMs = nowMs;
@@ -176,7 +176,7 @@ export class PeerClient {
       return;
     }
     if (message.type !== "answer" && message.type !== "failure") {
-      channel.close(`it sent "${message.type}" as an answer`);
+      channel.close(`it sent "${message.type}" as a response`);
       return;
     }
     const request = this.open.get(message.id);

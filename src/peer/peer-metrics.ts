@@ -15,10 +15,10 @@ export class PeerMetrics {
 
   constructor(metrics: Metrics, readStates: () => ReadonlyMap<number, PeerState>) {
     this.requestSeconds = forEachKind((kind) =>
-      metrics.histogram("weir_peer_request_seconds", "Time until another broker answered a request.", SECONDS_BUCKETS, { kind }),
+      metrics.histogram("weir_peer_request_seconds", "Time until another broker responded to a request.", SECONDS_BUCKETS, { kind }),
     );
     this.failedRequests = forEachKind((kind) =>
-      metrics.counter("weir_peer_request_failures_total", "Requests to other brokers that failed or were not answered in time.", { kind }),
+      metrics.counter("weir_peer_request_failures_total", "Requests to other brokers that failed or timed out.", { kind }),
     );
     this.losses = metrics.counter(
       "weir_peer_losses_total",
@@ -26,7 +26,7 @@ export class PeerMetrics {
     );
     this.refusedConnections = metrics.counter(
       "weir_peer_refused_connections_total",
-      "Connections to peer.listener that were refused, because they did not come from a broker of this cluster.",
+      "Connections to peer.listener that were rejected, because they did not come from a broker of this cluster.",
     );
     const declare = (name: string, help: string, read: (state: PeerState) => number): void =>
       metrics.observedSeries(name, help, ["node_id"], () =>
@@ -35,7 +35,7 @@ export class PeerMetrics {
     declare("weir_peer_connected", "1 if this broker is connected to the other broker, else 0.", (state) => Number(state.isConnected));
     declare(
       "weir_peer_silent_seconds",
-      "How long the other broker has not answered a ping. 0: it answers.",
+      "How long the other broker has not responded to a ping. 0: it responds.",
       (state) => state.silentMs / 1000,
     );
   }

@@ -128,7 +128,7 @@ export class TlsTransport implements PeerTransport {
           handshake: (opened, isTrusted, error) => {
             if (!isTrusted && codeOf(error) !== SELF_SIGNED) return fail(`the TLS handshake failed: ${messageOf(error)}`);
             if (readPeer(opened) !== place.fingerprint)
-              return fail("another process answers there: its certificate is not the registered one");
+              return fail("another process listens there: its certificate is not the registered one");
             if (!settle()) return;
             opened.timeout(0);
             opened.setNoDelay(true);

@@ -32,7 +32,9 @@ const LEAST_DRAIN_MS = 2_000;
 export async function beginLife(config: Config, world: World, options: LifeOptions = {}): Promise<Life> {
   const cloud = world.findCloud();
   if (cloud === undefined) return new Life(await buildBroker(config, world, options), undefined, config, world);
-  world.logger.info("cloud.watching", `notices of ${cloud.name} are read once a second`, { cloud: cloud.name });
+  world.logger.info("cloud.watching", `this broker polls ${cloud.name} once a second for notices that the machine will be terminated`, {
+    cloud: cloud.name,
+  });
   const watch = new NoticeWatch(cloud, world);
   try {
     await watch.whenRead;
@@ -49,7 +51,8 @@ export async function beginLife(config: Config, world: World, options: LifeOptio
 /** Resolves when no notice has been due for QUIET_MS. Only the HTTP listener is open meanwhile. */
 async function hold(watch: NoticeWatch, config: Config, world: World): Promise<void> {
   const { clock, logger } = world;
-  const describe = (): string => `the broker is held after a notice: ${watch.due?.reason ?? "it starts when that has been gone for 60 s"}`;
+  const describe = (): string =>
+    `the broker delays its start after a termination notice from the cloud: ${watch.due?.reason ?? "it starts when the notice has been gone for 60 s"}`;
   const http = startHttpAlone(config, world, () => [describe()]);
   logger.info("broker.held", describe());
   for (let noticedMs = clock.monotonicMs(), wasDue = false; wasDue || clock.monotonicMs() - noticedMs < QUIET_MS; ) {

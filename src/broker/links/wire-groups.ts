@@ -23,14 +23,18 @@ export function wireGroups(
   groups.gate = holds;
   peers.handle(LINK_GROUPS, (_, orders) => holds.serve(orders));
   const sender = new OrderSender({ nodeId: config.nodeId, clock, metadata, groups, peers, serveLocally: (orders) => holds.serve(orders) });
-  metrics.observedSeries("weir_link_groups", "Groups of a link, by state. Every broker reports the same values.", ["link", "state"], () =>
-    listLinks(metadata.image).flatMap(({ name }) => {
-      const entries = [...listLinkedGroups(metadata.image, name).values()];
-      return ["copying", "moved"].map((state) => ({
-        labels: { link: name, state },
-        value: entries.filter((each) => each.state === state).length,
-      }));
-    }),
+  metrics.observedSeries(
+    "weir_link_groups",
+    "Consumer groups of a cluster link, by state. Every broker reports the same values.",
+    ["link", "state"],
+    () =>
+      listLinks(metadata.image).flatMap(({ name }) => {
+        const entries = [...listLinkedGroups(metadata.image, name).values()];
+        return ["copying", "moved"].map((state) => ({
+          labels: { link: name, state },
+          value: entries.filter((each) => each.state === state).length,
+        }));
+      }),
   );
   return new GroupTask({ clock, config, metadata, sender, clusterCopies });
 }

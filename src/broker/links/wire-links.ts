@@ -66,6 +66,6 @@ async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]):
 async function findsEarlyRelease({ cluster, metadata }: LinkInputs): Promise<boolean> {
   const brokers = await cluster.admin.describeBrokers(PEERS_DEADLINE_MS);
   if (brokers.some(({ nodeId, build }) => nodeId === metadata.image.controllerNodeId && build === undefined))
-    throw new Trouble({ code: "link-controller-silent", message: "the controller has not answered", retryable: true });
+    throw new Trouble({ code: "link-controller-silent", message: "the controller has not responded", retryable: true });
   return brokers.some(({ build }) => build?.commit === null);
 }

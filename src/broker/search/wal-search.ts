@@ -89,7 +89,7 @@ export async function peekHeader(world: SearchWorld, place: string): Promise<Wal
       await device.close();
     }
   };
-  const message = `${place} has not answered a read within ${ANSWER_WITHIN_MS} ms`;
+  const message = `${place} has not completed a read within ${ANSWER_WITHIN_MS} ms`;
   try {
     return await withDeadline(clock, ANSWER_WITHIN_MS, read(), () => new Trouble({ code: "wal-device-hung", message, retryable: true }));
   } catch (error) {

@@ -51,7 +51,7 @@ export async function readOrFormatHeader(config: Config, world: World, device: W
   if (kind.formatsItself) return formatWal(device, world.crc32c, world.random);
   throw mistake(
     "wal-not-formatted",
-    `wal=${kind.describe()} has no header of Weir`,
+    `wal=${kind.describe()} has no Weir WAL header`,
     `run \`weir wal format ${kind.path}\` once for a new volume; if it should hold data, this is the wrong device`,
   );
 }

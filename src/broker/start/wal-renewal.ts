@@ -59,7 +59,7 @@ export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): vo
   if (config.walRemote === undefined || allows(image, "sides")) return;
   throw mistake(
     "cluster-format-old",
-    `a WAL with a remote side needs cluster format ${FORMAT_LEVELS.sides}, and this cluster has format ${image.formatLevel}`,
+    `a WAL with a remote replica needs cluster format ${FORMAT_LEVELS.sides}, and this cluster has format ${image.formatLevel}`,
     `restart every broker with this release and its former \`wal\`, run \`${formatUpgradeCommand(FORMAT_LEVELS.sides)}\`, and change \`wal\` afterwards`,
   );
 }
@@ -72,10 +72,14 @@ export async function saveFoundReplicas({ world, cluster, header }: RenewalStep,
   if (!header.regionBlocks) return;
   try {
     const save = () => saveReplicas(device, header, cluster.image, { ...world, store: cluster.clusterStore });
-    await retry.run("uploading the copies of other WALs", save);
+    await retry.run("uploading the replicas of other brokers' WALs", save);
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
-    world.logger.warn("wal.copy-upload-failed", `the copies on the device could not be uploaded: ${error.message}`, { code: error.code });
+    world.logger.warn(
+      "wal.copy-upload-failed",
+      `the replicas of other brokers' WALs on this device could not be uploaded: ${error.message}`,
+      { code: error.code },
+    );
   }
 }
 
@@ -218,7 +222,7 @@ function stillNeeded(config: Config, { walId }: WalHeader): Trouble {
 function holdsReplica(walId: string): Trouble {
   return new Trouble({
     code: "wal-holds-copy",
-    message: `the device holds the copy of WAL ${walId} of another broker, so it cannot become a device-only WAL yet`,
+    message: `the device holds a replica of WAL ${walId} of another broker, so it cannot become a device-only WAL yet`,
     remedy: "start this broker with `peer:` once more, and stop it with SIGTERM",
     retryable: true,
   });

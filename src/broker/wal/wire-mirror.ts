@@ -64,7 +64,7 @@ function makePreference({ config, world, metadata, peers, buckets }: MirrorInput
     return new BucketPreference({ ...world, ...checks, buckets: listWantedBuckets(config), whyNone: explainNoBucket(config) });
   }
   if (rack === undefined) {
-    const message = "broker.rack is not set, so the WAL's copy may be in the same zone as this broker; set it to the name of the zone";
+    const message = "broker.rack is not set, so the WAL's replica may be in the same zone as this broker; set it to the name of the zone";
     world.logger.warn("config.warning", message, { key: "broker.rack" });
   }
   return new PeerPreference({ metadata, peers, nodeId, clock: world.clock });

@@ -204,10 +204,15 @@ export class Balancer {
   #explainPause(): Hold | undefined {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#stability.changedMs + STABLE_MS)
-      return { rule: "members", message: "brokers or marks have changed within the last 5 s" };
+      return { rule: "members", message: "brokers or their marks (cordons) have changed within the last 5 s" };
     if (nowMs < this.#failed.untilMs)
-      return { rule: "round", message: "the moves of the last round have failed, and the next one waits; the givers log the cause" };
-    return this.#isInRound || nowMs < this.#pausedUntilMs ? { rule: "round", message: "a round runs, or has just ended" } : undefined;
+      return {
+        rule: "round",
+        message: "the moves of the last round have failed, and the next one waits; the source brokers log the cause",
+      };
+    return this.#isInRound || nowMs < this.#pausedUntilMs
+      ? { rule: "round", message: "a round of partition moves is running, or has just ended" }
+      : undefined;
   }
 
   async #findMoving(surveyed: readonly Surveyed[]): Promise<Hold | undefined> {

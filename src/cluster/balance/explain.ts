@@ -56,7 +56,7 @@ const OBSTACLES: Readonly<Record<Obstacle["rule"], string>> = {
 };
 
 export function explainObstacle({ nodeId, rule, partition }: Obstacle): Hold {
-  return { rule, broker: nodeId, partition, message: `broker ${nodeId} gives nothing: ${OBSTACLES[rule]}` };
+  return { rule, broker: nodeId, partition, message: `broker ${nodeId} gives up no partitions: ${OBSTACLES[rule]}` };
 }
 
 export function explainEmptyZone(image: ClusterImage, { zone, partitions }: Exile): Hold {
@@ -82,7 +82,7 @@ export function explainExiles(
     const takers = usages.filter((taker) => taker.zone === zone && mayTake(taker));
     if (takers.length === 0) return hold("no broker of that zone receives from the balancer");
     const isPlanned = planned.some(({ reason, toNodeId }) => reason === "zone" && takers.some(({ nodeId }) => nodeId === toNodeId));
-    if (!isPlanned) return hold("they are pinned or assigned, or wait for their owner or for other moves");
+    if (!isPlanned) return hold("they are pinned or assigned, or wait for their leader or for other moves");
     return getWaitMs(zone) === 0 ? [] : hold(`they return in ${Math.ceil(getWaitMs(zone) / 1000)} s`);
   });
 }
@@ -132,16 +132,17 @@ export function explainUsages(image: ClusterImage, surveyed: readonly Usage[]): 
   }
   const holds = listServing(image).flatMap(({ nodeId }): Hold[] => {
     const usage = surveyed.find((each) => each.nodeId === nodeId);
-    if (usage === undefined) return [{ rule: "silent", broker: nodeId, message: `broker ${nodeId} does not report, and is left out` }];
+    if (usage === undefined)
+      return [{ rule: "silent", broker: nodeId, message: `broker ${nodeId} does not report its load, and is left out of balancing` }];
     if (mayTake(usage)) return [];
     const { marks, doubt = "it has auto.leader.rebalance.enable=false" } = usage;
     const why = marks.length > 0 ? `it is marked ${marks.join(" and ")}` : doubt;
-    return [{ rule: "closed", broker: nodeId, message: `broker ${nodeId} receives nothing: ${why}` }];
+    return [{ rule: "closed", broker: nodeId, message: `broker ${nodeId} receives no partitions: ${why}` }];
   });
   const mean = findMean(surveyed);
   const hasPair = (matches: typeof isWorthMoving): boolean =>
     surveyed.some((giver) => surveyed.some((taker) => mayTake(taker) && matches(giver, taker, mean, TOLERANCE)));
   if (hasPair(isWorthMoving)) return holds;
-  if (hasPair(areUneven)) return [...holds, { rule: "little", message: "the brokers differ by too little work to be worth a move" }];
+  if (hasPair(areUneven)) return [...holds, { rule: "little", message: "the brokers differ by too little load to be worth a move" }];
   return [...holds, { rule: "even", message: "no two brokers differ by more than a tenth of the mean in both averages" }];
 }

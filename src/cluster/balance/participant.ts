@@ -33,7 +33,7 @@ export class Participant {
   constructor(options: ParticipantOptions) {
     const { brokers, moves, metrics } = options;
     this.#options = options;
-    const help = "Partitions that this broker has given away for the balancer.";
+    const help = "Partitions that this broker has moved to other brokers for the balancer.";
     this.#given = new Map(MOVE_REASONS.map((reason) => [reason, metrics.counter("weir_balance_moves_total", help, { reason })]));
     this.#received = metrics.counter("weir_balance_partitions_total", "Partitions that were to move to this broker because it had joined.");
     brokers.handle(GIVE, (from, batches) => this.#giveAll(from, batches));
@@ -86,7 +86,12 @@ export class Participant {
     const listed = `${names.join(",")}${moved.length > names.length ? ",..." : ""}`;
     if (moved.length > 0)
       logger.info("balance.move", `partitions have moved to broker ${toNodeId}: ${why}`, { ...fields, partitions: listed });
-    else logger.info("balance.move-dropped", `a planned move to broker ${toNodeId} was late, refused or replaced`, fields);
+    else
+      logger.info(
+        "balance.move-dropped",
+        `the balancer's partition move to broker ${toNodeId} was dropped, because it was late, rejected or replaced`,
+        fields,
+      );
     return moved.length;
   }
 }

@@ -84,7 +84,7 @@ export class Planner {
     if (report) return report;
     throw new Trouble({
       code: "planner-unreachable",
-      message: `broker ${plannerId} plans the moves, and does not answer`,
+      message: `broker ${plannerId} plans the partition moves, and does not respond`,
       retryable: true,
     });
   }

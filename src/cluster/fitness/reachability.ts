@@ -68,7 +68,7 @@ const WITHOUT_PROOF = { firstPauseMs: RESUME_WITHIN_MS, maxPauseMs: HOLD.maxPaus
 /** Keys may send all records to the partitions of other brokers. */
 const AFTER_DESERTED = { firstPauseMs: 1_800_000, maxPauseMs: 86_400_000 };
 const MARK_WITHIN_MS = 5_000;
-const WHY = "clients do not come to their broker";
+const WHY = "clients do not connect to their leader";
 const REMEDY =
   "From a client's machine, try these addresses and their certificates. Check advertised.listeners, firewalls, DNS and load balancers. Then restart this broker, or run `weir cluster undrain`.";
 
@@ -86,7 +86,7 @@ export class Reachability {
     const { metadata, meter, ownership, clock, metrics } = options;
     this.#options = options;
     const help =
-      "Checks whether clients follow partitions to this broker. `quiet`: none has shown that it waited for it. `unclear`: another broker was in trouble too.";
+      "Checks whether clients follow partitions to this broker. `quiet`: none has shown that it waited for it. `unclear`: another broker was unhealthy too.";
     const outcomes = ["proven", "quiet", "unclear", "unreachable"];
     const counters = new Map(outcomes.map((outcome) => [outcome, metrics.counter("weir_move_trials_total", help, { outcome })]));
     this.#count = (outcome) => counters.get(outcome)?.add(1);
@@ -102,13 +102,13 @@ export class Reachability {
   /** As in `LoadReport`. */
   get doubt(): string | undefined {
     const isLate = this.#returned !== undefined || this.#awaited.some(({ samples, pause }) => samples >= pause + 2);
-    return isLate ? "the clients of its last move have not come yet" : undefined;
+    return isLate ? "the clients of the partitions that it has just received have not connected yet" : undefined;
   }
 
   /** For /readyz. A broker that some clients do reach stays ready. */
   describe(): { readonly problems: readonly string[]; readonly warnings: readonly string[] } {
     if (!this.#isMarked) return { problems: [], warnings: [] };
-    const text = `clients do not reach this broker at ${this.#describeAddresses()}; they went on when it gave their partitions back`;
+    const text = `clients do not reach this broker at ${this.#describeAddresses()}; they resumed when their partitions moved back to other brokers`;
     return this.#isReached([]) ? { problems: [], warnings: [`some ${text}`] } : { problems: [text], warnings: [] };
   }
 
@@ -193,7 +193,7 @@ export class Reachability {
     this.#awaited = this.#awaited.filter((other) => other !== missed);
     if (moved.length === 0) return;
     const message =
-      "no client has reached this broker; it has returned busy partitions, and wants no others for now. Their clients may have stopped";
+      "no client has connected to this broker; it has moved busy partitions back to other brokers, and accepts none for now. Their clients may have stopped";
     logger.info("broker.misses-clients", message, { topics: this.#nameTopics(moved), addresses: this.#describeAddresses() });
     const watchedUntilMs = clock.monotonicMs() + RESUME_WITHIN_MS;
     const untilMs = clock.monotonicMs() + longestPauseMs(WITHOUT_PROOF, ++this.#counts.returns);
@@ -205,7 +205,10 @@ export class Reachability {
     if (clock.monotonicMs() >= returned.untilMs) {
       this.#returned = undefined;
       this.#count(returned.hasOtherCause ? "unclear" : "quiet");
-      return logger.info("broker.clients-quiet", "no client has shown that it waited for this broker, which takes partitions again");
+      return logger.info(
+        "broker.clients-quiet",
+        "this broker accepts partitions again, because there is no sign that clients failed to reach it",
+      );
     }
     if (clock.monotonicMs() >= returned.watchedUntilMs) return;
     const resumed = await findResumed(this.#options, returned.partitions);
@@ -220,7 +223,10 @@ export class Reachability {
     if (!resumed.some(({ hasWaited }) => hasWaited)) return;
     returned.watchedUntilMs = 0;
     if (returned.hasOtherCause)
-      return logger.info("broker.clients-returned", "the missing clients go on; they may have waited for another broker");
+      return logger.info(
+        "broker.clients-returned",
+        "clients that were silent after a partition move have resumed; they may have waited for another broker",
+      );
     const holdMs = longestPauseMs(HOLD, ++this.#counts.verdicts);
     await metadata.mark(this.#own, "unreachable", MARK_WITHIN_MS, clock.wallMs() + holdMs);
     this.#returned = undefined;

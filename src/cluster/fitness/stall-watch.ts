@@ -21,7 +21,7 @@ const STALLED_MS = 2_000;
 const LOG_AFTER_MS = 15_000;
 
 const NAMES: Readonly<Record<Work, string>> = {
-  wal: "write of the WAL's remote side",
+  wal: "write to the WAL's replica in the bucket",
   uploads: "upload of a segment object",
   log: "write of the metadata log",
   reads: "read of a segment object",
@@ -36,7 +36,7 @@ export class StallWatch {
   constructor(options: StallWatchOptions) {
     this.#options = options;
     this.#meters = new Map(WORKS.map((work) => [work, new StallMeter(options.clock, LOOK_EVERY_MS)]));
-    const help = "For how long this kind of work on the object store has failed or hung without a success.";
+    const help = "How long this kind of object store request has failed or hung without a success.";
     for (const work of WORKS)
       options.metrics.observedGauge("weir_work_stalled_seconds", help, () => (this.find(work)?.forMs ?? 0) / 1000, { work });
   }
@@ -52,7 +52,7 @@ export class StallWatch {
   describe(work: Work, leastMs = 0): string | undefined {
     const stall = this.find(work);
     if (stall === undefined || stall.forMs < leastMs) return undefined;
-    return `no ${NAMES[work]} has succeeded for ${Math.round(stall.forMs / 1000)} s: ${stall.trouble?.message ?? "there is no answer"}`;
+    return `no ${NAMES[work]} has succeeded for ${Math.round(stall.forMs / 1000)} s: ${stall.trouble?.message ?? "the object store does not respond"}`;
   }
 
   /** Call it every LOOK_EVERY_MS. */

@@ -23,8 +23,8 @@ export class ClusterLoad {
 
   constructor(options: ClusterLoadOptions) {
     this.#options = options;
-    const use = "Work divided by the capacity of the brokers without a mark";
-    const wanted = "How many average brokers would have a use of 60 %, as the highest number within `scaling.window.ms`";
+    const use = "Load divided by the capacity of the brokers that are not cordoned by a mark";
+    const wanted = "How many average brokers would be 60 % utilized, as the highest number within `scaling.window.ms`";
     this.#export("weir_cluster_use", "weir_zone_use", "use", use);
     this.#export("weir_cluster_brokers_wanted", "weir_zone_brokers_wanted", "brokersWanted", wanted);
   }

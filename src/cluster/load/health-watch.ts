@@ -38,8 +38,8 @@ const WAITING_SHARE = 0.5;
 
 const STRAINS = {
   "event-loop": "its event loop is 90 % busy",
-  "wal-room": "appends wait for room in its WAL",
-  network: "producers wait for its network, or for the remote side of its WAL",
+  "wal-room": "appends wait for free space in its WAL",
+  network: "producers wait for its network, or for the remote replica of its WAL",
   volume: "producers wait for the volume of its WAL",
 } as const;
 

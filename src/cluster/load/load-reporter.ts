@@ -44,11 +44,16 @@ export class LoadReporter {
     brokers.handle(WORK, async () => meter.listBusiest());
     brokers.handle(INFLOW, async () => options.producers.listBusiest());
     const getCapacity = (): number => watch.health.capacity;
-    metrics.observedGauge("weir_broker_work_bytes_per_second", "Work of this broker's partitions, over 10 s.", () => this.#work);
-    const relayedHelp = "Work of this broker as a relay, over 10 s. It counts for autoscalers, and not for the balancer.";
+    metrics.observedGauge("weir_broker_work_bytes_per_second", "Load (work) of this broker's partitions, over 10 s.", () => this.#work);
+    const relayedHelp =
+      "Load (work) of this broker as a zone proxy (relay), over 10 s. It counts for autoscalers, and not for the balancer.";
     metrics.observedGauge("weir_broker_relayed_work_bytes_per_second", relayedHelp, () => this.#relayedWork);
     metrics.observedGauge("weir_broker_capacity_bytes_per_second", "broker.capacity, or less while this broker is saturated.", getCapacity);
-    metrics.observedGauge("weir_broker_use", "Work of this broker divided by its capacity.", () => this.#work / getCapacity());
+    metrics.observedGauge(
+      "weir_broker_use",
+      "Utilization: the load of this broker divided by its capacity.",
+      () => this.#work / getCapacity(),
+    );
     const help = "1 for an hour after this broker's event loop, network, volume or WAL could not keep up.";
     metrics.observedGauge("weir_broker_saturated", help, () => Number(watch.health.isSaturated));
   }

@@ -18,13 +18,13 @@ export interface OwnMarksOptions {
 const REMOVE_WITHIN_MS = 10_000;
 
 const MEANINGS: Readonly<Record<Mark, string>> = {
-  leaving: "this broker is leaving, and receives no partitions",
+  leaving: "this broker is leaving the cluster, and receives no partitions",
   operator: "an operator keeps this broker empty; it receives only partitions that no other broker can take",
   slow: "this broker's WAL is slow; it receives no partitions, and its capacity counts half",
   notice: "the cloud may soon take this machine back; it receives only partitions that no other broker can take",
   unwritable: "this broker has failed to write to the object store; it receives no partitions until its writes have worked for a while",
   unreadable: "this broker has failed to read segment objects; it gives its partitions away until its reads have worked for a while",
-  unproven: "clients have not followed partitions to this broker; it gives them back, and receives none until it knows why",
+  unproven: "clients have not followed partitions to this broker; it moves them back, and receives none until the cause is known",
   unreachable: "clients cannot reach this broker; it receives no partitions until it is tried again",
 };
 
@@ -35,7 +35,7 @@ export class OwnMarks {
   constructor(options: OwnMarksOptions) {
     const { metadata, metrics } = options;
     this.#options = options;
-    const help = "1 while this broker has the mark, which keeps partitions away from it.";
+    const help = "1 while this broker is cordoned by this mark, which keeps partitions away from it.";
     for (const mark of MARKS) metrics.observedGauge("weir_broker_mark", help, () => Number(this.#marks.includes(mark)), { mark });
     metadata.onChange(() => this.#follow());
     this.#follow();
@@ -59,7 +59,8 @@ export class OwnMarks {
     const before = this.#marks;
     this.#marks = listMarks(metadata.image, this.#own);
     for (const mark of this.#marks) if (!before.includes(mark)) logger.info("broker.marked", MEANINGS[mark], { mark });
-    for (const mark of before) if (!this.#marks.includes(mark)) logger.info("broker.unmarked", `the mark "${mark}" has ended`, { mark });
+    for (const mark of before)
+      if (!this.#marks.includes(mark)) logger.info("broker.unmarked", `this broker is no longer cordoned as "${mark}"`, { mark });
     if (before.length > 0 && this.#marks.length === 0) onCleared();
   }
 }

@@ -66,7 +66,9 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
     }
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
-    logger.warn("broker.keeps-partitions", `partitions could not be handed over: ${error.message}`, { code: error.code });
+    logger.warn("broker.keeps-partitions", `this stopping broker could not hand its partitions over to other brokers: ${error.message}`, {
+      code: error.code,
+    });
   }
   await whenReleased;
   return false;

@@ -92,7 +92,7 @@ export class Leaving {
     this.#loggedCause = undefined;
     peers.isDraining = order !== undefined;
     if (order === undefined) {
-      logger.info("broker.stays", "the notice is gone, and the broker stays in the cluster");
+      logger.info("broker.stays", "the cloud has withdrawn its termination notice, and the broker stays in the cluster");
       return;
     }
     const leftMs = Math.max(0, Math.round(order.endsMs - clock.monotonicMs()));
@@ -179,6 +179,6 @@ export class Leaving {
   #logWait(cause: "no-receiver" | "overload" | "failure", why: string): void {
     if (cause === this.#loggedCause || this.#order === undefined || this.#tasks.isClosed) return;
     this.#loggedCause = cause;
-    this.#options.logger.info("broker.leave-waits", `the broker goes on serving, because ${why}`, { cause });
+    this.#options.logger.info("broker.leave-waits", `the broker cannot leave the cluster yet and keeps serving, because ${why}`, { cause });
   }
 }

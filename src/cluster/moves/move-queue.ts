@@ -131,7 +131,11 @@ export class MoveQueue {
       if (partitions.length > 0 && pinMs > 0) await metadata.pin(partitions, clock.wallMs() + pinMs, PIN_WITHIN_MS);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      logger.warn("partition.pin-failed", `partitions could not be pinned: ${error.message}`, { partitions: partitions.length });
+      logger.warn(
+        "partition.pin-failed",
+        `partitions could not be pinned to this broker, so the balancer may move them: ${error.message}`,
+        { partitions: partitions.length },
+      );
     }
   }
 
@@ -243,11 +247,15 @@ export class MoveQueue {
       if (isLost || target === undefined || !isServing(target) || isLeaving(metadata.image, target)) {
         this.#waiting.delete(key);
         if (!isLost && !isPlanned(move))
-          logger.warn("partition.move-dropped", `broker ${toNodeId} leaves the cluster, or has left it; the partition stays here`, {
-            topicId,
-            partition,
-            to: toNodeId,
-          });
+          logger.warn(
+            "partition.move-dropped",
+            `broker ${toNodeId} leaves the cluster, or has left it; the partition's move to it is cancelled`,
+            {
+              topicId,
+              partition,
+              to: toNodeId,
+            },
+          );
       } else if (batch.length < BATCH_PARTITIONS && toNodeId === first.toNodeId && move.origin === first.origin) batch.push(move);
     }
     return batch;
@@ -294,7 +302,7 @@ export class MoveQueue {
       const keptKeys = new Set(kept.map(streamKey));
       for (const move of batch) if (!keptKeys.has(streamKey(move))) this.#waiting.delete(streamKey(move));
       if (kept.length > 0 && !isPlanned(batch[0])) {
-        const message = `partitions cannot be moved now: broker ${toNodeId} does not answer, or they are not recovered yet`;
+        const message = `partitions cannot be moved now: broker ${toNodeId} does not respond, or they are not recovered yet`;
         logger.warn("partition.move-waits", message, { to: toNodeId, partitions: kept.length });
       }
       return moved;

@@ -69,12 +69,16 @@ export async function uploadListed(region: Region, header: ReplicaHeader, image:
   try {
     const bytes = await uploadReplica(region, header, toWalPosition(image.getWal(walId)!.committed), tools);
     if (bytes === undefined) return;
-    tools.logger.info("wal.copy-uploaded", "a replica is in the object store, so a takeover does not need this device", {
-      ...fields,
-      bytes,
-    });
+    tools.logger.info(
+      "wal.copy-uploaded",
+      "the replica of another broker's WAL was uploaded to the object store, so a failover does not need this device",
+      {
+        ...fields,
+        bytes,
+      },
+    );
   } catch (error) {
     if (!(error instanceof Trouble) || error.code !== "wal-behind") throw error;
-    tools.logger.error("wal.copy-missing", `the device has only an old state of a listed replica: ${error.message}`, fields);
+    tools.logger.error("wal.copy-missing", `the device has only a stale replica of another broker's WAL: ${error.message}`, fields);
   }
 }

@@ -87,7 +87,7 @@ export class HeldReplica {
     this.#owner = undefined;
     const stopped = writer?.stop();
     owner.refuse(code, reason);
-    logger.info("wal.copy-closed", `a replica takes no more writes: ${reason}`, this.logFields);
+    logger.info("wal.copy-closed", `the replica of another broker's WAL on this broker accepts no more writes: ${reason}`, this.logFields);
     if (writer !== undefined) {
       this.#then(async () => {
         await stopped;
@@ -101,7 +101,11 @@ export class HeldReplica {
   /** Resolves when another replica may use the region. */
   free(reason: string): Promise<void> {
     void this.close(REPLICA_FAILURES.closed, reason);
-    this.#options.logger.info("wal.copy-freed", `the region of a replica is free again: ${reason}`, this.logFields);
+    this.#options.logger.info(
+      "wal.copy-freed",
+      `the replica of another broker's WAL was removed from this device: ${reason}`,
+      this.logFields,
+    );
     return this.#then(() => eraseReplica(this.region));
   }
 
@@ -114,7 +118,11 @@ export class HeldReplica {
   }
 
   #fail(reason: string): void {
-    this.#options.logger.warn("wal.copy-write-failed", `a write to the region of a replica has failed: ${reason}`, this.logFields);
-    void this.close(REPLICA_FAILURES.closed, "the holder's device has failed a write");
+    this.#options.logger.warn(
+      "wal.copy-write-failed",
+      `a write to the replica of another broker's WAL has failed: ${reason}`,
+      this.logFields,
+    );
+    void this.close(REPLICA_FAILURES.closed, "a write to the replica's device has failed");
   }
 }

@@ -58,7 +58,7 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
   }
 
   ended(): void {
-    this.#hangUp("the owner's connection was closed");
+    this.#hangUp("the connection from the WAL's broker was closed");
   }
 
   begun(writer: ReplicaWriter): void {
@@ -94,7 +94,7 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
       }
     } catch (error) {
       if (!(error instanceof DamagedBytes)) throw error;
-      this.#close(`the owner has sent ${error.message}`);
+      this.#close(`the WAL's broker has sent ${error.message}`);
     }
     this.#writer?.flush();
     this.#setPaused(!this.#isRefused && this.#writer?.roomBytes === 0);
@@ -108,14 +108,14 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
     else if (frame.type === "confirm" && writer !== undefined) this.#send({ type: "confirmed" });
     else if (frame.type === "begin" && this.#replica === undefined) this.#replica = this.#options.begin(frame.header, this);
     else if (frame.type === "discard") this.#options.discard(frame.walId, frame.numbers);
-    else fault = `the owner has sent an unexpected frame "${frame.type}"`;
+    else fault = `the WAL's broker has sent an unexpected frame "${frame.type}"`;
     if (fault !== undefined) this.#close(fault);
   }
 
   #send(message: ReplicaMessage): void {
     if (this.#isRefused) return;
     this.#sender.send(encodeReplicaMessage(message));
-    if (this.#sender.waitingFrames > WAITING_ANSWERS_MAX) this.#hangUp("the owner does not read its answers");
+    if (this.#sender.waitingFrames > WAITING_ANSWERS_MAX) this.#hangUp("the WAL's broker does not read the responses");
   }
 
   #setPaused(isPaused: boolean): void {
@@ -129,7 +129,7 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
     this.#hasHeard = false;
     return this.#options.clock.schedule(SILENCE_MS, () => {
       if (this.#hasHeard) this.#timer = this.#watchSilence();
-      else this.#hangUp(`the owner has sent nothing for ${SILENCE_MS} ms`);
+      else this.#hangUp(`the WAL's broker has sent nothing for ${SILENCE_MS} ms`);
     });
   }
 

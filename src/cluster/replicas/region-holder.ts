@@ -92,14 +92,14 @@ export class RegionHolder implements ReplicaHolder {
       if (judgeReplica(metadata.image, header).kind === "obsolete") continue;
       logger.info(
         "wal.copy-found",
-        "the device has a replica of another broker's WAL, which takes no more writes",
+        "the device has a replica of another broker's WAL, which accepts no more writes",
         place.replica.logFields,
       );
     }
     for (const { walId, side } of listHeldBy(metadata.image.remoteWals(), nodeId)) {
       if (this.#findPlace(walId, side.number) !== undefined) continue;
       const message =
-        "the metadata log lists a replica on this broker, and the device does not have it; that WAL is only on its own device";
+        "this broker's device lacks a WAL replica that the metadata log lists; that WAL is now only on its own broker's device";
       logger.error("wal.copy-missing", message, { walId, side: side.number });
     }
     if (this.#places.length > 0) metadata.onChange(() => this.#review());
@@ -121,7 +121,7 @@ export class RegionHolder implements ReplicaHolder {
     const sideNumber = metadata.image.getRemoteWal(walId)?.side.number ?? 0;
     const place = this.#findPlace(walId, sideNumber);
     const replica = place?.replica;
-    await replica?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");
+    await replica?.close(REPLICA_FAILURES.closed, "it was sealed for a failover");
     return replica === undefined || place?.replica !== replica
       ? undefined
       : { devicePlace, offsetBytes: replica.region.offsetBytes, sideNumber };
@@ -179,7 +179,7 @@ export class RegionHolder implements ReplicaHolder {
       return { code: REPLICA_FAILURES.closed, reason: `${walId} is not the WAL of broker ${ownerId}` };
     }
     if (judgeReplica(metadata.image, header).kind !== "unlisted" || this.#findPlace(walId, side.number) !== undefined) {
-      return { code: REPLICA_FAILURES.closed, reason: `side ${side.number} cannot begin any more` };
+      return { code: REPLICA_FAILURES.closed, reason: `WAL replica ${side.number} is obsolete` };
     }
     return undefined;
   }
@@ -214,7 +214,7 @@ export class RegionHolder implements ReplicaHolder {
     for (const place of this.#places) {
       const header = place.replica?.header;
       if (header?.walId !== walId || header.claimedBy?.nodeId !== ownerId || !numbers.includes(header.side.number)) continue;
-      if (judgeReplica(this.#options.metadata.image, header).kind === "unlisted") this.#free(place, "its owner has discarded it");
+      if (judgeReplica(this.#options.metadata.image, header).kind === "unlisted") this.#free(place, "the WAL's broker has discarded it");
     }
   }
 
@@ -224,7 +224,8 @@ export class RegionHolder implements ReplicaHolder {
       const status = place.replica && judgeReplica(this.#options.metadata.image, place.replica.header);
       if (status?.kind === "obsolete" && status.hasWalEnded) this.#rescueAndFree(place, status.reason).catch(this.#options.onBug);
       else if (status?.kind === "obsolete") this.#free(place, status.reason);
-      else if (status?.kind === "listed" && status.isOwnerFenced) void place.replica?.close(SIDE_SEALED, "its owner's epoch has ended");
+      else if (status?.kind === "listed" && status.isOwnerFenced)
+        void place.replica?.close(SIDE_SEALED, "the epoch of the WAL's broker has ended");
     }
     this.#wakeIfReleased();
   }

@@ -20,7 +20,7 @@ export class ReplicaMetrics {
     );
     metrics.observedGauge(
       "weir_wal_copies_open",
-      "Replicas that their owners write to; the others wait for a takeover, or for their owner's next side",
+      "WAL replicas on this broker that receive writes; the others wait for a failover, or for their replacement",
       () => getReplicas().filter(({ isOpen }) => isOpen).length,
     );
     this.#writtenBytes = metrics.counter("weir_wal_copy_written_bytes_total", "Bytes written to the device for other brokers' WALs");

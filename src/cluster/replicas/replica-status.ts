@@ -21,12 +21,12 @@ export function judgeReplica(image: ReplicaImage, { walId, claimedBy, side }: Re
   const remoteWal = claimedBy?.clusterId === image.clusterId ? image.getRemoteWal(walId) : undefined;
   if (claimedBy === undefined || remoteWal === undefined) return obsolete("the metadata log does not have its WAL", true);
   if (remoteWal.retiredSlot !== undefined) return obsolete("its WAL is retired", true);
-  if (remoteWal.side.number > side.number) return obsolete(`the metadata log lists side ${remoteWal.side.number}`);
+  if (remoteWal.side.number > side.number) return obsolete(`the metadata log lists WAL replica ${remoteWal.side.number}`);
   // Only one registration with listeners ever names a WAL with a remote side.
   const owner = image.getBroker(claimedBy.nodeId);
   const isOwnerFenced = owner?.walId !== walId || !isRunning(owner);
   if (remoteWal.side.number === side.number) return { kind: "listed", isOwnerFenced };
-  return isOwnerFenced ? obsolete("its owner's epoch has ended before it was listed") : { kind: "unlisted" };
+  return isOwnerFenced ? obsolete("the epoch of the WAL's broker has ended before it was listed") : { kind: "unlisted" };
 }
 
 function obsolete(reason: string, hasWalEnded = false): ReplicaStatus {

@@ -160,7 +160,7 @@ export class StreamSide implements PeerSide {
     this.#failureListeners.length = 0;
     // Their callers have given up on them, and might take a rejection for a failure of the WAL.
     this.#writes.length = 0;
-    this.#fail(REPLICA_FAILURES.closed, "its owner has closed it");
+    this.#fail(REPLICA_FAILURES.closed, "the WAL's broker has closed it");
   }
 
   discard(): void {
@@ -196,7 +196,10 @@ export class StreamSide implements PeerSide {
     this.#timer = this.#options.clock.schedule(TICK_MS, () => {
       const isWaiting = this.#beginning !== undefined || this.#confirming !== undefined || this.#writes.length > 0;
       if (isWaiting && this.silentMs >= TICK_MS / 2 && ++this.#silentTicks >= SILENT_TICKS_MAX) {
-        return this.#fail(REPLICA_FAILURES.unreachable, `the holder has not answered for ${SILENT_TICKS_MAX * TICK_MS} ms`);
+        return this.#fail(
+          REPLICA_FAILURES.unreachable,
+          `the broker that stores the WAL replica has not responded for ${SILENT_TICKS_MAX * TICK_MS} ms`,
+        );
       }
       this.#scheduleTick();
       // The failure is reported to the listeners.
@@ -214,7 +217,7 @@ export class StreamSide implements PeerSide {
       }
     } catch (error) {
       if (!(error instanceof DamagedBytes)) throw error;
-      this.#fail(REPLICA_FAILURES.unreachable, `the holder has sent ${error.message}`);
+      this.#fail(REPLICA_FAILURES.unreachable, `the broker that stores the WAL replica has sent ${error.message}`);
     }
   }
 
@@ -248,7 +251,11 @@ export class StreamSide implements PeerSide {
     if (this.#beginning !== undefined) {
       const level = code === REPLICA_FAILURES.draining ? "info" : "warn";
       const fields = { peer: this.#holderId, side: this.listing.number, code };
-      this.#options.logger[level]("wal.copy-refused", `broker ${this.#holderId} does not take a replica of this WAL: ${reason}`, fields);
+      this.#options.logger[level](
+        "wal.copy-refused",
+        `broker ${this.#holderId} has declined to store a replica of this broker's WAL: ${reason}`,
+        fields,
+      );
     }
     this.#fail(KNOWN_CODES.has(code) ? code : REPLICA_FAILURES.closed, reason);
   }

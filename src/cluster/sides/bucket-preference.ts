@@ -41,7 +41,7 @@ const PROBE_EVERY_MS = 2_000;
 /** A probe is four requests in sequence. */
 const PROBE_WITHIN_MS = 4_000;
 const RETURN_AFTER_MS = 30_000;
-const UNASKED = "has not answered yet";
+const UNASKED = "has not responded yet";
 const RECOVERING = `has failed, and is used again when it has worked for ${RETURN_AFTER_MS / 1000} s`;
 
 export class BucketPreference implements SidePreference {

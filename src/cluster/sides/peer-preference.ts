@@ -67,21 +67,22 @@ export class PeerPreference implements SidePreference {
           Number(left.broker.nodeId < nodeId) - Number(right.broker.nodeId < nodeId),
       );
     if (ranked[0] === undefined)
-      return "each broker in another zone is unreachable, has no free region, or has failed or declined recently";
+      return "each broker in another zone is unreachable, has no space for a WAL replica, or has failed or declined recently";
     return { kind: "peer", nodeId: ranked[0].broker.nodeId };
   }
 
   findFault(place: SidePlace, sinceAnswerMs: number): string | undefined {
     const holderId = holderOf(place);
     const holder = this.#options.metadata.image.getBroker(holderId);
-    if (holder === undefined || !isServing(holder)) return "its holder has stopped";
+    if (holder === undefined || !isServing(holder)) return "the broker that stores the WAL replica has stopped";
     // Only the holder could take this WAL over.
-    if (hasMark(this.#options.metadata.image, holder, "unwritable")) return "its holder cannot write to the object store";
+    if (hasMark(this.#options.metadata.image, holder, "unwritable"))
+      return "the broker that stores the WAL replica cannot write to the object store";
     const state = this.#options.peers.getState(holderId);
     // A late ping proves nothing on a full network, or while the holder answers writes. A replica that moves no byte does.
     if (isAnswering(state)) return undefined;
     const isExcused = state?.isConnected === true && (sinceAnswerMs < SILENCE_MS || this.#mayBeCongested(holderId));
-    return isExcused ? undefined : "its holder does not answer";
+    return isExcused ? undefined : "the broker that stores the WAL replica does not respond";
   }
 
   noteLost(place: SidePlace): void {

@@ -106,7 +106,7 @@ export class SideManager {
     const { side, stallMs, sinceAnswerMs, failure } = sides.listed;
     const isStalled = this.#listedStall.look(stallMs) >= STALL_LIMIT_MS;
     if (failure !== undefined) return failure.message;
-    if (isStalled) return `it has not answered a write for ${STALL_LIMIT_MS} ms`;
+    if (isStalled) return `it has not acknowledged a write for ${STALL_LIMIT_MS} ms`;
     return preference.isPreferred(side.listing.place) ? preference.findFault(side.listing.place, sinceAnswerMs) : undefined;
   }
 
@@ -128,7 +128,7 @@ export class SideManager {
     // A second side in the cluster's bucket would stall as the first one does.
     if (isFallback(place) && isFallback(side.listing.place) && failure === undefined) return;
     if (isFallback(place) && clock.monotonicMs() < this.#nextFallbackMs) return;
-    const reason = this.#fault ?? (isAskedToMove ? "its holder drains" : "the configured side is available");
+    const reason = this.#fault ?? (isAskedToMove ? "its holder drains" : "the configured place for the WAL replica is available");
     this.#change(place, reason).catch(onBug);
   }
 
@@ -141,7 +141,7 @@ export class SideManager {
     sides.abandonChange(
       new Trouble({
         code: "side-stalled",
-        message: `${to.side.description} has not answered for ${Math.round(stallMs)} ms`,
+        message: `${to.side.description} has not responded for ${Math.round(stallMs)} ms`,
         retryable: true,
       }),
     );
@@ -178,7 +178,11 @@ export class SideManager {
       if (isFallback(place)) this.#nextFallbackMs = clock.monotonicMs() + FALLBACK_PAUSE_MS;
       else preference.noteDeclined(place);
       this.#changes.failed.add(1);
-      logger.info("wal.side-declined", `the WAL keeps its side for now: ${trouble.message}`, { ...fields, code: trouble.code, tookMs });
+      logger.info("wal.side-declined", `the WAL's remote replica cannot be moved yet: ${trouble.message}`, {
+        ...fields,
+        code: trouble.code,
+        tookMs,
+      });
     }
     this.#look();
   }
@@ -201,7 +205,7 @@ export class SideManager {
     const { sides, preference } = this.#options;
     if (this.#fault !== undefined) return `acknowledgements wait for ${sides.listed.side.description}: ${this.#fault}`;
     const choice = preference.choose();
-    const reason = typeof choice === "string" ? choice : "the configured side is being filled";
+    const reason = typeof choice === "string" ? choice : "the WAL replica in the configured place is catching up";
     return `${MIRROR_WARNING} the cluster's bucket, which is as durable but slower: ${reason}`;
   }
 }

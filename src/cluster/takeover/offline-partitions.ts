@@ -87,7 +87,7 @@ export class OfflinePartitions {
     const { image } = this.#options.metadata;
     const { nodeId, walId } = broker;
     const remoteWal = image.getRemoteWal(walId);
-    const state = isRunning(broker) ? "it does not answer" : "it has stopped";
+    const state = isRunning(broker) ? "it does not respond" : "it has stopped";
     const byDevice = "attach its volume to another machine and run `weir wal evacuate --device PATH` there";
     const abandon = `\`weir wal abandon ${walId}\` gives up the records that were not uploaded`;
     if (remoteWal === undefined) {
@@ -100,7 +100,7 @@ export class OfflinePartitions {
     const holder = remoteWal.side.place.kind === "peer" ? image.getBroker(remoteWal.side.place.nodeId) : undefined;
     if (isInUse(remoteWal) && remoteWal.side.place.kind === "peer" && (holder === undefined || !this.#isUp(holder))) {
       return {
-        reason: `${state}, and broker ${remoteWal.side.place.nodeId}, which holds the copy of its WAL, is down too`,
+        reason: `${state}, and broker ${remoteWal.side.place.nodeId}, which stores its WAL replica, is down too`,
         remedy: `start either broker again with its volume, or ${byDevice}; if both volumes are lost, ${abandon}`,
       };
     }

@@ -95,9 +95,12 @@ export class Suspicions {
     const { metrics } = options;
     this.#options = options;
     this.#cascade = new CascadeLimit(options.clock);
-    this.#sent = metrics.counter("weir_suspicions_opened_total", "Suspicions that this broker has opened against other brokers.");
-    this.#answered = metrics.counter("weir_suspicions_answered_total", "Suspicions against this broker that it has answered.");
-    metrics.observedGauge("weir_suspicions_open", "Brokers that are suspected and have not answered.", () => {
+    this.#sent = metrics.counter("weir_suspicions_opened_total", "Times that this broker has suspected another broker of having failed.");
+    this.#answered = metrics.counter(
+      "weir_suspicions_answered_total",
+      "Times that this broker was suspected of having failed, and has responded.",
+    );
+    metrics.observedGauge("weir_suspicions_open", "Brokers that are suspected of having failed, and have not responded.", () => {
       const { image } = options.metadata;
       return image.brokers().filter(({ nodeId }) => image.getSuspicion(nodeId) !== undefined).length;
     });
@@ -170,7 +173,11 @@ export class Suspicions {
     if (nodeId === ownId || broker?.brokerEpoch !== brokerEpoch || broker.isFenced) return;
     this.#noteSpoken(nodeId);
     if (senderNodeId !== ownId) return;
-    logger.info("suspicion.closed", `broker ${nodeId} has answered through the metadata log, and keeps its partitions`, { peer: nodeId });
+    logger.info(
+      "suspicion.closed",
+      `broker ${nodeId} was suspected of having failed, but has responded through the metadata log, and keeps its partitions`,
+      { peer: nodeId },
+    );
   }
 
   #answer(own: BrokerState, reports: readonly PeerReport[]): void {
@@ -184,7 +191,7 @@ export class Suspicions {
     if (this.#options.isYielding()) return;
     const { senderNodeId: peer, slot } = watched.suspicion;
     if (hasRemoteSide && this.#mustYield(own, watched, reports)) {
-      const message = `broker ${peer} reaches most brokers and this one does not, so this broker lets itself be taken over`;
+      const message = `broker ${peer} reaches most brokers and this one does not, so this broker lets its partitions fail over`;
       if (this.#withheldSlot !== slot) logger.warn("suspicion.accepted", message, { peer, reached: countReached(reports) });
       this.#withheldSlot = slot;
       return;
@@ -192,7 +199,7 @@ export class Suspicions {
     this.#send(own.nodeId, async () => {
       await metadata.answerSuspicion();
       this.#answered.add(1);
-      logger.warn("suspicion.answered", "this broker was suspected, and has answered through the metadata log", { peer });
+      logger.warn("suspicion.answered", "this broker was suspected of having failed, and has responded through the metadata log", { peer });
     });
   }
 
@@ -241,7 +248,7 @@ export class Suspicions {
       if (refusal !== undefined || metadata.image.getSuspicion(nodeId)?.senderNodeId !== ownId) return;
       this.#sent.add(1);
       const reason = report.contact === "cut-off" ? "cannot reach the object store, or cannot write to it" : "does not answer";
-      const message = `broker ${nodeId} ${reason}, and is asked to answer through the metadata log`;
+      const message = `broker ${nodeId} ${reason}, so it is suspected of having failed, and must respond through the metadata log`;
       logger.warn("suspicion.opened", message, { peer: nodeId, reached: reachedCount });
     });
   }

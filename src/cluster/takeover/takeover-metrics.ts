@@ -9,15 +9,19 @@ export class TakeoverMetrics {
   readonly #seconds: Histogram;
 
   constructor(metrics: Metrics) {
-    this.#takeovers = metrics.counter("weir_takeovers_total", "Dead brokers whose partitions this broker has had handed over.");
+    this.#takeovers = metrics.counter("weir_takeovers_total", "Failed brokers whose failover this broker has completed.");
     const count = (outcome: string): Counter =>
       metrics.counter(
         "weir_takeover_attempts_total",
-        "Takeovers that this broker has begun: done, failed, or overtaken because the broker lives or another takeover was first.",
+        "Failovers (takeovers) that this broker has begun: done, failed, or overtaken because the broker is alive or another failover was first.",
         { outcome },
       );
     this.#attempts = { done: count("done"), overtaken: count("overtaken"), failed: count("failed") };
-    this.#seconds = metrics.histogram("weir_takeover_seconds", "From the start of a takeover to its successful end.", DURATION_BUCKETS);
+    this.#seconds = metrics.histogram(
+      "weir_takeover_seconds",
+      "Time from the start of a failover (takeover) to its successful end.",
+      DURATION_BUCKETS,
+    );
   }
 
   noteDone(tookMs: number): void {

@@ -104,10 +104,10 @@ const TAKEOVER_NEWS_MS = 2_000;
 const ALIVE_PAUSE = { ...FAILURE_PAUSE, firstPauseMs: 200 };
 
 const REASONS: Readonly<Record<Exclude<SideReason, "lock">, string>> = {
-  suspicion: "has not answered its suspicion",
+  suspicion: "has not responded in time",
   "signed-off": "has stopped with records in its WAL",
   "process-gone": "has ended",
-  "stalled-attempt": "was not evacuated by the last attempt",
+  "stalled-attempt": "was not recovered by the last failover attempt",
 };
 
 export class Takeover {
@@ -269,7 +269,11 @@ export class Takeover {
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };
     const outcome = await this.#evacuate(open, { nodeId, verdict: { ...verdict, ...held } });
     if (outcome !== "alive" || reason === "lock") return;
-    logger.info("takeover.overtaken", `broker ${nodeId} has answered or changed sides, or another takeover was first`, { peer: nodeId });
+    logger.info(
+      "takeover.overtaken",
+      `the failover of broker ${nodeId} is cancelled: it has responded or moved its WAL replica, or another failover was first`,
+      { peer: nodeId },
+    );
   }
 
   async #evacuate(open: Case, task: EvacuationOrder): Promise<"alive" | undefined> {
@@ -321,7 +325,7 @@ export class Takeover {
     const refusal = await metadata.adopt(nodeId);
     open.nextTryMs = clock.monotonicMs() + FAILURE_PAUSE.firstPauseMs;
     if (refusal !== undefined || !hadPartitions) return;
-    logger.info("takeover.adopted", `broker ${nodeId} has stopped with an empty WAL; the living brokers have its partitions`, {
+    logger.info("takeover.adopted", `broker ${nodeId} has stopped with an empty WAL; the running brokers have its partitions`, {
       peer: nodeId,
     });
   }
@@ -330,7 +334,7 @@ export class Takeover {
     const { clock, logger } = this.#options;
     const { nodeId } = open.broker;
     this.#metrics.noteFailed();
-    const message = `the partitions of broker ${nodeId} could not be handed over; it is tried again`;
+    const message = `the partitions of broker ${nodeId} could not be handed over; the failover is retried`;
     logger.error("takeover.failed", message, { peer: nodeId, ...fields });
     open.nextTryMs = clock.monotonicMs() + longestPauseMs(FAILURE_PAUSE, ++open.failureCount);
   }
@@ -351,13 +355,13 @@ export class Takeover {
   #logStart({ broker: { nodeId }, openedMs }: Case, reason: string): void {
     const { clock, logger } = this.#options;
     const fields = { peer: nodeId, suspectedMs: Math.round(clock.monotonicMs() - openedMs) };
-    logger.info("takeover.started", `broker ${nodeId} ${reason}; its partitions are given to the living brokers`, fields);
+    logger.info("takeover.started", `broker ${nodeId} ${reason}; its partitions fail over to the running brokers`, fields);
   }
 
   #logSilence(open: Case): void {
     if (open.isSilenceLogged) return;
     open.isSilenceLogged = true;
-    const message = `broker ${open.broker.nodeId} does not answer, but its process lives; its partitions wait for it`;
+    const message = `broker ${open.broker.nodeId} does not respond, but its process is alive; its partitions wait for it`;
     this.#options.logger.warn("peer.silent", message, { peer: open.broker.nodeId });
   }
 }

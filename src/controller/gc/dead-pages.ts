@@ -42,7 +42,7 @@ export class DeadPages {
     this.#deps = dependencies;
     dependencies.metrics.observedGauge(
       "weir_undeletable_pages",
-      "Pages without references that are missing or damaged, so that the objects which they list cannot be deleted. Only the controller reports them.",
+      "Metadata pages without references that are missing or damaged, so that the objects which they list cannot be deleted. Only the controller reports them.",
       () => (dependencies.isActiveController() ? this.#countUnreadable() : 0),
     );
   }

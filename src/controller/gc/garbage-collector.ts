@@ -192,7 +192,11 @@ export class GarbageCollector {
     } catch (error) {
       if (signal.aborted) return;
       const { code, message } = keepTrouble(error);
-      logger.warn("objects.paging-failed", `a page of replaced objects could not be written, and is retried: ${message}`, { code });
+      logger.warn(
+        "objects.paging-failed",
+        `a metadata page that lists replaced segment objects could not be written, and is retried: ${message}`,
+        { code },
+      );
     }
   }
 }

@@ -62,7 +62,7 @@ export class HiddenExpiry {
     const { log, metrics, graceMs, undeleteMs } = dependencies;
     metrics.observedGauge(
       "weir_deleted_topics",
-      "Deleted topics and copies from before a shorter retention that the whole cluster keeps for weir topic undelete.",
+      "Deleted topics and snapshots of topics from before a shorter retention that the whole cluster keeps for weir topic undelete.",
       () => log.image.parts.hiddenById.size,
     );
     metrics.observedGauge(
@@ -93,7 +93,11 @@ export class HiddenExpiry {
     );
     const surplus = listSurplus(kept, listKeepingTables(log.image));
     if (await this.#remove(expired)) {
-      logger.info("topic.undelete-expired", "deleted topics can no longer be undeleted, because their time has passed", describe(expired));
+      logger.info(
+        "topic.undelete-expired",
+        "deleted topics can no longer be undeleted, because the time to undelete them has passed",
+        describe(expired),
+      );
     }
     if (await this.#remove(surplus)) {
       const limits = `${MAX_HIDDEN_TOPICS} deleted topics with ${MAX_HIDDEN_PARTITIONS} partitions`;

@@ -17,7 +17,7 @@ interface Chore extends TimedChore {
 }
 
 export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuckets> {
-  protected readonly what = "parcels of stopped brokers";
+  protected readonly what = "relay objects (parcels) of stopped brokers";
   readonly #readBuckets = PARCEL_BUCKETS.derive(readParcelBuckets);
 
   protected listChores(): readonly Chore[] {
@@ -51,7 +51,11 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
   }
 
   protected logDeleted(count: number): void {
-    this.deps.logger.info("objects.orphans-deleted", "parcels of stopped brokers were deleted", { count });
+    this.deps.logger.info(
+      "objects.orphans-deleted",
+      "temporary objects for relaying between zones (parcels), left by stopped brokers, were deleted",
+      { count },
+    );
   }
 
   /** What the controller refuses or does not receive shows in the image, and is planned again. */

@@ -36,7 +36,7 @@ export async function tryPassOver<Chore extends BucketChore>(
     const dueMs = clock.earliestWallMs() - WAITED_INTERVALS * sweepIntervalMs;
     const passed = chores.filter(({ firstAtMs }) => firstAtMs === undefined || !retryable || firstAtMs <= dueMs);
     const folders = passed.filter(({ firstAtMs }) => firstAtMs !== undefined).map(({ folder }) => folder);
-    const text = `a bucket that no setting of this broker names cannot be listed, so its objects are neither rescued nor deleted: ${message}`;
+    const text = `a bucket that is no longer in this broker's settings cannot be listed, so its leftover objects are neither recovered nor deleted: ${message}`;
     if (folders.length > 0) logger.warn("objects.bucket-given-up", text, { code, folders: folders.join(",") });
     return passed;
   }

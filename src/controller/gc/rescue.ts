@@ -49,7 +49,7 @@ export class Rescue {
     this.#options = options;
     this.#batches = options.metrics.counter(
       "weir_wal_rescued_batches_total",
-      "Batches that a takeover lacked, and that this broker found on its device or in a bucket. They were saved below rescued/.",
+      "Batches that a failover missed, and that this broker found in a WAL replica on its device or in a bucket. They were saved below rescued/.",
     );
   }
 

@@ -23,7 +23,9 @@ export function sweepRescued(dependencies: SweepDependencies): { close(): void }
       // Most clusters have no such file, and a listing that fails is an outage that others report.
       if (result.keptCount > 0) logDeletionTrouble(logger, result, "rescued records of deleted topics");
       if (result.deletedCount > 0)
-        logger.info("wal.swept", "rescued records of deleted topics were deleted", { count: result.deletedCount });
+        logger.info("wal.swept", "records that were saved below rescued/ after a failover were deleted, because their topics are deleted", {
+          count: result.deletedCount,
+        });
     },
   );
   return tasks;

@@ -22,7 +22,7 @@ interface Chore extends TimedChore {
 }
 
 export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBuckets & RescueOptions> {
-  protected readonly what = "objects of retired WALs and former sides";
+  protected readonly what = "objects of fully uploaded WALs and of replaced WAL replicas";
 
   protected listChores(): readonly Chore[] {
     return [...this.deps.log.image.remoteWals()].flatMap((remoteWal) => this.#findChore(remoteWal) ?? []);
@@ -68,7 +68,10 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
   }
 
   protected logDeleted(count: number, chores: readonly Chore[]): void {
-    this.deps.logger.info("wal.swept", "objects of retired WALs and former sides were deleted", { count, wals: chores.length });
+    this.deps.logger.info("wal.swept", "objects of fully uploaded WALs and of replaced WAL replicas were deleted", {
+      count,
+      wals: chores.length,
+    });
   }
 
   #report({ remoteWal: { walId }, step, belowSide }: Chore): readonly Change[] {
@@ -82,7 +85,9 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
   /** A claim that stays is deleted after the next removal. */
   async #finishRemoval(count: number): Promise<void> {
     const { log, store, logger } = this.deps;
-    logger.info("wal.removed", "retired WALs and their ended registrations were removed from the metadata", { count });
+    logger.info("wal.removed", "fully uploaded WALs and the registrations of their stopped brokers were removed from the metadata", {
+      count,
+    });
     const result = await this.delete(store, gatherPages(listDeadClaims(store, log.image)));
     if (!this.tasks.isClosed) logDeletionTrouble(logger, result, "claims of node ids");
   }

@@ -364,7 +364,7 @@ export class Compaction {
       if (metadata.image.getTopicById(stream.topicId) === undefined) return false;
       notes.noteFailure(clock.monotonicMs(), this.#intervalMs);
       const fields = { topic: topic.name, partition: stream.partition, code: error.code };
-      logger.warn("compaction.failed", `a partition could not be compacted, which is tried again: ${error.message}`, fields);
+      logger.warn("compaction.failed", `log compaction of a partition has failed, and is retried: ${error.message}`, fields);
       return false;
     } finally {
       this.#running.delete(streamKey(stream));

@@ -23,7 +23,10 @@ export class PageOpener {
 
   constructor({ metadata, metrics }: PageOpenerOptions) {
     this.#metadata = metadata;
-    this.#pagedIn = metrics.counter("weir_pages_paged_in_total", "Pages whose ranges this broker has returned to the metadata in memory.");
+    this.#pagedIn = metrics.counter(
+      "weir_pages_paged_in_total",
+      "Metadata pages whose offset ranges this broker has returned to the metadata in memory.",
+    );
   }
 
   /** Afterwards the log has no range in the page. False: somebody else has seen to that. Rejects with a Trouble. */

@@ -72,11 +72,17 @@ export class Paging {
     this.#width = options.pageWidth ?? PAGE_WIDTH;
     this.#tasks = new PeriodicTasks(options);
     const { metrics } = options;
-    this.#written = metrics.counter("weir_pages_written_total", "Pages that have taken the place of old ranges in the metadata.");
-    this.#refused = metrics.counter("weir_pages_refused_total", "Pages that were written in vain, because their ranges changed meanwhile.");
+    this.#written = metrics.counter(
+      "weir_pages_written_total",
+      "Metadata pages in the bucket that have replaced old offset ranges in memory.",
+    );
+    this.#refused = metrics.counter(
+      "weir_pages_refused_total",
+      "Metadata pages that were written and not used, because their offset ranges changed meanwhile.",
+    );
     metrics.observedGauge(
       "weir_pages_unreadable",
-      "Pages that this broker must page in, and that are missing or damaged. Their records cannot be read.",
+      "Metadata pages that this broker must load, and that are missing or damaged. Their records cannot be read.",
       () => this.#unreadable.size,
     );
     const getPauseMs = (): number => this.#getPauseMs();
@@ -102,7 +108,8 @@ export class Paging {
       if (turns.isOver) await turns.next();
     });
     for (const key of this.#unreadable.keys()) if (!due.has(key)) this.#unreadable.delete(key);
-    if (pageCount > 0) logger.info("pages.paged-in", "old ranges returned from their pages to the metadata in memory", { pageCount });
+    if (pageCount > 0)
+      logger.info("pages.paged-in", "the metadata of old segment objects was loaded from the bucket back into memory", { pageCount });
   }
 
   /** Until nothing is due, or the store fails. */
@@ -127,12 +134,13 @@ export class Paging {
           if (!isPaged) continue;
           done.pageCount += 1;
           done.rangeCount += run.length;
-          if (clock.monotonicMs() - toldMs >= PROGRESS_MS) tell("old ranges are being moved from memory into pages");
+          if (clock.monotonicMs() - toldMs >= PROGRESS_MS)
+            tell("the metadata of old segment objects is being moved from memory to pages in the bucket");
         }
       };
       await Promise.all(Array.from({ length: PAGES_AT_ONCE }, work));
     }
-    if (done.pageCount > 0) tell("old ranges were moved from memory into pages");
+    if (done.pageCount > 0) tell("the metadata of old segment objects was moved from memory to pages in the bucket");
   }
 
   /** Retention and reclaiming find their ranges in the image, however often they look. */
@@ -241,7 +249,12 @@ export class Paging {
     const refusal = await metadata.pageOut(stream, run, this.#tasks.signal);
     (refusal === undefined ? this.#written : this.#refused).add(1);
     if (refusal !== undefined)
-      logger.info("pages.refused", refusal, { topic: topic.name, partition: stream.partition, baseOffset, endOffset });
+      logger.info("pages.refused", `the controller did not move the metadata of old segment objects to the bucket: ${refusal}`, {
+        topic: topic.name,
+        partition: stream.partition,
+        baseOffset,
+        endOffset,
+      });
     return refusal === undefined;
   }
 
@@ -261,7 +274,7 @@ export class Paging {
   #noteFailure(error: unknown): undefined {
     if (this.#tasks.isClosed) return;
     if (!(error instanceof Trouble)) throw error;
-    const message = `old ranges could not be moved into or out of a page, which is tried again: ${error.message}`;
+    const message = `the metadata of old segment objects could not be moved to or from the bucket, and the move is retried: ${error.message}`;
     this.#options.logger.warn("pages.failed", message, { code: error.code });
   }
 }

@@ -93,7 +93,7 @@ export class Reclaimer {
     if (rewritten.length === 0) return false;
     const deadBytes = rewritten.reduce((sum, { sizeBytes, liveBytes }) => sum + sizeBytes - liveBytes, 0);
     const fields = { ...result, inputCount: rewritten.length, deadBytes };
-    logger.info("merge.reclaimed", "segment objects were rewritten without their dead parts", fields);
+    logger.info("merge.reclaimed", "segment objects were rewritten to free the space of deleted records", fields);
     return rewritten.length < due.length;
   }
 

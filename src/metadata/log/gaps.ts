@@ -19,7 +19,7 @@ export async function refuseGap(store: ObjectStore, log: MetadataLog): Promise<v
   if (last === undefined ? log.image.slot > 0 : last.key < missing) return;
   throw new Trouble({
     code: "metadata-slot-missing",
-    message: `the metadata log has no slot ${missing}, but ${last === undefined ? "the cluster has segment objects" : "later ones"}: a broker would see an old state of the cluster`,
+    message: `the metadata log has no entry ${missing}, but ${last === undefined ? "the cluster has segment objects" : "later ones"}: a broker would see an old state of the cluster`,
     remedy: "restore this object from a backup or an earlier version of it before a broker starts",
     retryable: false,
   });

@@ -285,7 +285,7 @@ export class MetadataLog {
   #mismatch(key: string, what: string): Trouble {
     return new Trouble({
       code: "metadata-image-mismatch",
-      message: `metadata slot ${key} does not follow the image before it: ${what}`,
+      message: `metadata log entry ${key} does not fit the state before it: ${what}`,
       remedy: "Run all brokers of the cluster with releases that know each other's formats, and report this.",
       retryable: false,
     });

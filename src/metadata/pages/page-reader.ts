@@ -48,11 +48,11 @@ export class PageReader {
     const count = (outcome: Outcome): Counter =>
       metrics.counter(
         "weir_page_reads_total",
-        "Reads of pages, which list old objects, from the object store. The outcome is read, missing, damaged or failed.",
+        "Reads of metadata pages, which list old objects, from the object store. The outcome is read, missing, damaged or failed.",
         { outcome },
       );
     this.#reads = { read: count("read"), missing: count("missing"), damaged: count("damaged"), failed: count("failed") };
-    metrics.observedGauge("weir_page_cache_bytes", "Estimated memory of cached pages.", () => this.#cache.usedBytes);
+    metrics.observedGauge("weir_page_cache_bytes", "Estimated memory of cached metadata pages.", () => this.#cache.usedBytes);
   }
 
   getCached(key: string): readonly PageMember[] | undefined {

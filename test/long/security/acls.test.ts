@@ -107,7 +107,7 @@ testIf(hasWeir, weirMissing, test.concurrent)(
       const difference = "broker 1 has no authorizer; broker 2 obeys ACLs";
       expect([ready.status, await ready.text()]).toEqual([
         200,
-        `ok\nwarning: the brokers of the cluster do not check their clients alike: ${difference}\n`,
+        `ok\nwarning: the brokers of the cluster differ in how they authorize clients: ${difference}\n`,
       ]);
       expect(await open.readMetric("weir_authorizer_differs")).toBe(1);
       await closed.stop();

@@ -14,7 +14,7 @@ const FETCH = "src/api/fetch/fetch-wait.ts";
 
 const SCAN_WITHOUT_SEAL = {
   file: HOLDER,
-  find: '    await replica?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");\n',
+  find: '    await replica?.close(REPLICA_FAILURES.closed, "it was sealed for a failover");\n',
   replace: "",
 } satisfies Edit;
 

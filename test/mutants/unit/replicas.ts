@@ -19,7 +19,7 @@ export const COPY_RULES: readonly Mutant[] = [
     name: "copy-offered-while-open",
     harm: "the owner acknowledges records that the takeover has not read",
     file: HOLDER,
-    find: '    await replica?.close(REPLICA_FAILURES.closed, "the holder has sealed it for a takeover");\n',
+    find: '    await replica?.close(REPLICA_FAILURES.closed, "it was sealed for a failover");\n',
     replace: "",
     tests: HOLDER_TESTS,
   },

@@ -105,7 +105,7 @@ test("the partitions of an owner whose holder is dead too have no leader, and th
   cluster.run(10_000);
   expect(describeCluster(cluster, survivor).leaders[0]).toBe(-1);
   const line = listEvents(cluster, "partitions.offline").find(({ fields }) => fields.peer === 1);
-  expect(line?.message).toContain(`broker ${holderId}, which holds the copy of its WAL, is down too`);
+  expect(line?.message).toContain(`broker ${holderId}, which stores its WAL replica, is down too`);
   cluster.brokers.boot(holder);
   // Its volume may be an old snapshot, so it waits for the owner's.
   cluster.run(100_000);

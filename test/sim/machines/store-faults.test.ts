@@ -368,7 +368,7 @@ test("a broker that is alone is not ready while its WAL cannot be written", () =
   const producer = new SteadyProducer(cluster, TOPIC);
   const end = failPuts(cluster, cluster.hosts, isOfSide);
   cluster.run(8_000);
-  expect(problemsOf(cluster.hosts[0]!)).toMatch(/no write of the WAL's remote side has succeeded for \d s.*503/);
+  expect(problemsOf(cluster.hosts[0]!)).toMatch(/no write to the WAL's replica in the bucket has succeeded for \d s.*503/);
   end();
   cluster.run(3_000);
   expect(problemsOf(cluster.hosts[0]!)).toBe("");

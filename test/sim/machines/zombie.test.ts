@@ -90,7 +90,7 @@ describe.each(["s3", "peer"] as const)("a zombie of kind %s", (kind) => {
     const heartbeat = newHeartbeatRequest({ groupId: "g", memberId: "m" });
     expect(cluster.ask(host, (connection) => connection.request(heartbeatApi, 4, heartbeat)).errorCode).toBe(NOT_COORDINATOR);
     expect(() => cluster.ask(host, (connection) => readMetadata(connection, ["t"]))).toThrow(ConnectionLost);
-    expect(broker!.getReadinessProblems()).toContainEqual(expect.stringContaining("may have been taken over"));
+    expect(broker!.getReadinessProblems()).toContainEqual(expect.stringContaining("may have failed over"));
   });
 });
 

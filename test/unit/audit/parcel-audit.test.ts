@@ -22,7 +22,7 @@ test("parcels of a running broker are counted, and all others are orphans", asyn
     await world.store.put(key, new Uint8Array(7));
   expect(await audit()).toEqual({ objects: 1, bytes: 7, unlisted: [] });
   expect(findings.map(({ finding, key, detail }) => [finding, key, detail])).toEqual([
-    ["orphaned", ENDED, "it is a parcel of a broker that has stopped; a running broker deletes it within about an hour"],
+    ["orphaned", ENDED, "it is a relay object (parcel) of a broker that has stopped; a running broker deletes it within about an hour"],
     ["orphaned", parcelKey(999_999, 1), "no broker of this cluster wrote it; it can be deleted"],
     ["orphaned", "parcels/notes.txt", "no broker of this cluster wrote it; it can be deleted"],
   ]);
@@ -58,7 +58,7 @@ test("one parcel is explained", async () => {
   const cluster = await world.openCluster();
   expect(await reportParcel(live, cluster, openNone)).toMatchObject({ sizeBytes: 7, nodeId: 1, use: "temporary" });
   expect(await reportParcel(ENDED, cluster, openNone)).toMatchObject({ brokerEpoch: 1, nodeId: null, use: "orphaned" });
-  await expect(reportParcel(parcelKey(1, 5), cluster, openNone)).rejects.toThrow("delete their parcels after a minute");
+  await expect(reportParcel(parcelKey(1, 5), cluster, openNone)).rejects.toThrow("delete their relay objects (parcels) after a minute");
 });
 
 test("a parcel's key is understood with or without its folders", () => {

@@ -66,7 +66,7 @@ test("wal=s3: survives all machines, and is never called memory", () => {
 
 test("express: is degraded in the cluster's bucket, and a bucket of zone.buckets is in a zone whatever its name", () => {
   const broker = { place: "memory:", walRemote: { kind: "express" } } as const;
-  expect(show([{ ...broker, side: IN_CLUSTER_BUCKET }])[3]).toContain("instead of a fast bucket of another zone");
+  expect(show([{ ...broker, side: IN_CLUSTER_BUCKET }])[3]).toContain("instead of a zone bucket of another zone");
   expect(show([{ ...broker, side: { kind: "bucket", store: "s3://bb/weir" } }])[3]).toBe("not the loss of the bucket's zone");
 });
 
@@ -84,11 +84,11 @@ test("a bucket's own limits are named", () => {
 
 test.each<[string, Spec, string, string]>([
   ["in another zone", { rack: "b" }, "zone", ""],
-  ["in the same zone", { rack: "a" }, "machine", "degraded: its holder is in the same zone"],
+  ["in the same zone", { rack: "a" }, "machine", "degraded: its replica is in the same zone"],
   ["without a rack", {}, "machine", "the zones are unknown without broker.rack"],
-  ["on the same machine", { rack: "b", machine: "boot-1" }, "process", "degraded: its holder is on the same machine"],
-  ["that is silent", { rack: "b", condition: "silent" }, "process", "degraded: its holder, broker 2, is down"],
-  ["that has left", { rack: "b", condition: "left" }, "process", "degraded: its holder, broker 2, is down"],
+  ["on the same machine", { rack: "b", machine: "boot-1" }, "process", "degraded: its replica is on the same machine"],
+  ["that is silent", { rack: "b", condition: "silent" }, "process", "degraded: broker 2, which stores its replica, is down"],
+  ["that has left", { rack: "b", condition: "left" }, "process", "degraded: broker 2, which stores its replica, is down"],
 ])("a mirror with a holder %s", (_, holder, survives, note) => {
   const sides = `device + #3 on broker 2${holder.rack === undefined ? "" : ` (${holder.rack})`}`;
   expect(show([{ rack: "a", side: ON_TWO }, holder])).toEqual(["block:/dev/wal", sides, survives, note]);
@@ -96,12 +96,12 @@ test.each<[string, Spec, string, string]>([
 
 test("the copy of a silent broker does not count as a second side", () => {
   const shown = show([{ rack: "a", side: ON_TWO, condition: "silent" }, { rack: "b" }]);
-  expect(shown.slice(2)).toEqual(["process", "degraded: only its copy may be left"]);
+  expect(shown.slice(2)).toEqual(["process", "degraded: only its replica may be left"]);
 });
 
 test("a mirror that has fallen back on the cluster's bucket is degraded, and survives no less", () => {
   const fallen = (walRemote: Spec["walRemote"]) => show([{ side: IN_CLUSTER_BUCKET, walRemote }]).slice(2);
-  expect(fallen({ kind: "peer" })).toEqual(["all machines", "degraded: its side is in the cluster's bucket instead of on a peer"]);
+  expect(fallen({ kind: "peer" })).toEqual(["all machines", "degraded: its replica is in the cluster's bucket instead of on a peer"]);
   expect(fallen({ kind: "bucket", store: "s3://other/wal" })[1]).toEndWith("instead of in s3://other/wal");
 });
 

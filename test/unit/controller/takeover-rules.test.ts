@@ -66,9 +66,9 @@ test("side numbers rise, and a holder is another broker that runs", async () => 
   const cluster = new Cluster();
   const [owner, holder] = [await cluster.start(1), await cluster.start(2)];
   expect(await cluster.run(owner.setSide(onPeer(1, 2)))).toContain("after 1");
-  for (const nodeId of [1, 7]) expect(await cluster.run(owner.setSide(onPeer(2, nodeId)))).toContain("cannot hold a copy");
+  for (const nodeId of [1, 7]) expect(await cluster.run(owner.setSide(onPeer(2, nodeId)))).toContain("cannot store a WAL replica");
   expect(await cluster.run(owner.setSide(onPeer(2, 2)))).toBeUndefined();
-  expect(await cluster.run(holder.leave("drained"))).toContain("holds the copy of WAL wal-1");
+  expect(await cluster.run(holder.leave("drained"))).toContain("stores the replica of WAL wal-1");
   expect(await cluster.run(owner.setSide({ ...FIRST_SIDE, number: 3 }))).toBeUndefined();
   expect(await cluster.run(holder.leave("drained"))).toBeUndefined();
   expect((await cluster.readImage()).getRemoteWal("wal-2")?.retiredSlot).toBeDefined();

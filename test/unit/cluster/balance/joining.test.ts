@@ -133,7 +133,7 @@ test("a newcomer receives nothing while it has a doubt, and the balancer names i
   cluster.get(3).doubt = "its clients are late";
   await cluster.pass(30);
   expect(cluster.moved).toEqual([]);
-  expect((await cluster.explain()).holds?.map(({ message }) => message)).toContain("broker 3 receives nothing: its clients are late");
+  expect((await cluster.explain()).holds?.map(({ message }) => message)).toContain("broker 3 receives no partitions: its clients are late");
   cluster.get(3).doubt = undefined;
   await cluster.pass(10);
   expect(cluster.listCounts()).toEqual([4, 4, 4]);

@@ -80,7 +80,7 @@ test.each([
   ["its own", 1, undefined],
   ["the holder's", 2, undefined],
   ["that of another owner whose copy the holder has", 3, undefined],
-  ["that of an unrelated broker", 4, "its holder does not answer"],
+  ["that of an unrelated broker", 4, "the broker that stores the WAL replica does not respond"],
 ])("a late ping, while the full network is %s", (_, busyId, fault) => {
   const zones = new Zones("abcc");
   zones.holders.set(1, 2).set(3, 2).set(4, 1);
