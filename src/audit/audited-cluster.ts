@@ -1,4 +1,4 @@
-/** The cluster in a bucket as its readers see it: its metadata log is followed, and nothing is written. */
+/** Opens the cluster in a bucket read-only, for commands such as `weir audit`. It follows the metadata log and writes nothing. */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { BlockJobs } from "../base/jobs.ts";

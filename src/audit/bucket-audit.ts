@@ -87,7 +87,7 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
   return summary;
 }
 
-/** Of the segment objects that the image still refers to. Answers their keys. */
+/** Reports only segment objects that the image still refers to. Returns their keys. */
 async function reportDamage(
   absent: readonly ObjectState[],
   changed: readonly ObjectInfo[],
@@ -110,7 +110,7 @@ async function reportDamage(
   return keys;
 }
 
-/** Answers those that are orphans, members of pages, or deleted by now. */
+/** Returns those that are orphans, members of pages, or deleted by now. */
 async function awaitCommits(
   uncommitted: readonly ObjectInfo[],
   before: ClusterImage,

@@ -1,11 +1,11 @@
-/** What an audit reports. */
+/** What `weir audit` reports: missing, damaged and orphaned objects in the cluster's bucket. */
 import { describeReference, type Reference } from "./references.ts";
 
 export interface Finding {
   readonly finding: "missing" | "orphaned" | "corrupt";
   /** In the cluster's folder. */
   readonly key: string;
-  /** Of a missing object: what it had. */
+  /** For a missing object, the size that it had. */
   readonly sizeBytes: number;
   readonly detail: string;
   /** What nobody can read because of it. */

@@ -1,6 +1,6 @@
 /**
- * The part of an audit that concerns pages and their members. One walk comes before the listing, and another one after it if there are
- * doubts. As in `bucket-audit.ts`, only what is wrong by both is reported.
+ * Audits the metadata pages (objects that list old segment objects) and the objects that they list, their members. One walk comes before
+ * the listing, and another one after it if there are doubts. As in `bucket-audit.ts`, only what is wrong by both is reported.
  */
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
@@ -16,7 +16,7 @@ export interface MemberAuditOptions {
 }
 
 export interface MemberVerdict {
-  /** Of the objects that seemed to be orphans, by key. */
+  /** The uses of the objects that seemed to be orphans, by key. */
   readonly uses: ReadonlyMap<string, WalkedUse>;
   /** An object that nothing names may then be a member. */
   readonly hasLostPages: boolean;

@@ -21,7 +21,7 @@ export interface ObjectPart {
   readonly topic: string;
   readonly partition: number;
   readonly part: "block" | "checkpoint";
-  /** Of a block. */
+  /** Only a block has offsets. */
   readonly baseOffset: number | null;
   /** The offset after the last one. */
   readonly endOffset: number;

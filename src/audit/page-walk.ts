@@ -1,5 +1,6 @@
 /**
- * Visits every range of every log through all pages, and then the members of pages without references. It holds only the pages on its way.
+ * Visits every stored offset range of every partition, also those listed in metadata pages in the bucket. Then it visits the objects listed
+ * in unreferenced pages. It holds only the pages on its way.
  *
  * Brokers page in and delete meanwhile. If a page is gone for that reason, its log is walked again by a newer image. So an object may be
  * visited twice. One that stays in use during the whole walk is never left out, unless its page is lost.
@@ -49,7 +50,7 @@ export function hasPages(image: ClusterImage): boolean {
   return Iterator.from(image.objects()).some(({ object }) => object.page !== undefined);
 }
 
-/** Answers the pages that cannot be read. When it resolves, the cluster's image has no log and no page that it has not seen. Rejects with a Trouble. */
+/** Returns the pages that cannot be read. When it resolves, the cluster's image has no log and no page that it has not seen. Rejects with a Trouble. */
 export function walkPages(cluster: AuditedCluster, options: WalkOptions): Promise<readonly LostPage[]> {
   return new PageWalk(cluster, options).run();
 }
@@ -84,7 +85,7 @@ async function isInUse(cluster: AuditedCluster, { range: { object, baseOffset },
   return range?.object.key === object.key;
 }
 
-/** Answers the damage as a text, and undefined for a missing page. */
+/** Returns the damage as a text, and undefined for a missing page. */
 async function tryReadPage(cluster: AuditedCluster, page: SegmentObject): Promise<readonly PageMember[] | string | undefined> {
   try {
     return await cluster.readPage(page);

@@ -1,6 +1,7 @@
 /**
- * The objects below `parcels/`. Nothing durable refers to one, so none can be missing or corrupt. Those of a running broker are temporary.
- * Those of an ended epoch are orphans. They lie in the cluster's bucket, and in the buckets of zones that the metadata log notes.
+ * Audits the objects below `parcels/`, which are temporary objects that relay records between zones. Nothing durable refers to one, so none
+ * can be missing or corrupt. Those of a running broker are temporary. Those of an ended epoch are orphans. They lie in the cluster's
+ * bucket, and in the buckets of zones that the metadata log notes.
  */
 import { keepTrouble, Trouble } from "../base/trouble.ts";
 import { allows } from "../metadata/cluster-format.ts";

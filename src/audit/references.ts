@@ -18,12 +18,12 @@ export interface Reference {
   readonly storedTopicId: string;
   /** "producer-state": the newest checkpoint of the partition, without which it cannot be opened. "uncleaned-records": only a restore reads them. */
   readonly what: "records" | "uncleaned-records" | "producer-state";
-  /** Of records. A producer state has all records up to `endOffset`. */
+  /** The first offset of the records. A producer state has all records up to `endOffset`. */
   readonly baseOffset: number;
   readonly endOffset: number;
 }
 
-/** Of all objects of `keys`, with one pass over the ranges of the image. Without records that are below the log start. */
+/** The references to all objects of `keys`, with one pass over the ranges of the image. Without records that are below the log start. */
 export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): ReadonlyMap<string, readonly Reference[]> {
   const found = new Map<string, Reference[]>();
   const add = (key: string, reference: Reference): void => {
@@ -51,7 +51,7 @@ export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): 
   return found;
 }
 
-/** Of ranges that a walk over the pages has found. */
+/** The references of ranges that a walk over the pages has found. */
 export function toReferences(places: readonly PlacedRange[]): readonly Reference[] {
   return places.flatMap(({ log, range }) => (log && toReference(log, range, "records")) ?? []);
 }

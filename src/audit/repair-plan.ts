@@ -1,5 +1,6 @@
 /**
- * Plans the repair of all lost pages of a cluster, from the indexes of the objects that nothing names. `recovery/page-repair.ts` carries it out.
+ * Plans how to rebuild lost metadata pages (objects that list old segment objects), from the indexes of the segment objects that nothing
+ * refers to. `recovery/page-repair.ts` carries it out.
  *
  * The number of an object tells a fork under which topic it holds its blocks, and the numbers are lost with the page. So each object gets
  * a number that nothing has, from the span that says the same. That is why all pages are repaired together: no number may hide in a lost one.

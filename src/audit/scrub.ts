@@ -28,7 +28,7 @@ export interface ScrubOptions {
   readonly cluster: AuditedCluster;
   readonly world: AuditWorld;
   readonly bytesPerSecond: number;
-  /** Of the run that is continued. */
+  /** The state of the run that is continued. */
   readonly state: ScrubState | undefined;
   /** undefined: the round is complete. */
   readonly save: (state: ScrubState | undefined) => void;
@@ -48,7 +48,7 @@ interface Suspect {
   readonly segment: CheckedSegment | undefined;
 }
 
-/** Answers what the whole round has verified. Rejects with a Trouble of the store; the place is kept then. */
+/** Returns what the whole round has verified. Rejects with a Trouble of the store; the place is kept then. */
 export async function scrubBucket(options: ScrubOptions): Promise<Readonly<ObjectCount>> {
   const { cluster, world, bytesPerSecond, state, save, known, onProgress } = options;
   const { store, log } = cluster;
@@ -116,7 +116,7 @@ function reportInImage(suspect: Suspect, { cluster: { log }, report }: ScrubOpti
   return true;
 }
 
-/** Answers the keys of those that are no longer in use. */
+/** Returns the keys of those that are no longer in use. */
 async function reportInPages(suspects: readonly Suspect[], { cluster, report }: ScrubOptions): Promise<ReadonlySet<string>> {
   const keys = new Set(suspects.map(({ key }) => key));
   if (keys.size === 0) return keys;

@@ -1,4 +1,7 @@
-/** Finds the objects that may have been members of a lost page: they are settled, and neither the image nor a readable page names them. */
+/**
+ * Finds the segment objects that a lost metadata page may have listed. Their writer has finished with them, and neither the metadata image
+ * nor a readable page refers to them.
+ */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { DamagedBytes } from "../metadata/byte-codec.ts";
@@ -16,7 +19,7 @@ import { WalkedObjects } from "./walked-objects.ts";
 
 /** Its object has no number, and no known writer. */
 export interface UnnamedRange extends RangeEntry {
-  /** Of a page: that of its first records. */
+  /** For a page, the stream of its first records. */
   readonly storedAs: StreamId;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Compares the objects below `wal/` with the metadata, in the cluster's bucket and in every other one that the log names for a side.
+ * Compares the WAL objects below `wal/` with the metadata, in the cluster's bucket and in every other bucket that has stored a WAL replica.
  *
  *   missing    the header of a listed side, without which its WAL cannot be taken over
  *   orphaned   an object of a WAL that the log does not know. A fence is never one, because it must outlast its WAL.
@@ -23,7 +23,7 @@ import { countObject, type ObjectCount, type ReportFinding, SHARED_BUCKET_ADVICE
 
 export interface WalSummary {
   readonly inUse: ObjectCount;
-  /** Of retired WALs, and of sides that a mirror has left. */
+  /** The objects of retired WALs, and of sides that a mirror has left. */
   readonly awaitingSweep: ObjectCount;
   fences: number;
   /** The files below `rescued/`. Absent: there are none. */

@@ -19,7 +19,7 @@ export interface WalObjectReport {
   readonly walId: string;
   readonly sideNumber: number;
   readonly use: WalObjectUse;
-  /** Of an object with commits. `endLsn` is the next key. */
+  /** Only an object with commits has it. `endLsn` is the next key. */
   readonly content: { readonly lsn: number; readonly endLsn: number; readonly commits: number; readonly batches: number } | null;
   readonly damage: readonly string[];
 }

@@ -1,6 +1,7 @@
 /**
- * The objects that a walk over the pages has found, in four bytes each: a petabyte has 100 million, whose keys do not fit into memory.
- * A writer counts its keys, so the count is an object's place in a table. The entry has a hash of its key and size, and what it is used for.
+ * The set of segment objects that the metadata pages list, in four bytes each. A petabyte has 100 million, whose keys do not fit into
+ * memory. A writer counts its keys, so the count is an object's place in a table. The entry has a hash of its key and size, and what it is
+ * used for.
  */
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import type { PlacedRange } from "./page-walk.ts";

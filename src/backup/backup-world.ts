@@ -1,4 +1,4 @@
-/** What the commands of this module are given. The simulator replaces all of it. */
+/** What the backup and restore commands need from outside, such as the clock. The simulator replaces all of it. */
 import type { AuditWorld } from "../audit/audited-cluster.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 

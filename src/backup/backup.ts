@@ -1,5 +1,5 @@
 /**
- * A backup in its store: whose it is, and which points it has (`point-format.ts`).
+ * Opens a backup in its bucket: which cluster it belongs to, and which restore points it has (`point-format.ts`).
  *
  * A point exists if its manifest does, and its number is not below the floor of the newest manifest. So one write adds a point and gives up
  * old ones, and a slow command that creates a deleted number again adds nothing.
@@ -72,7 +72,7 @@ export class Backup {
     return decodeOwner(store, await createOrRead(store, BACKUP_KEY, Buffer.from(`${JSON.stringify({ clusterId })}\n`)));
   }
 
-  /** Of all manifests, also those below the floor. Ascending. */
+  /** The numbers of all manifests, also those below the floor. Ascending. */
   async listNumbers(): Promise<readonly number[]> {
     const numbers: number[] = [];
     for await (const objects of listPages(this.store, POINT_PREFIX))

@@ -1,6 +1,6 @@
 /**
- * Adds a point to a backup: `weir backup create`. It only reads the cluster's bucket, while brokers write and delete there. A pass copies
- * what one image refers to. If objects have vanished meanwhile, the next pass begins with a newer image and keeps what was copied.
+ * Adds a restore point to a backup: `weir backup create`. It only reads the cluster's bucket, while brokers write and delete there. A pass
+ * copies what one image refers to. If objects have vanished meanwhile, the next pass begins with a newer image and keeps what was copied.
  *
  * An object never regains a reference. So what the image refers to, and the point before had a number for, is in the backup already.
  */

@@ -1,6 +1,6 @@
 /**
- * Reads the objects that an image refers to, verifies them, and writes those that the target lacks. It serves a backup, its verification and
- * a restore. It holds only the objects and pages on its way.
+ * Copies the segment objects that a metadata image refers to from one bucket to another. It verifies them, and writes only those that the
+ * target lacks. It serves a backup, its verification and a restore. It holds only the objects and pages on its way.
  *
  * Invariant: a page is written after all its members. So a page in the target stands for everything below it.
  */
@@ -46,7 +46,7 @@ export interface Fault {
 }
 
 export interface CopyResult {
-  /** Of the objects that were read from the source. */
+  /** Counts the objects that were read from the source. */
   readonly objects: number;
   readonly bytes: number;
   readonly faultCount: number;

@@ -44,7 +44,7 @@ export interface PointFacts {
   /** When the image was read. */
   readonly timeMs: number;
   readonly topics: number;
-  /** Of all objects that the point needs. Points share most of them. */
+  /** Counts all objects that the point needs. Points share most of them. */
   readonly objects: number;
   readonly bytes: number;
   /** The cluster's image, before the backup has changed it. */
@@ -52,7 +52,7 @@ export interface PointFacts {
     readonly slot: number;
     readonly hash: string;
     readonly nextObjectNumber: number;
-    /** Of its brokers. */
+    /** The incarnations of its brokers. */
     readonly incarnations: readonly string[];
   };
   readonly partialTransactions: readonly PartialTransactions[];

@@ -1,4 +1,4 @@
-/** The image that a point stores: the cluster's, without the objects that nothing refers to. */
+/** The metadata image that a backup point stores: that of the cluster, without the unreferenced objects. */
 import { ObjectEdits } from "../metadata/edits/object-edits.ts";
 import { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";

@@ -1,5 +1,6 @@
 /**
- * Deletes what only points below the floor have needed. It takes no lock, and other commands may add points meanwhile.
+ * Deletes the objects of a backup that only expired points have needed, those below the backup's floor. It takes no lock, and other
+ * commands may add points meanwhile.
  *
  * The rule needs one image, that of the oldest point that is kept. An object is deleted if that image does not reach it, and shows that it
  * can no longer be committed. It was garbage by then, and garbage never regains a reference, so no later point needs it.

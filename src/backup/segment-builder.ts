@@ -1,4 +1,7 @@
-/** Appends batches to the partitions of an image that no broker serves: it writes segment objects, and makes the records that commit them. */
+/**
+ * Appends batches to partitions without a broker, for backups and restores. It writes segment objects, and makes the metadata records that
+ * commit them.
+ */
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { CommittedRangeRecord } from "../metadata/record-parts.ts";

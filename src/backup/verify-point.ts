@@ -1,11 +1,11 @@
-/** Reads a point back: `weir backup verify`. It needs no cluster. */
+/** Reads a backup point and verifies its checksums: `weir backup verify`. It needs no cluster. */
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { describeFaults, ObjectCopier } from "./object-copier.ts";
 import type { Point } from "./point-format.ts";
 
 export interface Verified {
-  /** Of the objects that are whole. */
+  /** Counts the objects that are whole. */
   readonly objects: number;
   readonly bytes: number;
   readonly faultCount: number;

@@ -64,9 +64,9 @@ export interface StartFacts {
   readonly steps: Readonly<Record<string, number>>;
 }
 
-/** Of the drain's time, what requests in flight get to end by themselves. */
+/** The share of the drain's time in which requests in flight may end by themselves. */
 const REQUESTS_SHARE = 0.4;
-/** Of the drain's time, how long a broker waits for the owners of its replicas to move or to be taken over, and for its clients to follow. */
+/** The share of the drain's time for other brokers to move their WAL replicas away or to fail over, and for clients to follow. */
 const OTHERS_SHARE = 0.4;
 
 const placeOf = ({ name, host, port }: ListenerConfig): string => `${name}://${formatHostAndPort(host, port)}`;

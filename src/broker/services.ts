@@ -1,4 +1,4 @@
-/** The one list of what runs beside a broker's partitions. `broker.ts` starts it, reports its warnings, and closes it. */
+/** The list of a broker's background services. `broker.ts` starts it, reports its warnings, and closes it. */
 
 /**
  * The stages of a drain, in their order. A service names the one at which it is closed.

@@ -1,4 +1,6 @@
-/** The real world: system clock, kernel sockets, native devices, the configured object store. */
+/**
+ * The real implementations of a broker's outside dependencies: system clock, kernel sockets, native devices, the configured object store.
+ */
 
 import { existsSync } from "node:fs";
 import { Bandwidth } from "../base/network/bandwidth.ts";

@@ -1,4 +1,7 @@
-/** What a start that fails half-way has to give back, newest first. Troubles of giving back are dropped: the first one is what matters. */
+/**
+ * Closes what a broker has opened if its start fails half-way, newest first. Errors of closing are dropped, because the first error is what
+ * matters.
+ */
 export class Undo {
   private readonly steps: { readonly run: () => unknown }[] = [];
 

@@ -1,4 +1,4 @@
-/** What this executable is. */
+/** The version, commit and platform of this executable. */
 import packageJson from "../../package.json" with { type: "json" };
 
 /** `scripts/build.ts` defines it. It is missing in a program that runs from the source files. */

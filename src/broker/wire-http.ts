@@ -1,4 +1,7 @@
-/** The HTTP listeners of a broker: what they tell, and whom. They open first, so that /readyz answers during a long start, and learn of users and ACLs when they are read. */
+/**
+ * Constructs the HTTP listeners of a broker, and their access control. They open first, so that /readyz answers during a long start, and
+ * learn of users and ACLs when they are read.
+ */
 
 import type { Config } from "../config/config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";

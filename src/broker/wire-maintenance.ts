@@ -1,4 +1,7 @@
-/** Constructs the background work on the objects of a broker's partitions: retention, merging with reclaiming, compaction, and paging. */
+/**
+ * Constructs the background work on the objects of a broker's partitions: retention, merging, log compaction, and moving old metadata to
+ * the bucket.
+ */
 
 import { Pacer } from "../base/rates/pacer.ts";
 import { Compaction } from "../maintenance/compaction/compaction.ts";

@@ -1,4 +1,7 @@
-/** Constructs what a broker needs to relay for the clients of its zone, and to serve the relays of other zones. */
+/**
+ * Constructs the zone proxy (relay): a broker forwards requests from the clients of its zone to leaders in other zones, and serves the
+ * proxies there.
+ */
 
 import { Relay } from "../zones/relay.ts";
 import type { ServingParts } from "./parts.ts";

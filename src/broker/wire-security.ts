@@ -1,6 +1,6 @@
 /**
- * Constructs what checks a broker's clients. Logins are known from step 5 of `wire-up.ts`, when the broker is registered.
- * The authorizer and the quotas follow in step 7, before the first client is served.
+ * Constructs the authentication and authorization of a broker's clients. Credentials are known from step 5 of `wire-up.ts`, when the broker
+ * is registered. The authorizer and the quotas follow in step 7, before the first client is served.
  */
 
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";

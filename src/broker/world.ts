@@ -1,4 +1,7 @@
-/** All that a broker takes from outside, so that the simulator can give another world. `system-world.ts` is the real one. */
+/**
+ * The interface to all that a broker takes from outside, such as clock, network and storage, so that the simulator can replace it.
+ * `system-world.ts` is the real one.
+ */
 
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";

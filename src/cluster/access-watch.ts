@@ -1,6 +1,6 @@
 /**
- * Notices when the living brokers of a cluster do not check their clients alike. ACLs belong to the cluster, but whether they are obeyed is a setting of each broker: one
- * without an authorizer takes changes for the whole cluster from everybody.
+ * Warns when the running brokers of a cluster have different authorizer settings. ACLs belong to the cluster, but whether they are obeyed
+ * is a setting of each broker: one without an authorizer takes changes for the whole cluster from everybody.
  *
  * A difference does not make a broker unready: it is normal during a rolling restart, which would stop for ever if it did.
  */

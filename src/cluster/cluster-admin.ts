@@ -1,4 +1,7 @@
-/** The cluster as a whole, for the handlers that administer it: what the brokers of a cluster know only together. `cluster/peer-cluster-admin.ts` asks them. */
+/**
+ * The interface through which request handlers administer the whole cluster, such as moving partitions and describing brokers.
+ * `cluster/peer-cluster-admin.ts` asks them.
+ */
 
 import type { WalRemoteConfig } from "../config/config.ts";
 import type { SupportedFeature } from "../metadata/features.ts";
@@ -70,8 +73,8 @@ export interface ClusterAdmin {
   describeBalance(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined>;
   /** Every owner uploads the newest records of these topics. Rejects with a Trouble. */
   uploadTopics(topicIds: readonly string[], deadlineMs: number): Promise<void>;
-  /** Sets or removes the operator's mark. Answers why not. Rejects with a Trouble when the metadata log cannot be written in time. */
+  /** Sets or removes the operator's mark. Returns why not. Rejects with a Trouble when the metadata log cannot be written in time. */
   keepEmpty(nodeId: number, isKeptEmpty: boolean, deadlineMs: number): Promise<string | undefined>;
-  /** Forgets a broker that has left. Answers why not. Rejects with a Trouble when the metadata log cannot be written in time. */
+  /** Forgets a broker that has left. Returns why not. Rejects with a Trouble when the metadata log cannot be written in time. */
   removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined>;
 }

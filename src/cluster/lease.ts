@@ -1,6 +1,7 @@
 /**
- * The lease of a broker whose WAL has a remote side. It limits for how long a broker that was taken over without noticing keeps its clients
- * with answers that are too frequent to confirm, such as empty fetches and heartbeats. No record depends on it, and no takeover waits for it.
+ * The lease of a broker whose WAL has a remote replica. After a failover that the broker has not noticed, it limits how long the broker
+ * keeps serving requests that are too frequent to confirm, such as empty fetches and heartbeats. No record depends on it, and no takeover
+ * waits for it.
  *
  * A read of the metadata log renews it, and so does a confirmation by the holder of a peer side. Both count from when they began, because
  * the process may have been frozen before it saw their result. The lease sends no request of its own.

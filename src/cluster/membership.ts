@@ -1,6 +1,6 @@
 /**
- * Keeps the connections between brokers and the metadata log in step: who may connect follows from each image, and whoever writes a slot sends it to the others.
- * What gets lost is found by the next poll.
+ * Keeps the connections between brokers in step with the metadata log. Its image says who may connect, and a broker that writes a log entry
+ * sends it to the others. What gets lost is found by the next poll.
  */
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { findPeerListener, hasLeft, isRunning } from "../metadata/broker-status.ts";

@@ -1,4 +1,4 @@
-/** Tells an operator who has set `zone.relay` that it cannot act on this broker. Otherwise only the bill would show it. */
+/** Warns when `zone.relay` is set but this broker cannot proxy requests between zones. Otherwise only the bill would show it. */
 import type { Config } from "../config/config.ts";
 import { allows, describeFormatNeed, type FormatSource } from "../metadata/cluster-format.ts";
 import type { Logger } from "../telemetry/telemetry.ts";

@@ -1,5 +1,5 @@
 /**
- * The published releases. docs/upgrade.md has the same table.
+ * Weir's published releases and their cluster formats. docs/upgrade.md has the same table.
  *
  * A release adds at most one cluster format. So all features that the next release stores share the level after the last one here.
  */

@@ -1,6 +1,6 @@
 /**
- * Brokers with different keys do not accept each other's delegation tokens. Each leaves a mark of its `delegation.token.secret.key` in the metadata log, and compares it
- * with those of the others when it starts.
+ * Warns when brokers have different keys for delegation tokens, because they then reject each other's tokens. Each stores a fingerprint of
+ * its `delegation.token.secret.key` in the metadata log, and compares it with those of the others when it starts.
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";

@@ -1,6 +1,7 @@
 /**
- * Who gets no partitions now, although the metadata log takes it for living. The log learns of a death only when the WAL is evacuated, and
- * that never happens for a lost machine. A lost machine also sends no reset, so an open connection proves nothing.
+ * Finds the brokers that must receive no partitions because they do not respond, although the metadata log lists them as running. The log
+ * learns of a death only when the WAL is evacuated, and that never happens for a lost machine. A lost machine also sends no reset, so an
+ * open connection proves nothing.
  *
  * Rule: a broker receives partitions only if it has shown a sign of life after the change was asked for. Unknown counts as absent.
  * A suspect is absent without being asked. A broker that drains is absent too. Otherwise two that stop together would pass their

@@ -1,6 +1,6 @@
 /**
- * The controller's rules for marks, pins and home zones. A plan of the balancer is some seconds old when its move arrives here, so they are
- * checked again against the draft.
+ * The controller's rules for cordoned brokers (marks), pinned partitions, and topics that are bound to a zone. A plan of the balancer is
+ * some seconds old when its move arrives here, so they are checked again against the draft.
  */
 import { getHomeZone, listHeldZones } from "../metadata/balance/home-zone.ts";
 import { BROKER_MARKS, listMarks, markNote } from "../metadata/balance/marks.ts";

@@ -1,6 +1,7 @@
 /**
- * One broker's way to the controller: gathers its changes into requests, numbers them, and keeps one in flight, so that "the last outcome per broker" in
- * the log is enough to answer a repeated request. The client is the controller itself while the cluster is one process.
+ * Sends one broker's metadata changes to the controller. It gathers them into numbered requests and keeps one in flight, so that the last
+ * outcome for each broker in the log is enough to answer a repeated request. The client is the controller itself while the cluster is one
+ * process.
  *
  * A change resolves only when this broker's own image shows it, whoever answered.
  *
@@ -63,7 +64,7 @@ export class BrokerChannel {
   }
 
   /**
-   * Once, before the first change. Answers why another broker's use of the cluster forbids it. Rejects with Trouble "broker-fenced",
+   * Once, before the first change. Returns why another broker's use of the cluster forbids it. Rejects with Trouble "broker-fenced",
    * "node-id-taken", "registration-changed" or "cluster-old-release".
    */
   async register(): Promise<Occupation | undefined> {

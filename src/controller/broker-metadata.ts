@@ -63,7 +63,7 @@ import type { Loads } from "./placement/placement.ts";
 export interface UndeleteOptions {
   /** How long hidden forks stay. 0: none is made. */
   readonly keptMs: number;
-  /** Of a topic with these settings of its own. */
+  /** The retention of a topic with these settings of its own. */
   getRetention(configs: ReadonlyMap<string, string>): TopicRetention;
 }
 
@@ -297,7 +297,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Marks that registration, until the wall time `untilMs` or until the mark is removed. Answers why not. Rejects with a Trouble. The
+   * Marks that registration, until the wall time `untilMs` or until the mark is removed. Returns why not. Rejects with a Trouble. The
    * change may still be written after the deadline.
    */
   mark(broker: Registered, mark: Mark, deadlineMs: number, untilMs?: number): Promise<string | undefined> {
@@ -322,12 +322,12 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     this.#deps.controller.placeBy(getLoads);
   }
 
-  /** Lists the next remote side of this broker's WAL. It is never withdrawn. Answers why the controller has refused it. */
+  /** Lists the next remote side of this broker's WAL. It is never withdrawn. Returns why the controller has refused it. */
   setSide(side: SideListing): Promise<string | undefined> {
     return this.#ask({ kind: "set-side", side });
   }
 
-  /** Opens a suspicion against that registration. Answers why not. */
+  /** Opens a suspicion against that registration. Returns why not. */
   suspect(suspect: Pick<Accusation, "nodeId" | "brokerEpoch" | "reachedCount">): Promise<string | undefined> {
     const { nodeId, brokerEpoch, reachedCount } = suspect;
     return this.#ask({ kind: "suspect", nodeId, brokerEpoch, reachedCount });
@@ -338,7 +338,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     await this.#change({ kind: "alive" });
   }
 
-  /** Has the partitions of a broker that has signed off with an empty WAL spread over the living ones. Answers why not. */
+  /** Has the partitions of a broker that has signed off with an empty WAL spread over the living ones. Returns why not. */
   adopt(nodeId: number): Promise<string | undefined> {
     return this.#ask({ kind: "adopt", nodeId });
   }
@@ -360,12 +360,12 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     await this.#change({ kind: "abandon-wal", walId });
   }
 
-  /** The last change of this broker. Answers why it cannot leave, when a partition still depends on its WAL. */
+  /** The last change of this broker. Returns why it cannot leave, when a partition still depends on its WAL. */
   leave(reason: LeaveReason): Promise<string | undefined> {
     return this.#ask({ kind: "leave", reason });
   }
 
-  /** Forgets a broker that has left. Answers why not. */
+  /** Forgets a broker that has left. Returns why not. */
   removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined> {
     return this.#ask({ kind: "remove-broker", nodeId }, deadlineMs);
   }
@@ -405,12 +405,12 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return outcome.accepted;
   }
 
-  /** Writes a page of consecutive ranges. Answers why it was refused. Rejects with a Trouble, or with the reason of `signal`. */
+  /** Writes a page of consecutive ranges. Returns why it was refused. Rejects with a Trouble, or with the reason of `signal`. */
   pageOut(stream: StreamId, members: readonly RangeEntry[], signal: AbortSignal): Promise<string | undefined> {
     return this.#deps.pageWriter.writeRanges(stream, members, signal);
   }
 
-  /** `stream` has a range in the page. Answers why not. */
+  /** `stream` has a range in the page. Returns why not. */
   pageIn(objectKey: string, stream: StreamId, members: readonly PageMember[]): Promise<string | undefined> {
     return this.#ask({ kind: "page-in", objectKey, stream, members });
   }
@@ -451,7 +451,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     }
   }
 
-  /** Answers why the change was refused. */
+  /** Returns why the change was refused. */
   async #ask(change: Change, deadlineMs?: number): Promise<string | undefined> {
     const outcome = await (deadlineMs === undefined ? this.#deps.channel.submit(change) : this.#submit(change, deadlineMs));
     return outcome.kind === "refused" ? outcome.message : undefined;

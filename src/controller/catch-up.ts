@@ -1,4 +1,4 @@
-/** Reading the metadata log on, whatever the object store says meanwhile. */
+/** Reads the metadata log up to its end or to a given entry, and retries while the object store is unavailable. */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { MetadataLog } from "../metadata/log/metadata-log.ts";

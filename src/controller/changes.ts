@@ -1,6 +1,7 @@
 /**
- * What brokers ask of the controller, and its answers. A request carries its broker's epoch and a sequence number; the log keeps the answer to
- * the last one of each broker (record `change-outcome`), so that a repeated request gets the same answer from whoever is controller then.
+ * The metadata changes that brokers request from the controller, and its responses. A request carries its broker's epoch and a sequence
+ * number; the log keeps the answer to the last one of each broker (record `change-outcome`), so that a repeated request gets the same
+ * answer from whoever is controller then.
  *
  * Outcomes as stored: version u8 = 1, count varint, then per change a kind byte and:
  *
@@ -50,7 +51,7 @@ export interface BrokerRegistration {
   /** Not given by an operator (`node-id.ts`): "taken" when a broker with another WAL has it. */
   readonly isNodeIdChosen?: boolean;
   /**
-   * Of a process that acts in the name of a broker which it has found dead: the epoch of that registration. "changed" when the broker has
+   * Set by a process that acts for a broker which it has found dead: the epoch of that registration. "changed" when the broker has
    * registered again since. It is neither stored nor sent, because each process writes its own registration.
    */
   readonly expectedEpoch?: number | undefined;
@@ -63,9 +64,9 @@ export interface BrokerRegistration {
   readonly member: MemberInfo;
   /** The first remote side of a new WAL. */
   readonly side?: SideListing | undefined;
-  /** Of an evacuator that registers with the WAL of a failed broker, if that WAL has a remote side. It needs `expectedEpoch`. */
+  /** Set by an evacuator that registers with the WAL of a failed broker, if that WAL has a remote side. It needs `expectedEpoch`. */
   readonly takeover?: TakeoverClaim | undefined;
-  /** Of an evacuator, only for the events: the broker that has started it, and how long ago that one last heard the failed broker. */
+  /** Set by an evacuator, only for events: the broker that has started it, and how long ago that one last heard the failed broker. */
   readonly witness?: { readonly nodeId: number; readonly silentMs: number } | undefined;
 }
 
@@ -188,7 +189,7 @@ export type Change =
   | { readonly kind: "advance-log-starts"; readonly starts: readonly LogStart[] }
   | { readonly kind: "alter-configs"; readonly change: ConfigChange }
   | { readonly kind: "update-features"; readonly updates: readonly FeatureUpdate[] }
-  /** Of the cluster's stored formats. Outcome: config; "old-release" when a registered broker does not read it. */
+  /** Raises the cluster format. Outcome: config; "old-release" when a registered broker does not read it. */
   | { readonly kind: "raise-format"; readonly level: number }
   | { readonly kind: "take-producer-ids"; readonly count: number }
   /** Outcome: done. `retention` is that of a topic that the edit creates. */
@@ -247,7 +248,7 @@ export type ChangeOutcome =
   | { readonly kind: "topic"; readonly outcome: TopicOutcomeKind; readonly message: string }
   | { readonly kind: "ranges"; readonly accepted: readonly boolean[] }
   | { readonly kind: "producer-ids"; readonly firstId: number; readonly count: number }
-  /** Of configurations and of feature levels: both are changed from what was seen. */
+  /** For configurations and feature levels: both are changed from what was seen. */
   | { readonly kind: "config"; readonly outcome: ConfigOutcome }
   /** The change contradicts the log; nothing was changed. A bug or a stale asker. */
   | { readonly kind: "refused"; readonly code: string; readonly message: string };
@@ -256,7 +257,7 @@ export type Request =
   | { readonly kind: "register"; readonly registration: BrokerRegistration }
   /** The last request of a broker that stops. `isWalEmpty`: everything of its partitions is committed, so that it may come back with another WAL. */
   | { readonly kind: "sign-off"; readonly nodeId: number; readonly brokerEpoch: number; readonly isWalEmpty: boolean }
-  /** Of a process that has no registration, and writes the slot itself. Its outcome is that of the change "suspect". */
+  /** Sent by a process that has no registration, and writes the slot itself. Its outcome is that of the change "suspect". */
   | { readonly kind: "suspect"; readonly accusation: Accusation }
   /** As "suspect", it is written by a process without a registration. Each repair has the outcome done. */
   | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }
@@ -309,7 +310,7 @@ const TOPIC_OUTCOMES: readonly TopicOutcomeKind[] = [
 
 const CONFIG_OUTCOMES: readonly ConfigOutcome[] = ["done", "unknown-topic", "conflict", "old-release"];
 
-/** Of a partition whose owner differs from that of the one before it. */
+/** The size of a partition whose owner differs from that of the one before it. */
 const PLACEMENT_BYTES = 48;
 
 /** Upper estimate of the log bytes that a change makes, for bounding batches. */

@@ -1,8 +1,8 @@
 /**
- * A broker's way to the controller. Its changes go to the active controller, which writes them into one slot with the changes of all
- * others. When that one cannot be reached, or does not answer in time, the broker writes the slot itself and is the active controller from
- * then on. Sequence numbers make the repeated request harmless. If that PUT is overdue and another broker writes the slot, the request goes
- * to that broker.
+ * Routes a broker's requests to the active controller, which writes the changes of all brokers into one metadata log entry (slot). When
+ * that one cannot be reached, or does not answer in time, the broker writes the slot itself and is the active controller from then on.
+ * Sequence numbers make the repeated request harmless. If that PUT is overdue and another broker writes the slot, the request goes to that
+ * broker.
  *
  * A broker writes its own registration, because others do not know its certificate before. An evacuator has no connections, so its
  * recovering broker relays its requests. It would otherwise compete with the controller for every slot.

@@ -1,6 +1,7 @@
 /**
- * The controller: whoever last won a slot with the record "controller = me, epoch + 1". It gathers the requests that arrive while a PUT is in flight into
- * the next one (group commit), and answers none before its slot is certain.
+ * The controller, which writes the metadata log. It is the broker that last created a log entry (slot) with the record "controller = me,
+ * epoch + 1". It gathers the requests that arrive while a PUT is in flight into the next one (group commit), and answers none before its
+ * slot is certain.
  *
  * Standing for election costs no PUT of its own: the record leads the batch that carries the requests. Whoever loses a slot has been replaced: it steps
  * down, reads to the end, waits a random time, and evaluates its own requests again; those that were applied after all are known by sequence number. Requests that
@@ -42,7 +43,7 @@ export interface ControllerDependencies {
   readonly metrics: Metrics;
   /** Tests of what several brokers will share; the product has one broker per cluster. */
   readonly allowSeveralBrokers?: boolean;
-  /** Of a new cluster (`metadata/cluster-format.ts`). */
+  /** The format of a new cluster (`metadata/cluster-format.ts`). */
   readonly firstFormat: number;
   /** Asked before another broker is given partitions. Default: no other broker is given any. */
   readonly checkPresence?: CheckPresence;
@@ -302,7 +303,7 @@ function isAhead(request: Request, image: ClusterImage): boolean {
   return request.kind === "changes" && asker?.brokerEpoch === request.brokerEpoch && request.sequence > asker.lastSequence + 1;
 }
 
-/** Of the same node id in the same slot: it would get the same epoch, and the first would not notice that it was replaced. */
+/** A second one of the same node id in a slot would get the same epoch, and the first would not notice that it was replaced. */
 function isSecondRegistration(draft: ImageDraft, request: Request): boolean {
   return request.kind === "register" && draft.getBroker(request.registration.nodeId)?.brokerEpoch === draft.slot;
 }

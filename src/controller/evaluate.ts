@@ -1,6 +1,6 @@
 /**
- * Decides one change against a draft of the next image, and applies the records that follow from it. Pure: the same draft, change, absent brokers and loads
- * give the same records. Nothing here awaits, so a batch is one consistent decision.
+ * Decides one requested metadata change against a draft of the next image, and applies the records that follow from it. Pure: the same
+ * draft, change, absent brokers and loads give the same records. Nothing here awaits, so a batch is one consistent decision.
  */
 
 import { assert } from "../base/assert.ts";

@@ -1,4 +1,4 @@
-/** Whether a topic can be forked where it is asked for. Pure. */
+/** Checks whether a topic can be forked (cloned without copying data) at the requested offsets. Pure. */
 
 import { allows, describeFormatNeed, type FormatSource } from "../metadata/cluster-format.ts";
 import type { TopicFork } from "../metadata/cluster-metadata.ts";

@@ -1,6 +1,7 @@
 /**
- * Makes the object keys of one writer, and knows which of them are unsettled: neither committed nor written off. The lowest of these is
- * the writer's settled count (`metadata/maps/settled-counts.ts`), which travels to the controller with the changes that settle later keys.
+ * Makes the keys of one broker's segment objects, and knows which of them are unsettled: neither committed nor written off for deletion.
+ * The lowest of these is the writer's settled count (`metadata/maps/settled-counts.ts`), which travels to the controller with the changes
+ * that settle later keys.
  *
  * A key is *given up* when its job is aborted, or when its change was refused or could not be sent. It is written off some minutes later,
  * unless the job has sent it again. A PUT of unknown outcome may arrive meanwhile, and no sweep would find it below the count.

@@ -1,5 +1,5 @@
 /**
- * Keeps the log in view: polls while nothing else moves it, takes snapshots, and notices when it has been replaced.
+ * Polls the metadata log while no other broker announces new entries, takes snapshots, and notices when this broker has been replaced.
  *
  * Whoever wrote a slot takes the snapshot that is due by then, unless another broker has taken one. So somebody does, however often the
  * leadership changes.

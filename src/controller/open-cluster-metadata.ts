@@ -77,7 +77,7 @@ export interface OpenClusterOptions {
   readonly snapshotEverySlots?: number;
   /** Default false, see `sole-broker.ts`. */
   readonly allowSeveralBrokers?: boolean;
-  /** Of a new cluster. Tests begin with those of earlier releases; default: the newest. */
+  /** The format of a new cluster. Tests begin with those of earlier releases; default: the newest. */
   readonly firstFormat?: number;
   /** For a process without connections to other brokers. Default: they are pinged over `RegisterOptions.peers`. */
   readonly checkPresence?: CheckPresence;
@@ -97,7 +97,7 @@ export interface RegisterOptions {
   readonly side?: BrokerRegistration["side"];
   readonly takeover?: BrokerRegistration["takeover"];
   readonly witness?: BrokerRegistration["witness"];
-  /** Of an evacuator: its recovering broker passes its requests to the controller. */
+  /** Set in an evacuator: its recovering broker passes its requests to the controller. */
   readonly relay?: Relay | undefined;
   /** Ends the registration, and later all changes, with its reason. What was sent may still be written. */
   readonly signal?: AbortSignal;
@@ -170,13 +170,13 @@ export class OpenedCluster {
     return [...image.wals()].filter(isOrphaned);
   }
 
-  /** Without a registration. Answers the slot of the suspicion that is open against that broker. Undefined: it has another epoch. */
+  /** Without a registration. Returns the slot of the suspicion that is open against that broker. Undefined: it has another epoch. */
   async suspect(accusation: Accusation): Promise<number | undefined> {
     await this.submit({ kind: "suspect", accusation });
     return this.image.getSuspicion(accusation.nodeId)?.slot;
   }
 
-  /** Without a registration. Answers why some were refused. */
+  /** Without a registration. Returns why some were refused. */
   async repairPages(repairs: readonly PageRepair[]): Promise<readonly string[]> {
     const answer = await this.submit({ kind: "repair-pages", repairs });
     assert(answer.kind === "outcomes", `a repair was answered with ${answer.kind}`);

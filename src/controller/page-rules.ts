@@ -1,4 +1,7 @@
-/** Decides whether objects leave the image for a page, or return from it. A page is judged as a whole (`metadata/pages/README.md`). Pure. */
+/**
+ * Decides whether the metadata of old objects may move from memory to a page in the bucket, or back. A page is judged as a whole
+ * (`metadata/pages/README.md`). Pure.
+ */
 import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { isBelowSettled } from "../metadata/maps/settled-counts.ts";
@@ -41,7 +44,7 @@ interface Written {
   readonly walId: string;
 }
 
-/** Answers the record, or why there is none. */
+/** Returns the record, or why there is none. */
 function judgeRanges({ draft }: DraftEditor, { stream, baseOffset, endOffset, hash }: PageOut, written: Written): MetadataRecord | string {
   const run = draft.getTopicOrHidden(stream.topicId)?.partitions[stream.partition]?.ranges.findExactly(baseOffset, endOffset);
   if (run === undefined) return CHANGED;

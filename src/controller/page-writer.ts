@@ -1,4 +1,7 @@
-/** Creates pages in the bucket, and asks the controller to put them in the place of their members (`metadata/pages/README.md`). */
+/**
+ * Writes metadata pages, which list old objects, to the bucket. Then it asks the controller to put each page in the place of those objects
+ * (`metadata/pages/README.md`).
+ */
 import type { Crc32c } from "../base/crc32c.ts";
 import type { ObjectState } from "../metadata/entities.ts";
 import { encodePage } from "../metadata/pages/page-format.ts";

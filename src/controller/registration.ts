@@ -1,6 +1,6 @@
 /**
- * Who may register, and under which cluster format (`metadata/cluster-format.ts`). The registration of a second node id raises the format to the first one that
- * knows several brokers, if the processes of all other registrations can read it.
+ * Decides which brokers may register, and under which cluster format (`metadata/cluster-format.ts`). The registration of a second node id
+ * raises the format to the first one that knows several brokers, if the processes of all other registrations can read it.
  */
 
 import { assert } from "../base/assert.ts";
@@ -138,7 +138,7 @@ function findOldRelease(draft: ImageDraft, others: readonly BrokerState[]): Brok
   return old.sort((left, right) => right.brokerEpoch - left.brokerEpoch)[0];
 }
 
-/** Answers false, and changes nothing, when a registered broker does not read `level`. Under the first format no other broker can be running. */
+/** Returns false, and changes nothing, when a registered broker does not read `level`. Under the first format no other broker can be running. */
 export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean {
   const { draft } = evaluation;
   if (draft.formatLevel >= level) return true;

@@ -1,6 +1,6 @@
 /**
- * What leaves the image when machines are replaced: retired WALs after their second sweep, and with them the registrations that have
- * ended. Nothing is removed while a partition or a listed copy depends on it.
+ * Removes fully uploaded (retired) WALs from the metadata after their objects were deleted twice, and with them the broker registrations
+ * that have ended. Nothing is removed while a partition or a listed copy depends on it.
  */
 import { markRemovals } from "../metadata/balance/marks.ts";
 import { hasLeft, isRunning } from "../metadata/broker-status.ts";

@@ -1,4 +1,7 @@
-/** How the settled counts of writers begin, rise and go (`metadata/maps/settled-counts.ts`). Pure. */
+/**
+ * The controller's rules for settled counts: below such a count, all object keys of a broker are committed or given up
+ * (`metadata/maps/settled-counts.ts`). Pure.
+ */
 import { hasLeft } from "../metadata/broker-status.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";

@@ -1,4 +1,4 @@
-/** When a snapshot of the image is due. Pure. */
+/** Decides when a snapshot of the cluster's metadata is due. Pure. */
 
 export const DEFAULT_SNAPSHOT_EVERY_SLOTS = 1_000;
 /**
@@ -16,7 +16,7 @@ const SHARED_SNAPSHOT = { slots: 48, share: 1 / 16 };
 export interface SnapshotRules {
   readonly isShared: boolean;
   readonly everySlots: number;
-  /** Of the newest snapshot. */
+  /** The size of the newest snapshot. */
   readonly snapshotBytes: number;
 }
 

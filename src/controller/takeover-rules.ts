@@ -1,6 +1,6 @@
 /**
- * What the controller decides about remote sides, suspicions and takeovers. Timeouts belong to the askers. Here the log alone decides, so
- * of a `set-side` and a takeover that compete, exactly one happens.
+ * The controller's rules for remote WAL replicas (sides), suspected brokers and failovers (takeovers). Timeouts belong to the askers. Here
+ * the log alone decides, so of a `set-side` and a takeover that compete, exactly one happens.
  */
 import { isRunning } from "../metadata/broker-status.ts";
 import { allows } from "../metadata/cluster-format.ts";

@@ -1,4 +1,7 @@
-/** When the controller makes and removes hidden forks, which keep records for `weir topic undelete`. Pure. `gc/hidden-expiry.ts` ends them. */
+/**
+ * When the controller makes and removes hidden forks: invisible clones of a topic that keep its records for `weir topic undelete`. Pure.
+ * `gc/hidden-expiry.ts` ends them.
+ */
 import { allows } from "../metadata/cluster-format.ts";
 import { HiddenCause, type HiddenState, type TopicRetention } from "../metadata/cluster-metadata.ts";
 import type { TopicState } from "../metadata/entities.ts";
@@ -8,7 +11,7 @@ import { isSameRetention, isShorter, widen } from "../metadata/undelete/topic-re
 import type { ChangeOutcome, RetentionNote } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";
 
-/** Of one topic's shortened retentions. The oldest fork stays, because it has the records that the first mistake has deleted. */
+/** For one topic's shortened retentions. The oldest fork stays, because it has the records that the first mistake has deleted. */
 export const MAX_FORKS_PER_TOPIC = 4;
 
 /** `hiddenAtMs` undefined: nothing is kept. */

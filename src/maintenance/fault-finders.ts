@@ -1,4 +1,4 @@
-/** The requests with which `store-checks.ts` finds each fault. */
+/** The requests with which `store-checks.ts` detects a broken bucket, such as one that was emptied or that ignores conditional writes. */
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -9,7 +9,7 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { FindFault } from "./store-checks.ts";
 
 const RESTORE = "Stop whatever deletes objects there, such as a lifecycle rule, and restore them.";
-/** Of so many probes, one also races creates, which costs four times as much. */
+/** One in so many probes also races creates, which costs four times as much. */
 const RACE_EVERY = 15;
 /** A race can be passed by luck. */
 const PASSES_AFTER_FAILURE = 10;

@@ -11,13 +11,13 @@ export interface MergeLimitOptions {
   readonly config: Pick<Config, "getNumber" | "isSet">;
   readonly clock: Clock;
   readonly metrics: Metrics;
-  /** Of all segment objects that this broker has uploaded. */
+  /** The size of all segment objects that this broker has uploaded. */
   readonly getUploadedBytes: () => number;
 }
 
 /** Merging reads and writes an uploaded byte once. Log compaction moves about four more. */
 const MOVED_PER_UPLOADED_BYTE = 2 + 4;
-/** Of the exponential average. It spans several checks of merging, so that the limit is still high when a burst is merged. */
+/** The exponential average spans several checks of merging, so that the limit is still high when a burst is merged. */
 const AVERAGE_MS = 300_000;
 
 export class MergeLimit {

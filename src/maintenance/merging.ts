@@ -173,7 +173,7 @@ export class Merging {
     }
   }
 
-  /** Copies about `maxBytes` at most. Answers true when it has left work undone. */
+  /** Copies about `maxBytes` at most. Returns true when it has left work undone. */
   async #mergeTiers(isThorough: boolean, maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;
     const { image } = metadata;
@@ -225,7 +225,7 @@ export class Merging {
     return { result: { ...result, partitions: chosen.length }, hasMore: bytes >= maxBytes || result.inputCount < inputs.size };
   }
 
-  /** Writes about `maxBytes` at most. Answers true when it has left work undone. */
+  /** Writes about `maxBytes` at most. Returns true when it has left work undone. */
   async #compressYielded(maxBytes: number): Promise<boolean> {
     const { merger, metadata, topicRules, config, logger } = this.#options;
     if (!merger.hasSpareProcessors()) return false;

@@ -22,7 +22,7 @@ export type DeletesMore = (limits: ReturnType<typeof toLimits>) => boolean;
 
 const NOTES_PER_CHANGE = 100;
 
-/** Of one pass. */
+/** One instance serves one pass of retention. */
 export class RetentionGuard {
   readonly #options: RetentionGuardOptions;
   readonly #isOn: boolean;

@@ -29,7 +29,7 @@ const LOOK_EVERY_MS = 2_000;
 const FAULTY_EVERY_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
 
-/** Answers what is wrong, or undefined. It rejects with a Trouble if the store does not say. */
+/** Returns what is wrong, or undefined. It rejects with a Trouble if the store does not say. */
 export type FindFault = (signal: AbortSignal) => Promise<Trouble | undefined>;
 
 export interface StoreChecksOptions {

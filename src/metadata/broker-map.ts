@@ -1,4 +1,4 @@
-/** The brokers of an image that is being made, and what their processes have said of themselves (`MemberState`). */
+/** The brokers of a metadata image that is being made, and what their processes have said of themselves (`MemberState`). */
 import { assert } from "../base/assert.ts";
 import { type BrokerState, ENTITY, type MemberState } from "./entities.ts";
 import type { ImageHash } from "./image-hash.ts";

@@ -1,7 +1,7 @@
 /**
- * The cluster's truth as the modules above see it. `image` is a consistent, immutable-by-contract view that is replaced as a whole when the
- * log moves; a reader that awaits takes it again. Every change goes through the controller into the metadata log, and is answered only when
- * its slot is certain.
+ * The interface to the cluster's metadata for the modules above. `image` is a consistent, immutable-by-contract view that is replaced as a
+ * whole when the log moves; a reader that awaits takes it again. Every change goes through the controller into the metadata log, and is
+ * answered only when its slot is certain.
  */
 export interface TopicView {
   readonly name: string;
@@ -39,7 +39,7 @@ export interface HiddenState {
   readonly hiddenAtMs: number;
   /** Orders hidden forks without a clock. */
   readonly slot: number;
-  /** Of its batches. */
+  /** The size of its batches. */
   readonly sizeBytes: number;
   /** The lowest timestamp by which retention would judge one of its ranges. */
   readonly oldestMs: number | undefined;
@@ -107,7 +107,7 @@ export interface ImageView {
   getTopic(name: string): TopicView | undefined;
   /** The names of topics that are equal to `name` if '.' and '_' count as the same. */
   listCollidingTopics(name: string): readonly string[];
-  /** Of the topics with the tenant's prefix, also before the tenant exists. */
+  /** Counts in the topics with the tenant's prefix, also before the tenant exists. */
   countTenantPartitions(tenant: string): number;
   getTopicById(topicId: string): TopicView | undefined;
   getPartition(topicId: string, partition: number): PartitionView | undefined;
@@ -123,7 +123,7 @@ export interface ImageView {
   brokers(): readonly BrokerView[];
   /** The highest node id whose registration was removed. */
   readonly removedNodeId: number;
-  /** Of the WALs with a remote side. A retired one stays until it has been swept. */
+  /** The WALs with a remote side. A retired one stays until it has been swept. */
   remoteWals(): Iterable<RemoteWalView>;
   /** The broker has left and its WAL is retired. Its registration only waits for the sweeps, so clients are not shown it. */
   isGone(nodeId: number): boolean;
@@ -167,7 +167,7 @@ export interface TopicFork {
 export interface TopicGrowth {
   readonly topicId: string;
   readonly totalCount: number;
-  /** Of the new partitions; see `NewTopic`. */
+  /** The owners of the new partitions. See `NewTopic`. */
   readonly owners?: readonly number[];
   readonly assignments?: readonly (readonly number[])[];
 }

@@ -1,4 +1,4 @@
-/** Storage's view of the image: which segment objects hold a partition log. Always asks the newest image. */
+/** Tells storage which segment objects hold a partition's log. It always reads the newest metadata image. */
 import type { CheckpointPlace, CommittedRange, CommittedRangesPort, StreamOwner } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
 import { findCheckpointEnd, findForkedEnd, findSharedEnd, findSourceId } from "./edits/topic-fork.ts";

@@ -142,7 +142,7 @@ export class CowMapEdit<V> {
     return new CowMap(this.#root, this.#size);
   }
 
-  /** Answers the node that takes the place of `node`. The levels above it have used `shift` bits of the hash. */
+  /** Returns the node that takes the place of `node`. The levels above it have used `shift` bits of the hash. */
   #put(node: Node | undefined, shift: number, hash: number, key: string, value: V): Node {
     if (node instanceof Branch) {
       const branch = this.#own(node);

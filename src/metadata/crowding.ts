@@ -9,7 +9,7 @@ const CROWDED_ABOVE = { partitions: 10_000, ranges: 1_000_000 };
 
 /** What a crowded cluster does. */
 export const CROWDED = {
-  /** Of the uploads of all brokers together. Each broker has an equal share. */
+  /** For the uploads of all brokers together. Each broker has an equal share. */
   rangesPerSecond: 10_000,
   /** Uploads are merged so many times in each `merge.interval.ms`. */
   mergesPerInterval: 12,

@@ -1,6 +1,6 @@
 /**
- * What the image consists of, and the one binary form of each entity. The form serves two ends: the image's hash is the sum of its entities'
- * hashes (so it is kept up to date at the cost of what changed, in any order), and a snapshot is a list of entities.
+ * The entities of the metadata image, such as brokers, topics and objects, and the binary encoding of each. The encoding has two uses. The
+ * image's hash is the sum of its entities' hashes, so an update costs only what has changed. And a snapshot is a list of entities.
  *
  * `ENTITY` has the number and the fields of each kind, in their stored order (`layout.ts`). Those that refer to an object store its number.
  *
@@ -51,7 +51,7 @@ export interface PartitionState {
 
 /** Consecutive ranges that were replaced by one, and are kept as a way back (`uncleaned.ts`). */
 export interface UncleanedStep {
-  /** Of the replacement. */
+  /** The slot of the replacement. */
   readonly slot: number;
   readonly replacedAtMs: number;
   /** Those of the partition before the replacement. */
@@ -60,7 +60,7 @@ export interface UncleanedStep {
   readonly ranges: readonly RangeEntry[];
 }
 
-/** Of a topic that began as a copy of another one's log, in the same objects. Never changes, and stays true when the source is deleted. */
+/** For a topic that began as a clone of another one, in the same objects. Never changes, and stays true when the source is deleted. */
 export interface ForkState {
   /**
    * Under which topics the shared blocks are stored, oldest first: those of objects with a lower number than `objectNumber`, as far as no earlier entry has them. All

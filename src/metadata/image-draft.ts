@@ -1,6 +1,7 @@
 /**
- * The next image while it is made: applies the records of one batch to an image, keeps the hash, and knows which topics changed. The controller
- * evaluates changes against a draft; readers replay batches through one. Both therefore run the same code, and the batch's hash proves it.
+ * The next metadata image while it is made. It applies the records of one log entry to an image, updates the hash, and knows which topics
+ * changed. The controller evaluates changes against a draft; readers replay batches through one. Both therefore run the same code, and the
+ * batch's hash proves it.
  *
  * Guards, asserted here because nothing may pass them, whoever wrote the record: a committed end never falls and never jumps, a leader
  * epoch never falls, a topic id names one topic for ever, WAL positions and producer ids only rise, an object is removed only without
@@ -107,7 +108,7 @@ export class ImageDraft {
     return formatLevelOf(this.#features);
   }
 
-  /** Of any registration of the broker, see `MemberState`. */
+  /** It may belong to any registration of the broker. See `MemberState`. */
   getMember(nodeId: number): MemberState | undefined {
     return this.#brokers.members.get(nodeId);
   }
@@ -429,7 +430,7 @@ export class ImageDraft {
     if (walCommitted !== undefined) this.#wals.commit(walId, walCommitted);
   }
 
-  /** Answers how many references to the object it made, and adds that of the older checkpoint to `released`. */
+  /** Returns how many references to the object it made, and adds that of the older checkpoint to `released`. */
   #commitRange(object: SegmentObject, record: CommittedRangeRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index, leaderEpoch, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
     const partition = this.#topics.requirePartition(topicId, index);
@@ -468,7 +469,7 @@ export class ImageDraft {
     for (const [old, count] of released) this.#objects.release(old, count, replacedAtMs);
   }
 
-  /** Answers how many references to the new object it made, and adds those that it took to `released`. */
+  /** Returns how many references to the new object it made, and adds those that it took to `released`. */
   #replaceRange(object: SegmentObject, replacement: ReplacementRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index } = replacement;
     const { partition, removed, added, movedFrom } = replaceRange(this.#topics.requirePartition(topicId, index), replacement, object);
@@ -507,7 +508,7 @@ export class ImageDraft {
     this.#dropRanges(topicId, index, offset);
   }
 
-  /** Drops ranges that end at or below `offset`. Answers how many of them lie in `counted`, whose references the caller counts. */
+  /** Drops ranges that end at or below `offset`. Returns how many of them lie in `counted`, whose references the caller counts. */
   #dropRanges(topicId: string, index: number, offset: number, counted?: SegmentObject): number {
     const partition = this.#topics.requirePartition(topicId, index);
     const ranges = partition.ranges.dropBelow(offset);

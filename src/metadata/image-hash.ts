@@ -1,4 +1,4 @@
-/** The hash of an image while it changes: the sum of its entities' hashes, so that a change costs what it touches. */
+/** The hash of a metadata image while it changes: the sum of its entities' hashes, so that a change costs what it touches. */
 import { type Entity, hashEntity } from "./entities.ts";
 
 export class ImageHash {

@@ -1,5 +1,6 @@
 /**
- * The cluster's state after one slot, immutable: each slot makes the next image through an `ImageDraft`, sharing what did not change.
+ * The cluster's metadata in memory after one entry (slot) of the metadata log. It is immutable. Each entry makes the next image through an
+ * `ImageDraft`, sharing what did not change.
  *
  * `hash` is the sum (mod 2^64) of the hashes of all entities (entities.ts). Every log batch states the hash after it and every snapshot the hash
  * of what it holds; a difference is fatal, so "image = snapshot + log" is checked all the time.
@@ -46,7 +47,7 @@ export interface ImageParts {
   readonly dotted: DottedNames;
   /** Hidden forks, by their own id. They refer to objects like topics, and are no topics in any other way. */
   readonly hiddenById: CowMap<TopicState>;
-  /** Of topics and hidden forks, with the uncleaned ones. Derived, not hashed. */
+  /** The ranges of topics and hidden forks, with the uncleaned ones. Derived, not hashed. */
   readonly rangeCount: number;
   /** By topic id: the partitions that the image's own slot has changed. Empty after a snapshot. Not hashed. */
   readonly changedPartitions: ReadonlyMap<string, ReadonlySet<number>>;

@@ -6,7 +6,7 @@
 import type { ByteReader, ByteWriter } from "./byte-codec.ts";
 
 export interface Layout<Value> {
-  /** Of the shortest value. A reader refuses a list that the remaining bytes cannot hold. */
+  /** The size of the shortest value. A reader refuses a list that the remaining bytes cannot hold. */
   readonly minBytes: number;
   write(writer: ByteWriter, value: Value): void;
   /** Throws DamagedBytes. */

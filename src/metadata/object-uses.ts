@@ -1,4 +1,4 @@
-/** The parts of segment objects that the image refers to. Pure. */
+/** Lists the parts of segment objects that the metadata image refers to. Pure. */
 import type { UsedPart } from "../storage/segment/live-bytes.ts";
 import type { StreamId } from "../storage/types.ts";
 import { findCheckpointEnd, findSourceId } from "./edits/topic-fork.ts";

@@ -22,7 +22,7 @@ export interface SegmentObject {
 export interface PageNote {
   /** 1 if no member is a page. */
   readonly depth: number;
-  /** Of its list. */
+  /** The hash of its list. */
   readonly hash: string;
   readonly objectCount: number;
   readonly storedBytes: number;

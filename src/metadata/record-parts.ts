@@ -77,7 +77,7 @@ const MEMBER_INFO = struct({
 });
 export type MemberInfo = ValueOf<typeof MEMBER_INFO>;
 
-/** Of the broker's registration `brokerEpoch`, which may have been replaced since (see `ClusterImage.getMember`). */
+/** Describes the broker's registration `brokerEpoch`, which may have been replaced since (see `ClusterImage.getMember`). */
 export const MEMBER = struct({ nodeId: VARINT, brokerEpoch: VARINT, member: MEMBER_INFO });
 
 /** A list of names and values. It is sorted by name, so that equal configurations have equal bytes. */

@@ -28,7 +28,7 @@ import { PAGE_LIST, PAGE_NOTE } from "./pages/page-members.ts";
 import { COMMITTED_RANGE, CONFIGS, HIDDEN, LISTENER, MEMBER, PLACEMENT, REPLACEMENT, RETENTION, WAL_POSITION } from "./record-parts.ts";
 import { ACCUSATION, RECOVERING_BROKER, SIDE } from "./takeovers/takeover-state.ts";
 
-/** Of every type so far. Its readers stay for ever. */
+/** The version of every record type so far. Its readers stay for ever. */
 const VERSION = 1;
 
 function record<Body extends Fields>(number: number, fields: Body) {

@@ -1,5 +1,6 @@
 /**
- * The way back from log compaction. A partition keeps the ranges that compaction has replaced, in *steps*, until the controller releases the oldest ones. Pure.
+ * What is needed to undo log compaction. A partition keeps the ranges that compaction has replaced, in *steps*, until the controller
+ * releases the oldest ones. Pure.
  *
  * Invariants
  * - A step refers to its objects as the log's own ranges do. Nothing is ever restored from garbage.

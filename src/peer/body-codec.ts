@@ -1,5 +1,5 @@
 /**
- * Values as JSON text. What JSON lacks is an object with the key "$":
+ * Encodes the messages between brokers as JSON text. What JSON lacks is an object with the key "$":
  *
  *   Uint8Array   {"$": "bytes", "value": base64}
  *   Map          {"$": "map", "value": [[key, value], ...]}

@@ -1,4 +1,4 @@
-/** What the metadata log knows a broker's certificate by. */
+/** The SHA-256 fingerprint by which the metadata log identifies a broker's certificate. */
 import { createHash, X509Certificate } from "node:crypto";
 
 /** SHA-256 of a certificate, PEM or DER: 64 hexadecimal digits in lower case. */

@@ -1,4 +1,7 @@
-/** Frames that wait for room in a connection. They are not copied, so their bytes must not change until they are sent, or until `close`. */
+/**
+ * Queues the frames for another broker while the socket is full. They are not copied, so their bytes must not change until they are sent,
+ * or until `close`.
+ */
 import type { TransportConnection } from "../base/transport.ts";
 
 export class FrameSender {

@@ -1,4 +1,7 @@
-/** A connection that a peer has made to us, after its certificate was found to be welcome: serves its requests, a bounded number at once. */
+/**
+ * A connection that another broker has made to this one, after its certificate was accepted. It serves a bounded number of requests at
+ * once.
+ */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { encodeFrame, type PeerMessage, PROTOCOL_VERSION } from "./messages.ts";

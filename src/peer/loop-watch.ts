@@ -1,6 +1,6 @@
 /**
- * Ticks as long as there is somebody to tick for, and knows how late the event loop is: a process that is too busy to answer looks like a dead one from outside,
- * and finds all others silent itself.
+ * The timer for pings between brokers. It also measures how late the event loop is, because a process that is too busy to respond looks
+ * dead from outside, and finds all others silent itself.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 

@@ -1,5 +1,5 @@
 /**
- * What brokers say to each other. Each frame is a length (4 bytes, big-endian) and a message as `body-codec.ts` writes it.
+ * The messages of the protocol between brokers. Each frame is a length (4 bytes, big-endian) and a message as `body-codec.ts` writes it.
  *
  * The connecting side sends `hello`, the accepting side answers with its own. Both name the highest protocol version they speak, and the lower one counts.
  * After that the connecting side sends `request` and `tell`, and the accepting side one `answer` or `failure` for each request, in any order.

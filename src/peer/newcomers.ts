@@ -1,6 +1,6 @@
 /**
- * Asks the caller to learn who is in the cluster, for processes that connect before we know them. One question at a time, with a pause between two: strangers
- * must not make us read the metadata log all the time.
+ * Has the metadata log read when a process with an unknown certificate connects to the listener for other brokers. Reads run one at a time,
+ * with a pause between two, so that strangers cannot cause them all the time.
  */
 import type { Clock } from "../base/clock.ts";
 

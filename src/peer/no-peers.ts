@@ -1,4 +1,4 @@
-/** A process that has nobody to talk to: it listens nowhere and reaches nobody. */
+/** The `PeerNetwork` of a process without other brokers: it listens nowhere and reaches nobody. */
 import { type PeerNetwork, unreachable } from "./peer-network.ts";
 
 export class NoPeers implements PeerNetwork {

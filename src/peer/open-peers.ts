@@ -1,4 +1,4 @@
-/** The network of a configured broker. The world brings the transport. */
+/** Constructs a broker's connections to the other brokers from its settings. `World` supplies the transport. */
 import type { Config } from "../config/config.ts";
 import { NetworkPeers, type NetworkPeersParts } from "./network-peers.ts";
 import type { PeerNetwork } from "./peer-network.ts";

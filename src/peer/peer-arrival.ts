@@ -1,6 +1,7 @@
 /**
- * An accepted connection until it is known whose it is and what it carries. Its first byte decides: messages begin with a zero, because
- * the first one is short, and a stream (`PeerNetwork.openStream`) begins with any other byte. Nothing is passed on before `admit`.
+ * An accepted connection from another broker, until it is known whose it is and what it carries. Its first byte decides: messages begin
+ * with a zero, because the first one is short, and a stream (`PeerNetwork.openStream`) begins with any other byte. Nothing is passed on
+ * before `admit`.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../base/transport.ts";

@@ -1,6 +1,6 @@
 /**
- * Our connection to one peer, which carries our requests: connects at once and again after each loss, and keeps what was asked until it is answered, its time is
- * up or the connection is lost. `inbound-connection.ts` is the other end.
+ * This broker's outbound connection to another broker, which carries its requests. It connects at once and again after each loss. It keeps
+ * each request until the response, its deadline, or the loss of the connection. `inbound-connection.ts` is the other end.
  *
  * A loss is reported when a peer that had answered is gone and the first attempt to reach it again fails: a killed process refuses at once.
  */

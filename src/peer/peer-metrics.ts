@@ -1,4 +1,4 @@
-/** What the connections between brokers tell the operator. */
+/** The metrics of the connections between brokers. */
 import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
 import { PEER_CALL_KINDS, type PeerCallKind } from "./peer-call.ts";
 import type { PeerState } from "./peer-network.ts";

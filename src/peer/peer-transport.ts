@@ -1,6 +1,7 @@
 /**
- * Byte streams between processes that know each other by the fingerprints of their certificates. Bodies: `tls-transport.ts`, and the simulator's over its network.
- * A stream is passed on only when the other side has proved its certificate; whether that certificate is welcome is for the owner to say.
+ * Byte streams between brokers that know each other by the fingerprints of their certificates. The implementations are `tls-transport.ts`
+ * and that of the simulator. A stream is passed on only when the other side has proved its certificate; whether that certificate is welcome
+ * is for the owner to say.
  */
 import type { ConnectionEvents, TransportConnection, TransportListener } from "../base/transport.ts";
 
@@ -11,7 +12,7 @@ export interface PeerAcceptEvents {
 }
 
 export interface PeerTransport {
-  /** Of this process: 64 hexadecimal digits in lower case. */
+  /** This process's fingerprint: 64 hexadecimal digits in lower case. */
   readonly fingerprint: string;
   /** Throws a Trouble of `Transport.listen`. */
   listen(place: { readonly host: string; readonly port: number }, events: PeerAcceptEvents): TransportListener;

@@ -1,4 +1,7 @@
-/** Connections that have not finished their handshake. An address that holds many of them loses its own first. */
+/**
+ * Limits the connections from other brokers that have not finished their TLS handshake. An address that holds many of them loses its own
+ * first.
+ */
 import { hostOf } from "../base/ip-address.ts";
 
 export class PendingHandshakes<Connection> {
@@ -10,7 +13,7 @@ export class PendingHandshakes<Connection> {
     this.#limit = limit;
   }
 
-  /** Answers the connection that must be closed to make room. */
+  /** Returns the connection that must be closed to make room. */
   add(connection: Connection, remoteAddress: string): Connection | undefined {
     this.#hosts.set(connection, hostOf(remoteAddress));
     if (this.#hosts.size <= this.#limit) return undefined;

@@ -24,7 +24,7 @@ const HANDSHAKES_MAX = 256;
 /** What the connecting side receives for a handshake that is complete, when nobody has signed the certificate but its owner. */
 const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
 
-/** Of an accepted connection. */
+/** The state of an accepted connection. */
 interface Accepted {
   timer: TimerHandle | undefined;
   events: ConnectionEvents | undefined;

@@ -1,5 +1,6 @@
 /**
- * Makes a new cluster from a point: `weir restore --from`. It needs no WAL and no broker, and knows nothing of the original's buckets.
+ * Creates a new cluster from a backup point: `weir restore --from`. It needs no WAL and no broker, and knows nothing of the original's
+ * buckets.
  *
  * `weir.restore` in the target names the point and all choices. So a repeated or concurrent command writes the same bytes, and no broker
  * starts there. `weir.cluster` is written last.

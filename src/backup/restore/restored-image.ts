@@ -1,5 +1,5 @@
 /**
- * Turns the image of a point into that of a new cluster, which has nothing to do with the original's machines, sources and tables. Pure.
+ * Turns the metadata of a backup point into that of a new cluster, without the original's brokers, cluster links and Iceberg tables. Pure.
  *
  * All partitions belong to one registration that has signed off with an empty WAL, so the first broker that starts takes them.
  */

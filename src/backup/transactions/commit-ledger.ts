@@ -1,5 +1,5 @@
 /**
- * Decides which committed transactions belong to a point, and whether all their markers were seen. Pure.
+ * Decides which committed Kafka transactions belong to a backup point, and whether all their commit markers were seen. Pure.
  *
  * A transaction is named by its producer id and its commit time, which the coordinator's record and all its markers have. Each producer has a
  * limit: its transactions up to that time belong to the point, and later ones do not. The limit is never below a commit that the point's

@@ -1,5 +1,5 @@
 /**
- * Finds the transactions of which an image has only a part, and waits until the brokers have uploaded the rest
+ * Finds the transactions of which a backup point would have only a part, and waits until the brokers have uploaded the rest
  * (docs/decisions/0044-a-point-completes-its-transactions.md). It only reads the cluster's bucket.
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";

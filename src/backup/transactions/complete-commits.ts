@@ -1,6 +1,6 @@
 /**
- * Continues each partition of a point up to the last marker of a transaction that belongs to the point (`commit-ledger.ts`). All batches keep
- * their offsets. On the way there, the commit marker of a later transaction becomes an abort marker.
+ * Extends each partition of a backup point up to the last marker of a transaction that belongs to the point (`commit-ledger.ts`). All
+ * batches keep their offsets. On the way there, the commit marker of a later transaction becomes an abort marker.
  */
 import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
 import type { ClusterImage } from "../../metadata/image.ts";

@@ -1,4 +1,6 @@
-/** Collects the ranges that brokers commit after an image, as they were uploaded, for the partitions that the image has. */
+/**
+ * Collects the offset ranges that brokers upload after a backup has taken its metadata image, so that the backup can complete transactions.
+ */
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { findCopy } from "../../metadata/links/link-maps.ts";

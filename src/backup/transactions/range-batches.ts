@@ -1,4 +1,4 @@
-/** Reads the batches of ranges straight from their segment objects, with two requests for each object. */
+/** Reads record batches for a backup straight from their segment objects, with two requests for each object. */
 
 import { Trouble } from "../../base/trouble.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";

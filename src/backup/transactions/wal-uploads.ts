@@ -1,4 +1,7 @@
-/** How far the WALs that own partitions have uploaded, by the times of their records. A WAL is uploaded in the order in which it was written. */
+/**
+ * Tells a backup how far each broker has uploaded its WAL, by the timestamps of the records. A WAL is uploaded in the order in which it was
+ * written.
+ */
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { RangeEntry } from "../../metadata/range-run.ts";
 
@@ -18,7 +21,7 @@ export class WalUploads {
     }
   }
 
-  /** Of the WAL that is furthest behind. An idle WAL cannot be told from one that is unable to upload. */
+  /** The time of the WAL that is furthest behind. An idle WAL cannot be told from one that is unable to upload. */
   get leastMs(): number {
     return Math.min(...this.#newestMs.values());
   }

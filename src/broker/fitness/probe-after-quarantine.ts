@@ -1,6 +1,7 @@
 /**
- * A broker that was taken over because it could not write its WAL is started again every few seconds. Each registration would make it the
- * controller, and leave a node id and a WAL behind. So it proves that write first.
+ * Makes a restarted broker prove that it can write to the bucket before it registers, if its last process was failed over for failing
+ * writes. Such a broker is restarted every few seconds. Each registration would make it the controller, and leave a node id and a WAL
+ * behind. So it proves that write first.
  */
 import { createAndDelete } from "../../cluster/fitness/store-probe.ts";
 import type { Config } from "../../config/config.ts";

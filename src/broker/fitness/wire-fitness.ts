@@ -1,4 +1,7 @@
-/** Constructs what judges this broker by the work that it gets done. A broker that is alone only reports its stalls. */
+/**
+ * Constructs the broker's health checks: whether it can use the object store, and whether clients can reach it. A broker that is alone only
+ * reports its stalls.
+ */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -31,7 +34,7 @@ export interface Fitness {
   describe(): Readiness;
   /** Call it when the broker serves. */
   start(): void;
-  /** It gives no partitions away any more. Answers the hand-over that is under way, and does not reject. */
+  /** It gives no partitions away any more. Returns the hand-over that is under way, and does not reject. */
   beginDrain(): Promise<unknown> | undefined;
   close(): void;
 }

@@ -1,4 +1,4 @@
-/** All kinds of jobs. The job thread finds them here by their names. */
+/** Lists all kinds of background jobs, which run beside the broker's event loop. The job thread finds them here by their names. */
 
 import type { JobKind, JobSteps } from "../../base/jobs.ts";
 import { SEARCH_JOB } from "../../console/api/records/search-job.ts";

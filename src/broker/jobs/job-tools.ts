@@ -1,4 +1,4 @@
-/** What jobs work with. Each thread that runs jobs has one set. */
+/** The dependencies that background jobs receive. Each thread that runs jobs has one set. */
 
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";

@@ -1,4 +1,4 @@
-/** The jobs of a real process. */
+/** Runs background jobs on the job thread of a real broker process, as opposed to the simulator. */
 import type { Clock } from "../../base/clock.ts";
 import type { Jobs } from "../../base/jobs.ts";
 import { makeLocalJobs, pickBlockJobs } from "../../base/work/local-job.ts";

@@ -1,5 +1,6 @@
 /**
- * The life of a broker's process, with the notices of its cloud. `weir start` and the simulator both run it.
+ * Starts and stops a broker, and reacts to SIGTERM and to the cloud's notices that the machine will be terminated. `weir start` and the
+ * simulator both run it.
  *
  *   held ──no notice for 60 s──> serving ──notice──> leaving ──> draining ──> "left": the process runs its program again, and is held
  *                                   └──────────SIGTERM──────────> draining ──> "stopped"

@@ -27,7 +27,7 @@ export function wireStoreChecks(
 ): StoreWatchers {
   const { clusterId } = log.image;
   const folder = new ScopedStore(store.unguarded, clusterId);
-  /** Of several buckets, only the one in use. The others are probed before a side returns to them. */
+  /** Only the bucket in use is checked. The others are probed before a side returns to them. */
   const findSideBucket = (): string | undefined => {
     const place = owned.wal.sides?.listed.side.listing.place;
     const stores = listOtherBuckets(config);

@@ -1,4 +1,4 @@
-/** Constructs the copies of this broker's partitions, and the questions to the other owners. */
+/** Constructs what copies this broker's partitions over cluster links, and the requests to the leaders of the other partitions. */
 import { FollowingTimes } from "../../link/copy/following-times.ts";
 import { OwnedCopies } from "../../link/copy/owned-copies.ts";
 import { PeerCopies } from "../../link/copy/peer-copies.ts";

@@ -1,4 +1,4 @@
-/** Constructs the forwarding of produced batches to the sources of links. */
+/** Constructs the forwarding of produced batches to the source clusters of cluster links. */
 import { FormerOwners } from "../../link/forward/former-owners.ts";
 import { Forwarder } from "../../link/forward/forwarder.ts";
 import type { LocalCopies, Sources } from "../../link/link-ports.ts";

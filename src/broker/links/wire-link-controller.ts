@@ -1,4 +1,4 @@
-/** Constructs the link controller, and what answers `weir link`. */
+/** Constructs the controller of cluster links, and the handler of `weir link` commands. */
 import { planTopic } from "../../api/topics/topic-creation.ts";
 import { LinkAdmin } from "../../link/admin/link-admin.ts";
 import { LinkController } from "../../link/controller/link-controller.ts";

@@ -1,4 +1,4 @@
-/** Constructs what a broker does for links. */
+/** Constructs what a broker does for cluster links, which copy topics from another Kafka cluster. */
 
 import { findUndeleteBlocker } from "../../api/topics/topic-undelete.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";

@@ -1,4 +1,7 @@
-/** Constructs the way to the sources of links, their plans, and what the registry asks of a copy. */
+/**
+ * Constructs the connections to the source clusters of cluster links, the links' plans, and what the schema registry needs of a copied
+ * topic.
+ */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";

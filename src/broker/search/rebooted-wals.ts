@@ -1,5 +1,5 @@
 /**
- * Finds the device-only WALs of brokers that were not started again after this machine's reboot, so that they can be taken over.
+ * Finds the unreplicated WALs of brokers that were not started again after this machine's reboot, so that their partitions can fail over.
  *
  * A file with the right header may also be an old copy, as on a machine that was cloned from an image. So a WAL is looked for only if
  * another WAL of the same boot is in use here (`metadata/maps/reboots.ts`). Its broker must also leave a suspicion unanswered.

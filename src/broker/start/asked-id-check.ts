@@ -1,4 +1,4 @@
-/** Refuses a broker whose `cluster.id` is not that of the cluster, before its registration could fence a broker there. */
+/** Stops the start of a broker whose `cluster.id` is not that of the cluster, before its registration could fence a broker there. */
 
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Config } from "../../config/config.ts";

@@ -1,4 +1,4 @@
-/** The configured device of the WAL during a start. The start releases it while an evacuator needs its lock. */
+/** Holds the lock of the WAL device while a broker starts. The lock is released while a child process recovers the previous WAL. */
 import { Trouble } from "../../base/trouble.ts";
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
 import type { FirstParts } from "../parts.ts";

@@ -1,6 +1,6 @@
 /**
- * Asks the addresses of a registration whether its process is alive. Each listener gets an ApiVersions v5 with cluster and node id (KIP-1242), which only the
- * same node accepts. The request needs no login.
+ * Checks at the start whether the previous process with this node id is still alive at its registered addresses. Each listener gets an
+ * ApiVersions v5 with cluster and node id (KIP-1242), which only the same node accepts. The request needs no login.
  *
  * A start asks before it registers and thereby fences that process: two machines configured alike would otherwise fence each other for ever. The recovery
  * commands ask before they give a WAL up (`liveness.ts`).

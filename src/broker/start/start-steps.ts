@@ -95,7 +95,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
   return cluster;
 }
 
-/** WALs on which partitions of this node depended before and after the registration, other than its own. Answers the ids of those that are missed. */
+/** WALs on which partitions of this node depended before and after the registration, other than its own. Returns the ids of those that are missed. */
 export function reportOtherWals(
   before: readonly WalState[],
   after: readonly WalState[],

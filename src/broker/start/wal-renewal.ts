@@ -1,6 +1,7 @@
 /**
- * Between steps 4 and 5 of a start. A WAL with a remote side is written by one process only, so its sides never have to be reconciled.
- * A start therefore has the former WAL of its node id evacuated, and begins a WAL with a new id. The same happens when the kind changes.
+ * Uploads the broker's previous WAL and begins a new one, between steps 4 and 5 of a start. A WAL with a remote side is written by one
+ * process only, so its sides never have to be reconciled. A start therefore has the former WAL of its node id evacuated, and begins a WAL
+ * with a new id. The same happens when the kind changes.
  *
  * Invariant: the WAL's place on the device is formatted only when the metadata log shows that no record depends on it.
  */
@@ -34,7 +35,7 @@ export interface RenewalStep {
   readonly config: Config;
   readonly world: World;
   readonly cluster: OpenedCluster;
-  /** Of the configured device, as it was found. */
+  /** The header of the configured device, as it was found. */
   readonly header: WalHeader;
 }
 
@@ -141,7 +142,7 @@ async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<
   return cluster;
 }
 
-/** Answers the header with which this process registers. It is the one that was found only for a device-only WAL that stays one. */
+/** Returns the header with which this process registers. It is the one that was found only for a device-only WAL that stays one. */
 export async function renewWal(step: RenewalStep, device: WalDevice, retry: StartRetry): Promise<WalHeader> {
   const { config, world, cluster, header } = step;
   const { image } = cluster;

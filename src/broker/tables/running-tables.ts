@@ -1,4 +1,4 @@
-/** Constructs and joins the parts of a broker whose cluster has tables. `wire-tables.ts` loads this file. */
+/** Constructs and joins the parts of a broker whose cluster has Iceberg tables. `wire-tables.ts` loads this file. */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import type { ClusterMetadata, ImageView, TopicView } from "../../metadata/cluster-metadata.ts";

@@ -1,4 +1,4 @@
-/** Constructs the catalog of tables and the stores that have their files. */
+/** Constructs the Iceberg catalog and the object stores that have the tables' files. */
 import { BuiltInCatalog } from "../../table/catalog/built-in-catalog.ts";
 import type { Catalog } from "../../table/catalog/catalog.ts";
 import { FolderSweep } from "../../table/catalog/folder-sweep.ts";

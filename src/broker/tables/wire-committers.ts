@@ -1,4 +1,4 @@
-/** Constructs the committers of a broker. `wire-tables.ts` loads this file when the cluster has a table. */
+/** Constructs the parts of a broker that commit to Iceberg tables. `wire-tables.ts` loads this file when the cluster has a table. */
 import { Committers } from "../../table/commit/committers.ts";
 import type { Tables } from "../../table/iceberg/tables.ts";
 import type { JobRunner } from "../../table/jobs/table-job.ts";

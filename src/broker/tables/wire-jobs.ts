@@ -1,4 +1,4 @@
-/** Constructs what runs the jobs of tables. Its caller passes `TABLE_JOB` calls to `serve`. */
+/** Constructs what runs the conversion and merge jobs of Iceberg tables. Its caller passes `TABLE_JOB` calls to `serve`. */
 import type { RegistryPort } from "../../registry/registry.ts";
 import type { OpenTableFiles } from "../../table/files/table-files.ts";
 import { ClusterJobs } from "../../table/jobs/cluster-jobs.ts";

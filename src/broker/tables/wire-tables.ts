@@ -1,6 +1,6 @@
 /**
- * All that a broker without tables has of them. The rest (`running-tables.ts`) is loaded when the cluster has its first table, or when
- * another broker or a reader asks about one. Until then this draws no random number and sets no timer.
+ * The small part of the Iceberg table feature that every broker loads. The rest (`running-tables.ts`) is loaded when the cluster has its
+ * first table, or when another broker or a reader asks about one. Until then this draws no random number and sets no timer.
  */
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { readConsoleAccess } from "../../config/security/console-access.ts";

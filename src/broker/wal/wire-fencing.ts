@@ -1,4 +1,7 @@
-/** Constructs the two ways in which a running broker finds out that it was taken over before it answers: confirmations and the lease. */
+/**
+ * Constructs the two ways in which a running broker finds out, before it responds to a client, that its partitions have failed over:
+ * confirmations and the lease.
+ */
 
 import type { Fencing } from "../../api/services.ts";
 import type { Clock } from "../../base/clock.ts";

@@ -1,4 +1,4 @@
-/** Constructs what looks after the sides of a mirror or of `wal=express:` while the WAL is open. */
+/** Constructs what watches and replaces the remote replica (side) of a mirrored or `express:` WAL while the WAL is open. */
 
 import type { PeerSides } from "../../cluster/replicas/replicas.ts";
 import { BucketPreference } from "../../cluster/sides/bucket-preference.ts";

@@ -1,4 +1,7 @@
-/** Constructs the holder of other brokers' replicas and the maker of this broker's peer sides, right after the registration. */
+/**
+ * Constructs both ends of WAL replication between brokers, right after the registration: storing the replicas of others, and sending this
+ * broker's WAL.
+ */
 
 import { rescueUntilDone } from "../../cluster/replicas/found-replicas.ts";
 import { RegionHolder } from "../../cluster/replicas/region-holder.ts";

@@ -1,4 +1,7 @@
-/** Constructs the bucket sides of this broker's WAL. The first one is made between the registration and the opening of the WAL. */
+/**
+ * Constructs the replicas (sides) of this broker's WAL in buckets. The first one is made between the registration and the opening of the
+ * WAL.
+ */
 
 import { assert } from "../../base/assert.ts";
 import type { Lease } from "../../cluster/lease.ts";

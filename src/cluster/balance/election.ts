@@ -1,6 +1,6 @@
 /**
- * Who plans moves and computes the stats for autoscalers: the serving broker that has run longest. The controller changes with each
- * registration, and would take the planner's memory with it.
+ * Chooses the broker that plans partition moves and computes the stats for autoscalers: the serving broker that has run longest. The
+ * controller changes with each registration, and would take the planner's memory with it.
  *
  * Nothing unsafe follows if two brokers disagree for a while. A broker gives partitions only for the one that it takes for the planner.
  */

@@ -1,4 +1,7 @@
-/** For how long partitions have been outside their home zones: when they may return, and when the planner warns of a zone without a broker. */
+/**
+ * Tracks how long partitions have been outside the zone that `weir.zone` sets for their topic. That decides when the balancer moves them
+ * back, and when it warns of a zone without a broker.
+ */
 import type { Exile } from "./home-zones.ts";
 
 /** Without it, partitions would return to a zone's only broker while `weir cluster drain` still waits for them to arrive. */

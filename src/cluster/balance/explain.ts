@@ -1,4 +1,4 @@
-/** Says in words what the balancer sees, and why it moves nothing. Pure. */
+/** Explains for operators what the partition balancer sees, and why it moves nothing. Pure. */
 import { listMarks } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows, FORMAT_LEVELS, formatUpgradeCommand } from "../../metadata/cluster-format.ts";

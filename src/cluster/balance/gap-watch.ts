@@ -1,4 +1,4 @@
-/** For how long topics have lacked partitions in each zone, and when the balancer may fill those gaps. */
+/** Tracks how long topics have had too few partitions in each zone, and decides when the balancer may fill those gaps. */
 import { RETURN_AFTER_MS } from "./exile-watch.ts";
 
 const LOOK_EVERY_MS = 10_000;

@@ -1,4 +1,4 @@
-/** Who owns what in one image, and which of it the balancer may move. It is made for one plan. */
+/** Which broker leads which partitions in one metadata image, and which of them the balancer may move. It is made for one plan. */
 import { getHomeZone, listHeldZones } from "../../metadata/balance/home-zone.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
 import { isPinned, isTopicPinned, PINS } from "../../metadata/balance/pins.ts";
@@ -62,7 +62,7 @@ export class Holdings {
     return this.#getShelf(nodeId, isInternal).partitions.length;
   }
 
-  /** Of an ordinary topic. */
+  /** The topic must not be an internal one. */
   countOfTopic(nodeId: number, topicId: string): number {
     const shelf = this.#getShelf(nodeId, false);
     shelf.counts ??= shelf.topics.reduce((counts, { topicId: id }) => counts.set(id, (counts.get(id) ?? 0) + 1), new Map<string, number>());

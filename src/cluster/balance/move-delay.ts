@@ -1,6 +1,7 @@
 /**
- * Decides when a difference has lasted long enough to move partitions for it. The moves that follow are an episode. It goes on while the
- * long averages catch up with the short ones. Each episode doubles the delay, so the balancer soon stops following periodic load.
+ * Decides when a difference in load between brokers has lasted long enough for the balancer to move partitions. The moves that follow are
+ * an episode. It goes on while the long averages catch up with the short ones. Each episode doubles the delay, so the balancer soon stops
+ * following periodic load.
  */
 import { getLittleWork } from "../../controller/placement/room.ts";
 import type { Averages } from "../load/load-report.ts";

@@ -1,4 +1,7 @@
-/** The part of every broker in balancing: it gives what the planner asks for, and knows whether it still waits for its own share. */
+/**
+ * The part of every broker in partition balancing. It moves the partitions that the planning broker asks for, and knows whether it still
+ * waits for its own share.
+ */
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isFaulty } from "../../metadata/balance/marks.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";

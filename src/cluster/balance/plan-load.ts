@@ -1,5 +1,5 @@
 /**
- * Chooses the partitions that one round moves by work. Pure.
+ * Chooses the partitions that one round of the balancer moves to even out the load. Pure.
  *
  * A partition fits if it is at most three quarters of the pair's difference, in both averages. So each move lowers the sum of
  * work² / capacity, and a constant load cannot cause a cycle.

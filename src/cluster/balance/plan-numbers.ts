@@ -1,4 +1,7 @@
-/** The moves of a round that do not go by work: those of assigned partitions, of coordinators, and from a broker that is kept empty. Pure. */
+/**
+ * Plans the balancer's moves that do not depend on load: those of explicitly assigned partitions, of coordinator partitions, and from a
+ * broker that is kept empty. Pure.
+ */
 import { FULL_USE } from "../../controller/placement/room.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";

@@ -1,6 +1,6 @@
 /**
- * The moves that give a zone the partitions that topics lack there (`zone-spread.ts`). They come from zones above their quota, so they open
- * no other gap. Balancing by work follows.
+ * Plans the balancer's moves into a zone in which topics have too few partitions (`zone-spread.ts`). They come from zones above their
+ * quota, so they open no other gap. Balancing by work follows.
  */
 import { FULL_USE } from "../../controller/placement/room.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";

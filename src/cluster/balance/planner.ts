@@ -1,4 +1,7 @@
-/** While this broker is the planner, it surveys all brokers, marks a slow one, and lets the balancer look at each result. */
+/**
+ * The loop of the broker that plans partition moves. It collects the load of all brokers, cordons a slow one, and passes each result to the
+ * balancer.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";

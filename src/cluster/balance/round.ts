@@ -1,4 +1,4 @@
-/** What a round of the balancer consists of, and the calls by which the planner has it carried out. */
+/** The partition moves of one round of the balancer, and the requests by which the planning broker has them carried out. */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { Held } from "./holdings.ts";
 

@@ -1,6 +1,7 @@
 /**
- * A broker that has met the limit of its network or volume knows its real capacity. The others only have a setting, which may be many
- * times too high, and would be given all its load. So they count as limited too, but as able to do a little more than they do now. Pure.
+ * Lets the balancer assume one broker's measured capacity for the others. A broker that has met the limit of its network or volume knows
+ * its real capacity. The others only have a setting, which may be many times too high, and would be given all its load. So they count as
+ * limited too, but as able to do a little more than they do now. Pure.
  */
 import type { LoadReport } from "../load/load-report.ts";
 

@@ -1,4 +1,7 @@
-/** What one plan starts from, and the plan itself. It asks the givers for their busy partitions, and changes nothing. */
+/**
+ * Collects the inputs of one plan of the partition balancer, and makes the plan. It asks the overloaded brokers for their busy partitions,
+ * and changes nothing.
+ */
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";

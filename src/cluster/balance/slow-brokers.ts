@@ -27,7 +27,7 @@ export class SlowBrokers {
   #sinceMs = new Map<number, number>();
 
   /**
-   * Call it with each survey. Answers the slow brokers, the slowest first, if one may be marked. `sinceLastMarkMs` is read from the marks
+   * Call it with each survey. Returns the slow brokers, the slowest first, if one may be marked. `sinceLastMarkMs` is read from the marks
    * in the metadata log, so it holds across planners.
    */
   observe(healths: ReadonlyMap<number, Health>, nowMs: number, sinceLastMarkMs: number): readonly SlowBroker[] {

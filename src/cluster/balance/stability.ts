@@ -1,4 +1,4 @@
-/** When the cluster last changed in a way that makes its loads worthless for a moment. */
+/** Tracks when brokers last joined, left, failed or were cordoned. The balancer cannot trust the measured loads for a moment afterwards. */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";
@@ -6,7 +6,7 @@ import { isServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 
 export class Stability {
-  /** Of the members, their marks, or the partitions that a takeover has left to do. */
+  /** The last change of the members, their marks, or the partitions that a takeover has left to do. */
   changedMs: number;
 
   constructor(metadata: Pick<BrokerMetadata, "image" | "onChange">, clock: Pick<Clock, "monotonicMs">, onChange: () => void) {

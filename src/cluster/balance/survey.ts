@@ -1,4 +1,7 @@
-/** The planner's question to all brokers. It carries the stats of the answers before, so that every broker can export them. */
+/**
+ * The request by which the balancer's planning broker collects the load of all brokers. It carries the stats of the previous responses, so
+ * that every broker can export them.
+ */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";

@@ -1,4 +1,4 @@
-/** How the brokers compare: their use, the mean, and who may give to whom. Pure. */
+/** Compares brokers for the balancer: their utilization (use), its mean, and which broker may move partitions to which. Pure. */
 import type { Mark } from "../../metadata/balance/marks.ts";
 import { type Averages, type LoadReport, NO_WORK } from "../load/load-report.ts";
 

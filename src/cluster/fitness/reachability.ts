@@ -1,5 +1,6 @@
 /**
- * What a broker does that no client reaches. A listener with requests of clients is reachable, and silence is no proof of the opposite.
+ * Detects that clients cannot reach this broker, and moves its partitions back to other brokers then. A listener with requests of clients
+ * is reachable, and silence is no proof of the opposite.
  *
  * 1. Busy partitions have arrived, and the listener of their clients stays silent. Or all listeners are silent, and the topics are busy
  *    at other brokers. The broker then wants no more partitions, and returns these. It takes no mark.

@@ -1,4 +1,4 @@
-/** Whether it helps to give partitions up. */
+/** Decides whether an unhealthy broker has a healthy one to which it could move its partitions. */
 import { isLeaving, isProvenFaulty } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";

@@ -1,4 +1,6 @@
-/** Gives away partitions that this broker cannot serve. The controller chooses their owners, and ignores pins, as in a drain. */
+/**
+ * Moves partitions that this broker cannot serve to other brokers. The controller chooses their owners, and ignores pins, as in a drain.
+ */
 import type { HandOver } from "../../partition/hand-over.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";
@@ -26,7 +28,7 @@ export class Shedding {
     return !this.#isClosed && hasFitReceiver(this.#options) && !this.#options.isUploadStalled();
   }
 
-  /** Those of `partitions` that are still this broker's. Answers those that have moved. Rejects with a Trouble. */
+  /** Those of `partitions` that are still this broker's. Returns those that have moved. Rejects with a Trouble. */
   async shed(partitions: Iterable<StreamId>, why: string): Promise<readonly StreamId[]> {
     const { ownership, handOver, getWork } = this.#options;
     const unique = new Map(Array.from(partitions, ({ topicId, partition }) => [streamKey({ topicId, partition }), { topicId, partition }]));
@@ -40,7 +42,7 @@ export class Shedding {
     return moved;
   }
 
-  /** Answers the hand-over that is under way. It does not reject. */
+  /** Returns the hand-over that is under way. It does not reject. */
   close(): Promise<unknown> {
     this.#isClosed = true;
     return this.#underWay;

@@ -1,4 +1,7 @@
-/** For how long each kind of work has been stalled, without the time in which this process stood still. It logs and exports that. */
+/**
+ * Measures how long each kind of object store request has been stalled, without the time in which this process was paused. It logs and
+ * exports that.
+ */
 import type { Clock } from "../../base/clock.ts";
 import type { RemoteSides } from "../../storage/wal/sides/remote-sides.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";

@@ -1,6 +1,6 @@
 /**
- * A broker cannot tell its own fault from an outage for all. So it asks another broker to try the same work. That broker also writes the
- * mark, which replaces a controller that cannot write.
+ * Asks another broker to try the object store requests that fail here, because a broker cannot tell its own failure from an outage for all.
+ * That broker also writes the cordon (mark), which replaces a controller that cannot write.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";

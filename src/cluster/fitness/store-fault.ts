@@ -1,5 +1,6 @@
 /**
- * One fault of this broker, of its writes or of its reads: from the first stall to its mark, and to the end of that mark.
+ * Tracks one failure of this broker to write to or read from the object store: from the first stall to the broker's cordon (mark), and to
+ * the end of that cordon.
  *
  * 1. Work is stalled, or a probe has failed. The broker asks others to try the same, every 2 s.
  * 2. Another broker has been able each time for `aloneMs`, and a fresh probe of this one fails. The fault is then its own, and it is marked.
@@ -15,7 +16,7 @@ import type { ProbeFailure } from "./store-probe.ts";
 export interface StoreFaultOptions {
   readonly mark: StoreMark;
   readonly aloneMs: number;
-  /** Of the process before this one. */
+  /** The count of the process before this one. */
   readonly count: number;
   readonly isStalled: () => boolean;
   /** What others and this broker must try. */
@@ -48,12 +49,12 @@ const UNMARK_WITHIN_MS = 5_000;
 
 export class StoreFault {
   readonly #options: StoreFaultOptions;
-  /** Of the last probe. */
+  /** The failure of the last probe. */
   #failure: ProbeFailure | undefined;
   #probeDueMs: number | undefined;
   /** While other brokers can do what this one cannot. */
   #alone: { readonly sinceMs: number; ableId: number; isProven: boolean; ableMs: number; hasMissed: boolean } | undefined;
-  /** Of a broker with the mark: since when its work has gone well. */
+  /** For a broker with the mark: since when its work has gone well. */
   #soundSinceMs: number | undefined;
   #count: number;
   #markedMs: number;

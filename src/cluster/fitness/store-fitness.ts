@@ -1,5 +1,5 @@
 /**
- * What a broker among others does when it alone cannot use the object store.
+ * What a broker does when it cannot use the object store and the other brokers can.
  *
  * | What fails      | Mark         | Its partitions                                                                              |
  * |-----------------|--------------|---------------------------------------------------------------------------------------------|
@@ -55,7 +55,7 @@ export class StoreFitness {
   readonly #tasks: PeriodicTasks;
   readonly #writes: StoreFault;
   readonly #reads: StoreFault;
-  /** Of the last stalls. Probes go on with them when that work has been given away. */
+  /** The size of the last stalled request. Probes go on with them when that work has been given away. */
   #writtenBytes: number;
   #read: StoreRequest = { key: "", bytes: 0 };
   /** When the WAL last stopped being full. That also happens when the clients that wait give up. */

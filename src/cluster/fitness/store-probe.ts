@@ -1,6 +1,6 @@
 /**
- * Tries the work of a broker on a bucket, in the same folders and with the same size. Policies and request limits go by prefix, and some
- * proxies and networks lose only large requests. A healthy broker probes once, when it joins others.
+ * Probes a bucket with requests like a broker's own, in the same folders and with the same size. Policies and request limits go by prefix,
+ * and some proxies and networks lose only large requests. A healthy broker probes once, when it joins others.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";

@@ -1,5 +1,5 @@
 /**
- * Whether the work that this broker does on buckets gets done. Each kind is judged by itself, because a policy, a proxy or a limit may hit
+ * Watches whether this broker's requests to buckets succeed. Each kind is judged by itself, because a policy, a proxy or a limit may hit
  * only some methods and keys. `objectstore/store-watch.ts` only asks whether the store answers at all.
  */
 import type { Clock } from "../../base/clock.ts";

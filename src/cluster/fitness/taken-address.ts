@@ -1,6 +1,6 @@
 /**
- * A broker that advertises only addresses of an older one has the mark `unreachable` for as long as that one answers. Brokers may share
- * a further address, such as a load balancer's or one on loopback.
+ * Cordons this broker as `unreachable` if it advertises only addresses of an older broker, for as long as that one responds. Brokers may
+ * share a further address, such as a load balancer's or one on loopback.
  */
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";

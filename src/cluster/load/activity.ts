@@ -1,4 +1,7 @@
-/** The rhythm of clients: one bit for each of the last 30 samples, which is a minute. The lowest bit is the newest sample. Pure. */
+/**
+ * Records when clients have used a partition: one bit for each of the last 30 samples, which is a minute. The lowest bit is the newest
+ * sample. Pure.
+ */
 import type { Activity } from "./load-report.ts";
 
 export const NO_ACTIVITY: Activity = { writes: 0, reads: 0 };

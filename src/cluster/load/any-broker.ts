@@ -1,4 +1,4 @@
-/** Calls that go to any broker, also to this one. */
+/** Sends a request between brokers to any node id, also to this broker's own. */
 import { Trouble } from "../../base/trouble.ts";
 import type { PeerCall, PeerCallKind, PeerHandler } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";

@@ -15,7 +15,7 @@ export class CommitTimes {
     this.#periods.at(-1)![Math.min(bucket, BUCKET_COUNT - 1)]!++;
   }
 
-  /** Begins the next period. Answers the percentile of the last WINDOW_PERIODS, or undefined if they have few commits. */
+  /** Begins the next period. Returns the percentile of the last WINDOW_PERIODS, or undefined if they have few commits. */
   endPeriod(): number | undefined {
     const counts = Array.from({ length: BUCKET_COUNT }, (_, bucket) => this.#periods.reduce((sum, period) => sum + period[bucket]!, 0));
     if (this.#periods.push(new Uint32Array(BUCKET_COUNT)) > WINDOW_PERIODS) this.#periods.shift();

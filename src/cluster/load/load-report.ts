@@ -22,7 +22,7 @@ export const NO_WORK: Averages = { short: 0, long: 0 };
 
 export interface WorkTotals {
   readonly work: Averages;
-  /** Of its busiest partition. */
+  /** The load of its busiest partition. */
   readonly hottest: Averages;
   /** The short average, with no partition above TARGET_USE. More brokers would not help such a partition. */
   readonly divisibleWork: number;
@@ -38,7 +38,7 @@ export interface Health {
   readonly measuredShare?: number | undefined;
   /** Brokers of one kind are expected to commit equally fast. */
   readonly walKind: string;
-  /** Of the last 10 s. Absent: it has few commits, or it has just started. */
+  /** Over the last 10 s. Absent: it has few commits, or it has just started. */
   readonly commitP99Ms?: number | undefined;
   readonly waitsForRoom: boolean;
   readonly isUploadFailing: boolean;

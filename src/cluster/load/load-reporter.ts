@@ -1,4 +1,4 @@
-/** Samples this broker's load, exports it, and answers the planner's questions about it. */
+/** Samples this broker's load, exports it as metrics, and reports it to the balancer. */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";

@@ -1,4 +1,6 @@
-/** Follows the marks of this broker: logs their changes, exports them, and removes those whose time has passed. */
+/**
+ * Follows this broker's cordons (marks), which keep partitions away from it. It logs their changes, exports them, and removes expired ones.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";

@@ -1,4 +1,7 @@
-/** The two stats for autoscalers, of the cluster and of each zone. The planner computes them from each survey. */
+/**
+ * Computes the two metrics for autoscalers, utilization and wanted brokers, for the cluster and for each zone. The planner computes them
+ * from each survey.
+ */
 import { type ClusterStats, type ScalingStats, TARGET_USE } from "./load-report.ts";
 
 export interface ScaledBroker {

@@ -1,6 +1,6 @@
 /**
- * The moving averages of the work of this broker's partitions. Averages move with their partitions. Otherwise a broker would look busy
- * after it has given load away, and would give the same load twice.
+ * The moving averages of the load (work) of this broker's partitions. Averages move with their partitions. Otherwise a broker would look
+ * busy after it has given load away, and would give the same load twice.
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -227,7 +227,7 @@ export class WorkMeter {
     });
   }
 
-  /** Of the topic's partitions that were here before `arrivedCount` more came. */
+  /** The mean load of the topic's partitions that were here before `arrivedCount` more came. */
   #findMean(topicId: string, arrivedCount: number): Averages {
     const { metadata, nodeId } = this.#options;
     const entries = [...(this.#entries.get(topicId)?.values() ?? [])];

@@ -84,7 +84,7 @@ async function linger(options: DepartureOptions): Promise<void> {
   }
 }
 
-/** One round, the largest partitions first, for as long as `mayGoOn`. Answers how many have moved. Rejects with a Trouble. */
+/** One round, the largest partitions first, for as long as `mayGoOn`. Returns how many have moved. Rejects with a Trouble. */
 export async function handOverAll(giver: Giver, mayGoOn: () => boolean): Promise<number> {
   const { owned, getWork } = giver;
   const ids = Array.from(owned.ownership.list(), (id) => ({ id, work: getWork(id) }))

@@ -1,5 +1,6 @@
 /**
- * What a broker does between a notice and its drain. It serves all the while, and each step ends if the notice is withdrawn.
+ * What a broker does between the cloud's notice that its machine will be terminated and its shutdown. It serves all the while, and each
+ * step ends if the notice is withdrawn.
  *
  * 1. It sets the mark `leaving`, and its pings say that it is draining. It receives no partitions and no replicas.
  * 2. It waits while nobody can receive. It also waits while the others would be overloaded, until a minute is left.
@@ -109,7 +110,7 @@ export class Leaving {
     this.#steps.wake();
   }
 
-  /** Answers the hand-over that is under way. It does not reject. */
+  /** Returns the hand-over that is under way. It does not reject. */
   close(): Promise<unknown> | undefined {
     this.#tasks.close();
     this.#lastMoment?.cancel();

@@ -1,6 +1,6 @@
 /**
- * Moves of partitions that this broker owns and others are to own, as asked for by AlterPartitionReassignments or by the balancer. They are kept in memory: a broker that ends gives
- * all its partitions away anyway.
+ * Queues the moves of this broker's partitions to other brokers, as requested by AlterPartitionReassignments or by the balancer. They are
+ * kept in memory: a broker that ends gives all its partitions away anyway.
  *
  * One batch at a time is handed over; its partitions pause together. A move that fails, because the object store is unavailable for example, is tried again until it
  * succeeds, is cancelled, or its target has left the cluster. A move of the balancer is tried once, because its plan soon grows old. A requested move replaces it.
@@ -281,7 +281,7 @@ export class MoveQueue {
     for (const move of batch) if (this.#waiting.delete(streamKey(move))) this.#waiting.set(streamKey(move), move);
   }
 
-  /** Answers what has moved. What this broker still owns stays in `#waiting`. */
+  /** Returns what has moved. What this broker still owns stays in `#waiting`. */
   async #move(batch: readonly QueuedMove[]): Promise<readonly StreamId[]> {
     const { handOver, nodeId, logger } = this.#options;
     const toNodeId = batch[0]?.toNodeId;

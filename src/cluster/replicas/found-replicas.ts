@@ -1,4 +1,7 @@
-/** What is done with the replicas on a device before they may be erased. The caller has the device's lock. */
+/**
+ * Saves the replicas of other brokers' WALs that a starting broker finds on its device, before they may be erased. The caller has the
+ * device's lock.
+ */
 import { Trouble } from "../../base/trouble.ts";
 import { mayHaveMore, Rescue, type RescueImage, type RescueOptions } from "../../controller/gc/rescue.ts";
 import type { ClusterImage } from "../../metadata/image.ts";

@@ -1,6 +1,6 @@
 /**
- * One replica in one region, from its header to its erasure. A replica is open only while the stream that began it lives. One that was
- * found at the start has no stream, so a seal needs no durable state.
+ * One replica of another broker's WAL in one region of this broker's device, from its header to its erasure. A replica is open only while
+ * the stream that began it lives. One that was found at the start has no stream, so a seal needs no durable state.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";

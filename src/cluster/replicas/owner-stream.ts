@@ -1,6 +1,6 @@
 /**
- * The holder's end of a stream from an owner. It passes commits to the replica's writer and answers for them. While the writer has no room,
- * the connection is not read, so the owner's commits wait in the owner's ring.
+ * The receiving end of WAL replication between brokers. It passes the commits of the WAL's broker (the owner) to the replica's writer, and
+ * acknowledges them. While the writer has no room, the connection is not read, so the owner's commits wait in the owner's ring.
  *
  * Invariant: nothing is written, answered as durable or confirmed after `refuse`.
  */

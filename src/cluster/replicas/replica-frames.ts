@@ -1,5 +1,6 @@
 /**
- * What the owner of a WAL and the holder of its replica say to each other, on a stream of their own. The first byte of a frame is its type.
+ * The protocol of WAL replication between the WAL's broker (the owner) and the broker that stores the replica (the holder), on a connection
+ * of its own. The first byte of a frame is its type.
  *
  * A commit is sent as it is stored (`storage/wal/wal-format.ts`), without the zeros that pad it. Its magic begins with the type, and its
  * header has the length. So it goes from the owner's ring to the socket without a replica. Every other frame is a message: the type, the
@@ -88,7 +89,7 @@ export class ReplicaFrameReader {
   #at = 0;
   readonly #gathered = Buffer.alloc(PREFIX_BYTES + BODY_BYTES_MAX);
   #gatheredBytes = 0;
-  /** Of the commit whose header was the last frame. */
+  /** The missing bytes of the commit whose header was the last frame. */
   #missingBytes = 0;
 
   /** `recycle` receives each chunk when nothing refers to it any more. */

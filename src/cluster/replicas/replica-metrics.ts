@@ -1,4 +1,4 @@
-/** What a holder measures. */
+/** The metrics of the replicas of other brokers' WALs that this broker stores. */
 import type { Clock } from "../../base/clock.ts";
 import type { Region } from "../../storage/wal/regions/regions.ts";
 import type { Counter, Histogram, Metrics } from "../../telemetry/telemetry.ts";

@@ -1,4 +1,7 @@
-/** What the metadata log says about a replica. The holder frees a region by this alone, or because the owner has discarded the side. */
+/**
+ * Decides from the metadata log whether a replica of another broker's WAL is still needed. Its disk region is freed only by this, or
+ * because the WAL's broker has discarded the replica.
+ */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { ReplicaHeader } from "../../storage/wal/regions/regions.ts";

@@ -1,7 +1,7 @@
 /**
- * Uploads the closed replicas that the metadata log still lists (`storage/wal/sides/uploaded-replica.ts`). From then on a takeover does not
- * need this broker, and an owner that returns with a damaged device has both sides. Most closed replicas are never uploaded, because their
- * owner changes sides or this broker takes it over within the delay.
+ * Uploads the closed replicas of other brokers' WALs that the metadata log still lists (`storage/wal/sides/uploaded-replica.ts`). From then
+ * on a takeover does not need this broker, and an owner that returns with a damaged device has both sides. Most closed replicas are never
+ * uploaded, because their owner changes sides or this broker takes it over within the delay.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { isGivenUp } from "../../metadata/takeovers/remote-wals.ts";

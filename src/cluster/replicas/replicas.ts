@@ -1,5 +1,5 @@
 /**
- * The two ends of a peer side, as the rest of a broker uses them. `README.md` has the rules, and `broker/wal/wire-replicas.ts` constructs
+ * The interfaces of both ends of WAL replication between brokers. `README.md` has the rules, and `broker/wal/wire-replicas.ts` constructs
  * both.
  */
 import type { Trouble } from "../../base/trouble.ts";

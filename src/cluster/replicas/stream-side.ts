@@ -1,5 +1,6 @@
 /**
- * Implements `PeerSide`: the owner's end of the stream to a holder. The stream is never opened again, so the holder's replica has no hole.
+ * Implements `PeerSide`: sends this broker's WAL commits to the broker that stores the replica (the holder). The stream is never opened
+ * again, so the holder's replica has no hole.
  *
  * The holder answers nothing after it has sealed the replica. So every answer proves that the replica was open when its request was sent.
  */
@@ -33,7 +34,7 @@ export interface StreamSideOptions {
 
 interface Request extends PromiseWithResolvers<void> {
   readonly sentMs: number;
-  /** Of a commit. */
+  /** Only a commit has it. */
   readonly endLsn: number;
   readonly bytes: number;
   /** Made when somebody first asks. */

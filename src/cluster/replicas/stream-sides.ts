@@ -1,4 +1,4 @@
-/** Implements `PeerSides`: makes the peer sides of this broker's WAL, and tells their holders which of them were discarded. */
+/** Implements `PeerSides`: begins replicas of this broker's WAL on other brokers, and tells those brokers which replicas were discarded. */
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { type SideListing, tryHolderId } from "../../storage/wal/sides/wal-side.ts";

@@ -1,6 +1,6 @@
 /**
- * For `wal=mirror:DEVICE,s3:` with any bucket, and for `express:`. A bucket other than the cluster's may be used from its first successful
- * probe on, and after a failure when it has worked for 30 s. A bucket that may be used is not probed.
+ * Chooses the bucket for the WAL's remote replica, with `wal=mirror:DEVICE,s3:` and with `express:`. A bucket other than the cluster's may
+ * be used from its first successful probe on, and after a failure when it has worked for 30 s. A bucket that may be used is not probed.
  */
 import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";

@@ -1,6 +1,6 @@
 /**
- * Gives up a mirror's device that hangs. The remote side has every acknowledged record, so a takeover ends the outage sooner than waiting
- * would. A device-only WAL has no such guard, and waits for its device.
+ * Gives up the local device of a mirrored WAL if it hangs. The remote replica has every acknowledged record, so a failover ends the outage
+ * sooner than waiting would. A device-only WAL has no such guard, and waits for its device.
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";

@@ -1,6 +1,6 @@
 /**
- * Chooses the holder for `wal=mirror:DEVICE,peer:`. It is a serving broker in another zone and on another machine, with the fewest
- * replicas. A broker without `broker.rack` is in a zone that consists of its machine.
+ * Chooses the broker that stores the WAL replica (the holder) for `wal=mirror:DEVICE,peer:`. It is a serving broker in another zone and on
+ * another machine, with the fewest replicas. A broker without `broker.rack` is in a zone that consists of its machine.
  */
 import { assert } from "../../base/assert.ts";
 import { longestPauseMs } from "../../base/backoff.ts";

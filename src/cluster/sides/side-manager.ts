@@ -1,5 +1,6 @@
 /**
- * Decides when a mirror changes its remote side, and to where. `RemoteSides` makes each change safe, so nothing here can lose a record.
+ * Decides when the remote replica (side) of a mirrored WAL moves, and to which broker or bucket. `RemoteSides` makes each change safe, so
+ * nothing here can lose a record.
  *
  * A side that fails, stalls for 1 s or asks to be left is replaced: by another preferred place if there is one, and otherwise by the
  * cluster's bucket. The mirror is degraded there, and leaves as soon as a preferred place is available. It never runs on its device alone.

@@ -1,4 +1,7 @@
-/** Where `wal=` wants a mirror's remote side. The bodies are `peer-preference.ts` and `bucket-preference.ts`. */
+/**
+ * The interface that says where `wal=` wants the WAL's remote replica. The implementations are `peer-preference.ts` and
+ * `bucket-preference.ts`.
+ */
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 
 export interface SidePreference {

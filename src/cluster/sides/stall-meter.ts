@@ -1,6 +1,6 @@
 /**
- * Counts only that part of a stall in which this process was running. After a busy second or a freeze, the answer that ends the stall
- * may be waiting to be read, and nobody else is to blame.
+ * Measures how long a WAL write has stalled, counting only the time in which this process was running. After a busy second or a freeze, the
+ * answer that ends the stall may be waiting to be read, and nobody else is to blame.
  */
 import type { Clock } from "../../base/clock.ts";
 
@@ -17,7 +17,7 @@ export class StallMeter {
     this.#lastLookMs = clock.monotonicMs();
   }
 
-  /** Answers how much of `stallMs` counts. */
+  /** Returns how much of `stallMs` counts. */
   look(stallMs: number): number {
     const nowMs = this.#clock.monotonicMs();
     this.#countedMs = Math.min(stallMs, this.#countedMs + Math.min(nowMs - this.#lastLookMs, this.#maxStepMs));

@@ -1,6 +1,7 @@
 /**
- * Slows down a chain of takeovers. An overloaded broker stalls, and its partitions then stall the next one. So when a third of the brokers
- * were taken over within a minute and are not replaced yet, a suspect in another zone gets more time. The loss of one zone is no chain.
+ * Slows down a chain of broker failovers (takeovers). An overloaded broker stalls, and its partitions then stall the next one. So when a
+ * third of the brokers were taken over within a minute and are not replaced yet, a suspect in another zone gets more time. The loss of one
+ * zone is no chain.
  */
 import type { Clock } from "../../base/clock.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
@@ -25,7 +26,7 @@ export class CascadeLimit {
   readonly #clock: Pick<Clock, "monotonicMs">;
   /** Oldest first. */
   #losses: Loss[] = [];
-  /** Of the newest broker that has replaced another one. */
+  /** The epoch of the newest broker that has replaced another one. */
   #usedEpoch = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {

@@ -1,4 +1,4 @@
-/** Says what the connections show of each other broker. It only reports: silence may have any cause, and moves nothing. */
+/** Reports whether each other broker is connected and responds to pings. It only reports: silence may have any cause, and moves nothing. */
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";

@@ -1,6 +1,7 @@
 /**
- * The time in which this broker would have seen another broker's answer in the metadata log. It stands still while the event loop or the
- * polls are late, so neither a pause of this process nor an outage of the bucket counts against anybody else.
+ * A clock for failure detection. It counts only the time in which this broker would have seen another broker's response in the metadata
+ * log. It stands still while the event loop or the polls are late, so neither a pause of this process nor an outage of the bucket counts
+ * against anybody else.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";

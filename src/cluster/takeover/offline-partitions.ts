@@ -1,6 +1,7 @@
 /**
- * Knows which partitions wait for a broker, and tells the operator why. A broker is down when this one does not reach it and it has left
- * its suspicion unanswered. Clients are then told that its partitions have no leader. A broker that answers through the log is never down.
+ * Knows which partitions have no leader because their broker is down, and tells the operator why. A broker is down when this one does not
+ * reach it and it has left its suspicion unanswered. Clients are then told that its partitions have no leader. A broker that answers
+ * through the log is never down.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";

@@ -1,6 +1,7 @@
 /**
- * Says when this broker keeps a standby. The two brokers of a machine that come first for a takeover keep one, so one exists whichever
- * broker ends. The recovering broker of a remote side has the suspect's wait in which to start one.
+ * Decides when this broker keeps a standby, a child process that is ready to recover the WAL of a failed broker. The two brokers of a
+ * machine that come first for a takeover keep one, so one exists whichever broker ends. The recovering broker of a remote side has the
+ * suspect's wait in which to start one.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";

@@ -1,6 +1,7 @@
 /**
- * Silence cannot tell a dead broker from a broken network. The metadata log can, so it decides. This file opens suspicions against
- * silent brokers, answers those against this broker, and says when one has stayed open for long enough.
+ * Detects failed brokers through the metadata log, because silence cannot tell a dead broker from a broken network. A suspicion is a log
+ * entry that a silent broker must answer. This file opens suspicions against silent brokers, answers those against this broker, and says
+ * when one has stayed open for long enough.
  *
  * Nothing is written below cluster format 6, or before this broker serves, because its first change says that its WAL is open.
  */
@@ -87,7 +88,7 @@ export class Suspicions {
   #doubts = new Map<number, Doubt>();
   /** Node ids for which a change is under way. This broker's own stands for its answer. */
   readonly #sending = new Set<number>();
-  /** Of the last check. */
+  /** The reports of the last check. */
   #reports: readonly PeerReport[] = [];
   #withheldSlot = 0;
 

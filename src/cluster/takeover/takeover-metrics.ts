@@ -1,4 +1,4 @@
-/** The metrics of the evacuations that this broker has run. */
+/** The metrics of the failovers (takeovers) of other brokers that this broker has run. */
 import type { Counter, Histogram, Metrics } from "../../telemetry/telemetry.ts";
 
 const DURATION_BUCKETS = [0.1, 0.25, 0.5, 1, 2, 5, 10, 30, 60];

@@ -1,5 +1,6 @@
 /**
- * What this broker must do about another one, and after how long. Several brokers may have the same task. They wait by rank.
+ * Decides what this broker must do for the failover of another one, and after how long. Several brokers may have the same task. They wait
+ * by rank.
  *
  * | The other broker's WAL | Reason                                                     | Who acts                                      |
  * |------------------------|------------------------------------------------------------|-----------------------------------------------|

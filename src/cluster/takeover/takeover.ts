@@ -1,7 +1,7 @@
 /**
- * Has the partitions of a failed broker given to the living ones, for every kind of WAL. It checks the other brokers, and runs and retries
- * the tasks that follow. Every decision here may be wrong without harm. The evacuation of a device needs its lock, and that of a remote
- * side needs the controller's consent and the seal.
+ * Runs the failover (takeover) of a failed broker, which moves its partitions to the running ones, for every kind of WAL. It checks the
+ * other brokers, and runs and retries the tasks that follow. Every decision here may be wrong without harm. The evacuation of a device
+ * needs its lock, and that of a remote side needs the controller's consent and the seal.
  *
  * No timer runs while no other broker is registered.
  *

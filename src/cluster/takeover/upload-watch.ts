@@ -1,4 +1,4 @@
-/** Looks in the bucket for the uploaded replicas of WALs that wait for a takeover, for a broker that does not hold them. */
+/** Looks in the bucket for the uploaded WAL replica of a failed broker, so that a broker without that replica can run the failover. */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -31,7 +31,7 @@ export class UploadWatch {
     this.#options = options;
   }
 
-  /** Answers what the last look has found, and begins the next one when it is due. */
+  /** Returns what the last look has found, and begins the next one when it is due. */
   isUploaded({ walId, side }: RemoteWal): boolean {
     const { clock, onBug } = this.#options;
     const search = this.#searches.get(side) ?? { isFound: false, count: 0, nextMs: clock.monotonicMs() + PAUSE.firstPauseMs };

@@ -1,4 +1,7 @@
-/** Adds events to the slot that is being made, and keeps their tables within bounds. It adds nothing to a slot without events. */
+/**
+ * Adds cluster events, such as a broker's failure, to the metadata log entry (slot) that is being made, and limits how many are retained.
+ * It adds nothing to a slot without events.
+ */
 import type { Clock } from "../../base/clock.ts";
 import {
   EVENT_AGE_MAX_MS,
@@ -15,7 +18,7 @@ import type { DraftEditor } from "../registration.ts";
 export const SHELF_EVENTS_MAX = 500;
 /** On each shelf. A broker that crashes again and again pushes out only its own events. */
 export const BROKER_EVENTS_MAX = 30;
-/** Of brokers without a registration. The others have at most one each. */
+/** Limits the failures of brokers without a registration. The others have at most one each. */
 export const ORPHANED_FAILURES_MAX = 500;
 
 const INCIDENTS: ReadonlySet<EventFacts["kind"]> = new Set([

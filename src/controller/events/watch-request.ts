@@ -1,6 +1,6 @@
 /**
- * Finds the events of a request by comparing the draft before and after it. So the rules that decide requests know nothing of events,
- * and a request that is refused or repeated has none.
+ * Finds the cluster events that a request to the controller causes, by comparing the metadata before and after it. So the rules that decide
+ * requests know nothing of events, and a request that is refused or repeated has none.
  */
 import { hasMark, MARKS } from "../../metadata/balance/marks.ts";
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";

@@ -1,6 +1,6 @@
 /**
- * Pages in pages without references, so that their members can be deleted (rule D1 of `metadata/pages/README.md`). A page that cannot be
- * read stays in the image with all that it lists, and is read again later.
+ * Loads the object lists of unreferenced metadata pages back into the image, so that those objects can be deleted (rule D1 of
+ * `metadata/pages/README.md`). A page that cannot be read stays in the image with all that it lists, and is read again later.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -27,7 +27,7 @@ export interface DeadPagesDependencies {
 export interface PagedIn {
   /** Now ordinary objects of the image: the members, and the pages that listed them. */
   readonly keys: readonly string[];
-  /** Of the store, for a page that is still to be paged in. */
+  /** The store's error for a page that is still to be paged in. */
   readonly trouble: Trouble | undefined;
 }
 

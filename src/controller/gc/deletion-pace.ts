@@ -1,6 +1,7 @@
 /**
- * How many requests of 1,000 deletions the collector sends in a second. The pace follows the need up to a limit. S3 raises what it takes
- * below a prefix gradually, and uploads share it. So the limit rises slowly while it is reached, and halves when the store throttles.
+ * How many requests of 1,000 object deletions the garbage collector sends to the bucket in a second. The pace follows the need up to a
+ * limit. S3 raises what it takes below a prefix gradually, and uploads share it. So the limit rises slowly while it is reached, and halves
+ * when the store throttles.
  */
 import { type DeletionResult, MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
 

@@ -1,6 +1,7 @@
 /**
- * What one pass of the collector deletes. Pages are paged in depth first, and only when their members are needed for the next request. So
- * a deleted topic of any size adds a bounded number of objects to the image, and the image is all that the next controller needs to go on.
+ * Lists the objects that one pass of the garbage collector deletes from the bucket. Pages are paged in depth first, and only when their
+ * members are needed for the next request. So a deleted topic of any size adds a bounded number of objects to the image, and the image is
+ * all that the next controller needs to go on.
  */
 import type { Trouble } from "../../base/trouble.ts";
 import type { ObjectState } from "../../metadata/entities.ts";

@@ -1,7 +1,7 @@
 /**
- * Removes the hidden forks whose time has passed, and those above the limits. Their objects become garbage then, unless topics share them.
- * The clock decides only how long a deletion can be undone. A broker whose clock is ahead stamps a time in the future, so a fork also ends
- * when this process has known it for the whole time.
+ * Removes the data that is retained for `weir topic undelete` (hidden forks), when its time has passed or it exceeds the limits. Its
+ * objects become garbage then, unless topics share them. The clock decides only how long a deletion can be undone. A broker whose clock is
+ * ahead stamps a time in the future, so a fork also ends when this process has known it for the whole time.
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";

@@ -1,7 +1,7 @@
 /**
- * Chooses replaced objects that wait in pages instead of the image. A page is due with its oldest member, so nothing is kept longer for
- * it. The other members then wait in the image. They are at most a quarter of the retention younger, and nothing is paged in its last
- * quarter, so no object is paged twice. Pure.
+ * Chooses the replaced segment objects whose metadata moves from memory to pages in the bucket while they wait for deletion. A page is due
+ * with its oldest member, so nothing is kept longer for it. The other members then wait in the image. They are at most a quarter of the
+ * retention younger, and nothing is paged in its last quarter, so no object is paged twice. Pure.
  */
 import type { ObjectState } from "../../metadata/entities.ts";
 import { depthOf } from "../../metadata/pages/page-members.ts";

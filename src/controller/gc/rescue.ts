@@ -1,7 +1,7 @@
 /**
- * Runs before a side of an ended WAL is erased, on a device or in a bucket. The side may have records that the takeover lacked, because it
- * was unavailable then. Their offsets may have been assigned again, so they cannot return to their partitions. They are saved for the
- * operator (`storage/wal/sides/rescued-keys.ts`).
+ * Saves the records of a WAL replica (side) that a failover has missed, because the replica was unavailable then. It runs before a replica
+ * of an ended WAL is erased, on a device or in a bucket. Their offsets may have been assigned again, so they cannot return to their
+ * partitions. They are saved for the operator (`storage/wal/sides/rescued-keys.ts`).
  *
  * After a takeover that knew the end, more commits are usual: they were in flight. They count only if one proves a release.
  */
@@ -31,7 +31,7 @@ export interface RescueOptions extends SurveyTools {
 
 interface Remains {
   readonly walId: string;
-  /** Of the side, for the log. */
+  /** Describes the side in the log. */
   readonly description: string;
   readonly wasReleased: boolean;
   /** In LSN order for each partition. One group is in memory at a time. */

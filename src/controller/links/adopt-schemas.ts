@@ -1,4 +1,7 @@
-/** The slot that ends the copy of `_schemas` also gives the topic to Weir's registry, so no crash can come between the two. */
+/**
+ * Gives `_schemas` to Weir's schema registry in the same metadata log entry that ends its copying by a cluster link, so no crash can come
+ * between the two.
+ */
 import type { LinkedState } from "../../metadata/links/link-maps.ts";
 import { REGISTRY_NOTES, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { RecordEditor } from "../removal-rules.ts";

@@ -1,4 +1,4 @@
-/** Decides the changes of links (`metadata/links/link-edits.ts`) against a draft of the next image. */
+/** Decides the changes of cluster links (`metadata/links/link-edits.ts`) against a draft of the next metadata image. */
 import { assert } from "../../base/assert.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { TopicFork } from "../../metadata/cluster-metadata.ts";

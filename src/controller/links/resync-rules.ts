@@ -1,4 +1,4 @@
-/** Decides the slots of a resync (`link/resync/`) against a draft of the next image. */
+/** Decides the metadata changes of a resync (`link/resync/`), which makes a diverged topic a cluster link's copy again. */
 import { assert } from "../../base/assert.ts";
 import { isTableSetting } from "../../config/tables/topic-table.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";

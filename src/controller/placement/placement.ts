@@ -1,8 +1,9 @@
 /**
- * Which living broker gets a partition. The partitions of a new topic go round all of them, so that each shares its load. Those of a
- * drain or a takeover fill the brokers to an equal use, or go by number if loads are unknown or small. A broker that is leaving receives
- * nothing, an avoided one only what nobody else can take, and a faulty one comes last (`metadata/balance/marks.ts`). A topic with a home
- * zone gets the brokers of that zone, if it has any (`metadata/balance/home-zone.ts`). A broker that a client has named comes before the zone.
+ * Chooses the broker that leads a new or moved partition. The partitions of a new topic go round all running brokers, so that each shares
+ * its load. Those of a drain or a takeover fill the brokers to an equal use, or go by number if loads are unknown or small. A broker that
+ * is leaving receives nothing, an avoided one only what nobody else can take, and a faulty one comes last (`metadata/balance/marks.ts`). A
+ * topic with a home zone gets the brokers of that zone, if it has any (`metadata/balance/home-zone.ts`). A broker that a client has named
+ * comes before the zone.
  *
  * Other topics are spread over the zones, so that clients find partitions in their own. New partitions go round the zones (`zone-turns.ts`).
  * Those of a drain or a takeover stay in their zone until its brokers are full.

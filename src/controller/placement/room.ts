@@ -1,4 +1,4 @@
-/** How the work of brokers that go is split among those that stay, so that these end with an equal use as far as possible. */
+/** Splits the load of leaving brokers among those that stay, so that these end with an equal utilization as far as possible. */
 
 /** Both in bytes a second. */
 export interface Load {

@@ -1,4 +1,4 @@
-/** The two passes of `partition-compaction.ts` over the batches. They run as a job, which also holds the key map. */
+/** The two passes of log compaction (`partition-compaction.ts`) over the batches. They run as a job, which also holds the key map. */
 import { assert } from "../../base/assert.ts";
 import type { JobKind } from "../../base/jobs.ts";
 import { Turns } from "../../base/turns.ts";

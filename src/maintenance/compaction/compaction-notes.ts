@@ -1,5 +1,5 @@
 /**
- * What the owner remembers of a compacted partition between two looks at it. None of it is stored. A new owner begins without notes, and reads
+ * What a partition's leader remembers between two checks of log compaction. None of it is stored. A new leader begins without it, and reads
  * the compacted part once to learn when its tombstones expire.
  */
 import type { CompactionRules } from "../../partition/topic-rules.ts";

@@ -131,7 +131,7 @@ function sizeOf(ranges: readonly CommittedRange[]): number {
   return ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
 }
 
-/** Of the oldest record, which is known to have been there at `sinceMs`. The first range does not tell: its records may lie in the future. */
+/** The age of the oldest record, which was there at `sinceMs`. The first range does not tell, as its records may lie in the future. */
 function findAge(ranges: readonly CommittedRange[], nowMs: number, sinceMs = nowMs): number {
   return nowMs - ranges.reduce((oldest, { maxTimestampMs }) => Math.min(oldest, maxTimestampMs), sinceMs);
 }

@@ -1,4 +1,4 @@
-/** A job that only scans, for the earliest delete horizon of the tombstones below `keptOffset`. */
+/** A background job of log compaction that finds the earliest delete horizon of the tombstones below `keptOffset`. */
 import type { JobKind } from "../../base/jobs.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";
 import { ScanJob } from "../../storage/compaction/scan-job.ts";

@@ -1,6 +1,7 @@
 /**
- * The newest offset of each key, in a fixed amount of memory: 24 bytes for each of its slots, whatever the keys' length. A key is known by 128 bits of a hash with a secret that
- * nobody outside knows, so that no client can make two keys with the same one: the older of two such keys would be lost.
+ * The offset map of log compaction: the newest offset of each key, in a fixed amount of memory. An entry has 24 bytes, whatever the key's
+ * length. A key is known by 128 bits of a hash with a secret that nobody outside knows, so that no client can make two keys with the same
+ * one: the older of two such keys would be lost.
  *
  * The addon looks at a whole batch in one call (native/src/key_table.rs): a call, a view and two large integers for each record cost ten times as much.
  */
@@ -25,7 +26,7 @@ export class KeyMap {
   #size = 0;
   #keylessCount = 0;
 
-  /** Of at most `maxBytes`, and no larger than `keyCount` keys need. `secret` has `SECRET_BYTES` random bytes. */
+  /** The map has at most `maxBytes`, and is no larger than `keyCount` keys need. `secret` has `SECRET_BYTES` random bytes. */
   constructor(maxBytes: number, keyCount: number, secret: Uint8Array, tables: KeyTables) {
     const cellCount = Math.max(16, Math.min(Math.floor(maxBytes / CELL_BYTES), Math.ceil(keyCount / MAX_LOAD) + 1));
     this.#capacity = Math.floor(cellCount * MAX_LOAD);

@@ -1,4 +1,7 @@
-/** Pages in, for rule I4 and for whoever must change a member. */
+/**
+ * Loads the offset ranges that a metadata page in the bucket lists back into the image, so that they can be changed (also rule I4 of
+ * `metadata/pages/README.md`).
+ */
 import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";

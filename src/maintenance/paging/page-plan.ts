@@ -1,4 +1,7 @@
-/** Chooses the runs of a log that leave the image for a page, and the pages that return (`README.md`). Pure. */
+/**
+ * Chooses the old offset ranges of a partition whose metadata moves from memory to a page in the bucket, and the pages that are loaded back
+ * (`README.md`). Pure.
+ */
 import { assert } from "../../base/assert.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { findCheckpointEnd } from "../../metadata/edits/topic-fork.ts";

@@ -1,6 +1,7 @@
 /**
- * Pages the old ranges of this broker's partitions out, and their first pages in (`README.md`). The controller also pages out for hidden forks.
- * The two directions are separate tasks, so that the long work after an upgrade does not delay rule I4.
+ * Moves the metadata of old offset ranges of this broker's partitions to pages in the bucket, and loads their first pages back
+ * (`README.md`). The controller also pages out for hidden forks. The two directions are separate tasks, so that the long work after an
+ * upgrade does not delay rule I4.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";

@@ -1,6 +1,7 @@
 /**
- * Rule P3: whether an object holds nothing but the records of one range. Nothing inside a page is surveyed, so other records would stay for ever.
- * An index is read at most once for this, and not at all if this process has written or surveyed the object.
+ * Checks that a segment object holds only the records of one offset range, before its metadata moves to a page (rule P3). Nothing inside a
+ * page is surveyed, so other records would stay for ever. An index is read at most once for this, and not at all if this process has
+ * written or surveyed the object.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Crc32c } from "../../base/crc32c.ts";

@@ -1,7 +1,7 @@
 /**
- * Finds out how much of each segment object is dead, for the objects in which this broker's partitions have something. The metadata log does not
- * know what an object held when it was written, so the object's index is read. It is read once, and again only when the references have changed.
- * A cluster in which nothing is deleted therefore causes no requests.
+ * Finds out how much of each segment object is dead (deleted or replaced), for the objects with data of this broker's partitions. The
+ * metadata log does not know what an object held when it was written, so the object's index is read. It is read once, and again only when
+ * the references have changed. A cluster in which nothing is deleted therefore causes no requests.
  *
  * A page and its members are wholly alive, and are not read (rules P3 and I4 of `metadata/pages/README.md`).
  *
@@ -50,7 +50,7 @@ export interface SurveyedObject {
   readonly isPinned: boolean;
   /** This broker has something in the object that it can move. */
   readonly isMovable: boolean;
-  /** Of the brokers that share the object, this one counts it in its metrics. */
+  /** Among the brokers that share the object, this one counts it in its metrics. */
   readonly isCounted: boolean;
 }
 
@@ -72,7 +72,7 @@ interface Tally {
 
 interface Hold {
   readonly hiddenAtMs: number;
-  /** Of what only that fork uses, once it has ended. */
+  /** The deletion time of what only that fork uses, once it has ended. */
   readonly deletion: DeletionTime;
 }
 

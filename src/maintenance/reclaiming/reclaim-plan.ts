@@ -1,4 +1,4 @@
-/** Chooses the segment objects that are rewritten without their dead parts. Pure. */
+/** Chooses the segment objects that are rewritten to free the space of their deleted (dead) records. Pure. */
 import type { SurveyedObject } from "./object-survey.ts";
 
 export interface ReclaimRules {

@@ -1,6 +1,7 @@
 /**
- * Gives silent partitions a checkpoint at their committed end. Uploads take checkpoints only together with records. Without this, a silent
- * partition would keep two things for ever: the deleted batches above its last checkpoint, and in a fork the object with its source's checkpoint.
+ * Saves the producer state (checkpoint) of idle partitions at their committed end. Uploads take checkpoints only together with records.
+ * Without this, a silent partition would keep two things for ever: the deleted batches above its last checkpoint, and in a fork the object
+ * with its source's checkpoint.
  *
  * The new checkpoint takes the old one's place as a merged copy does, so the metadata log keeps the old end offset. Whoever opens the partition
  * goes by the end that the content names, in every release. The partition's next upload takes an ordinary checkpoint.
@@ -26,7 +27,7 @@ interface Restated extends RestatedCheckpoint {
 const CHECKPOINTS_PER_OBJECT = 2_000;
 
 /**
- * Answers the log start of each partition that has a new checkpoint: nothing below it is needed any more. Partitions that are being written to, or
+ * Returns the log start of each partition that has a new checkpoint: nothing below it is needed any more. Partitions that are being written to, or
  * cannot be opened, are left out. Rejects with a Trouble, or with `signal.reason`.
  */
 export async function restateCheckpoints(

@@ -1,5 +1,5 @@
 /**
- * Marks keep partitions away from a broker. They exist from cluster format 7 on, and end with the broker's registration.
+ * A mark cordons a broker: it keeps partitions away from it. Marks exist from cluster format 7 on, and end with the broker's registration.
  *
  * | mark       | set by                            | the broker receives                     |
  * |------------|-----------------------------------|-----------------------------------------|

@@ -1,6 +1,7 @@
 /**
- * A quarantine carries the mark `unwritable` to the next process. A broker that is taken over for that fault is started again, mostly with
- * another node id. Only its address stays, so a registration with that address gets the mark in the same slot.
+ * A quarantine carries the cordon (mark) of a broker that cannot write to the object store over to its next process. A broker that is
+ * failed over for that reason is started again, mostly with another node id. Only its address stays, so a registration with that address
+ * gets the mark in the same slot.
  *
  * Its name is `HOST:PORT` of the first advertised listener. Its value is `BROKER_EPOCH;COUNT;BYTES`. The broker removes it with its mark.
  */
@@ -10,11 +11,11 @@ import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
 
 export interface Quarantine {
-  /** Of the registration that had the fault. */
+  /** The epoch of the registration that had the fault. */
   readonly brokerEpoch: number;
   /** How often the fault was found in a row. */
   readonly count: number;
-  /** Of the write that failed. */
+  /** The size of the write that failed. */
   readonly bytes: number;
 }
 

@@ -1,4 +1,7 @@
-/** What log compaction notes of a partition in the next image: how far it has been, where forks may end, and the steps back. Keeps their part of the hash, and their references. */
+/**
+ * What log compaction records of a partition in the next metadata image: its progress, where forks may end, and the ranges that can undo
+ * it. Keeps their part of the hash, and their references.
+ */
 import { assert } from "../../base/assert.ts";
 import { ENTITY, type PartitionState } from "../entities.ts";
 import type { ImageHash } from "../image-hash.ts";

@@ -1,4 +1,7 @@
-/** Makes hidden forks in the next image. "topic-deleted" removes them, and "topic-forked" makes a topic of one. */
+/**
+ * Makes hidden forks, which keep a topic's records for an undeletion, in the next metadata image. "topic-deleted" removes them, and
+ * "topic-forked" makes a topic of one.
+ */
 import { assert } from "../../base/assert.ts";
 import { addCount } from "../counts.ts";
 import type { PartitionState } from "../entities.ts";

@@ -1,4 +1,4 @@
-/** The segment objects of the next image while it is made, with what refers to them. Keeps their part of the hash. */
+/** The segment objects of the next metadata image while it is made, with their reference counts. Keeps their part of the hash. */
 import { assert } from "../../base/assert.ts";
 import type { CowMapEdit } from "../cow-map.ts";
 import { ENTITY, type ObjectState, type PartitionState } from "../entities.ts";

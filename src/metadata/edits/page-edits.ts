@@ -1,6 +1,7 @@
 /**
- * What paging out and in does to the next image (`../pages/README.md`). The controller has judged each record. The guards here keep the
- * invariant whoever wrote it: an object leaves the image with all its references, and returns only from the page that lists it.
+ * Changes the next metadata image when old objects move to a page in the bucket, or back (`../pages/README.md`). The controller has judged
+ * each record. The guards here keep the invariant whoever wrote it: an object leaves the image with all its references, and returns only
+ * from the page that lists it.
  */
 import { assert } from "../../base/assert.ts";
 import { cutMembers, hashMembers, spanMembers, toReplacedMember } from "../pages/page-members.ts";

@@ -1,4 +1,7 @@
-/** What becomes of a partition when a new object takes the place of ranges and of its checkpoint. Pure. */
+/**
+ * Computes a partition's metadata after merging or log compaction has replaced some of its offset ranges, or its checkpoint, by a new
+ * object. Pure.
+ */
 import { assert } from "../../base/assert.ts";
 import type { PartitionState } from "../entities.ts";
 import type { RangeEntry, SegmentObject } from "../range-run.ts";

@@ -32,7 +32,7 @@ export function forkPartition(source: PartitionState, created: PartitionState, e
   };
 }
 
-/** Of a fork that is made now. */
+/** The state of a fork that is made now. */
 export function forkFrom({ topicId, fork }: TopicState, endOffsets: readonly number[], nextObjectNumber: number): ForkState {
   return { sources: [...(fork?.sources ?? []), { topicId, objectNumber: nextObjectNumber, endOffsets }] };
 }

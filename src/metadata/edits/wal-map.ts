@@ -1,4 +1,7 @@
-/** The WALs of an image that is being made. Guards: a WAL belongs to one node id, and its epoch and its committed position only rise. */
+/**
+ * The WALs of a metadata image that is being made. Guards: a WAL belongs to one node id, and its epoch and its committed position only
+ * rise.
+ */
 import { assert } from "../../base/assert.ts";
 import { ENTITY, type WalState } from "../entities.ts";
 import type { ImageHash } from "../image-hash.ts";

@@ -1,6 +1,6 @@
 /**
- * What has happened to brokers (decision 0036). Nothing but reports reads these maps, so they need no cluster format. They share one
- * resource type, and their values are JSON. A reader passes over fields that it does not know.
+ * The history of broker events, such as failures, in the metadata log (decision 0036). Nothing but reports reads these maps, so they need
+ * no cluster format. They share one resource type, and their values are JSON. A reader passes over fields that it does not know.
  *
  * | Resource                        | Name         | Value                          |
  * |---------------------------------|--------------|--------------------------------|

@@ -1,4 +1,4 @@
-/** What clients may not do with a topic while a link copies it. */
+/** The client requests that are rejected for a topic while a cluster link copies it. */
 import type { TopicView } from "../cluster-metadata.ts";
 import type { ConfigSource } from "../maps/metadata-map.ts";
 import { findTenantOfName } from "../maps/tenants.ts";

@@ -1,6 +1,6 @@
 /**
- * The producer ids that this cluster has assigned before its first link. A source may have assigned the same ones, and a batch of one
- * producer would then count as a duplicate of another's. So they never reach a topic that is or was linked.
+ * The producer ids that this cluster has assigned before its first cluster link. A source may have assigned the same ones, and a batch of
+ * one producer would then count as a duplicate of another's. So they never reach a topic that is or was linked.
  *
  * An idempotent producer keeps its id whatever error it gets, and only raises its epoch. Its batches therefore get a substitute, from the
  * range that the counter has skipped. A transactional id gets a new producer id from its coordinator.

@@ -1,5 +1,6 @@
 /**
- * The state of a linked group in each of its topics. It is kept by topic id, so a topic that is created again or resynced begins without one.
+ * The state, in each of its topics, of a consumer group whose offsets a cluster link copies. It is kept by topic id, so a topic that is
+ * created again or resynced begins without one.
  *
  *     none --> copying <--> moved          a resync: any --> resynced --> moved
  */

@@ -1,4 +1,4 @@
-/** The changes of links that a broker can ask the controller for. Each is decided whole, in one slot. */
+/** The changes of cluster links that a broker can request from the controller. Each is applied atomically, in one metadata log entry. */
 import type { NewTopic } from "../cluster-metadata.ts";
 import type { Link, LinkedState, LinkedTopic } from "./link-maps.ts";
 

@@ -1,6 +1,7 @@
 /**
- * What the metadata log knows of links: the links, their topics and their groups. These are no topic settings, so forks and clients cannot
- * touch them. Each value is stored as JSON, so a field keeps its name and its meaning. `controller/links/link-rules.ts` writes them.
+ * What the metadata log stores of cluster links: the links, their topics and their groups. These are no topic settings, so forks and
+ * clients cannot touch them. Each value is stored as JSON, so a field keeps its name and its meaning. `controller/links/link-rules.ts`
+ * writes them.
  */
 
 import { type Codec, type ConfigSource, MetadataMap, NUMBER, PRESENT, type ResourceSource } from "../maps/metadata-map.ts";

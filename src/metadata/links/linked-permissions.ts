@@ -1,4 +1,7 @@
-/** The ACLs and quotas that a link has added. A link that follows its source changes and removes only these. */
+/**
+ * The ACLs and quotas that a cluster link has copied from its source cluster. A link that follows its source changes and removes only
+ * these.
+ */
 
 import { MetadataMap, type ResourceSource, TEXT } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";

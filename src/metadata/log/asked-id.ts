@@ -43,7 +43,7 @@ export function tryReadAskedId(store: ObjectStore, crc32c: Crc32c): Promise<Aske
   });
 }
 
-/** Answers the recorded one, which is `asked` unless there was one before. Rejects with a Trouble. */
+/** Returns the recorded one, which is `asked` unless there was one before. Rejects with a Trouble. */
 export async function recordAskedId(store: ObjectStore, asked: AskedId, crc32c: Crc32c): Promise<AskedId> {
   const writer = beginChecked(MAGIC, VERSION);
   writer.varint(Number(asked.isFromFounding));

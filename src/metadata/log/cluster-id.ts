@@ -18,7 +18,7 @@ import { CLUSTER_KEY } from "./keys.ts";
 import { beginChecked, openChecked, rereadIfDamaged, sealChecked, troubleOf } from "./log-batch.ts";
 
 export interface FoundClusterId {
-  /** Of the cluster in the bucket; when there is none, the one that a new cluster here would get. */
+  /** The id of the cluster in the bucket. When there is none, the one that a new cluster here would get. */
   readonly clusterId: string;
   readonly exists: boolean;
 }

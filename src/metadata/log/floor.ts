@@ -1,5 +1,5 @@
 /**
- * The floor: slots below it are dead, whether their objects are still there, were deleted, or came back.
+ * The floor of the metadata log: entries (slots) below it are obsolete, whether their objects are still there, were deleted, or came back.
  *
  * Create-once does not remember a deleted slot, so a writer that slept could create one again. Hence every writer checks the floor after its create
  * succeeded, every reader before it applies, and the floor is raised before slots below it are deleted.

@@ -1,6 +1,6 @@
 /**
- * A reader takes the first missing slot for the end of the log. If somebody has deleted that slot, the image is old, and a broker that wrote
- * the slot again would fork the cluster.
+ * Detects a deleted entry (slot) in the metadata log. A reader takes the first missing slot for the end of the log. If somebody has deleted
+ * that slot, the image is old, and a broker that wrote the slot again would fork the cluster.
  */
 import { Trouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

@@ -1,6 +1,6 @@
 /**
- * Builds an image from the entities of a snapshot. Checks while it goes: the hash over all entities is the manifest's, every reference
- * resolves, and each object's reference count is what the ranges and checkpoints add up to.
+ * Builds the metadata image from the entities of a snapshot. Checks while it goes: the hash over all entities is the manifest's, every
+ * reference resolves, and each object's reference count is what the ranges and checkpoints add up to.
  */
 import { type ByteReader, DamagedBytes } from "../byte-codec.ts";
 import { FORMAT_FEATURE, refuseNewerFormat } from "../cluster-format.ts";

@@ -1,6 +1,7 @@
 /**
- * The store as the polls and slots of the metadata log use it. A pooled connection may lead into a zone that has died, and the client gives
- * it up only after many seconds. So a request whose bytes have stopped moving is sent again on another connection, and the first answer counts.
+ * Sends a slow object store request of the metadata log again on another connection. A pooled connection may lead into a zone that has
+ * died, and the client gives it up only after many seconds. So a request whose bytes have stopped moving is sent again on another
+ * connection, and the first answer counts.
  *
  * A repeated `createOnce` may meet the object of the first request. `slot-writer.ts` recognizes it by its nonce.
  */

@@ -1,5 +1,5 @@
 /**
- * One object of the metadata log. Created once under its slot's key, never changed.
+ * The format of one entry of the metadata log, which is one object in the bucket. Created once under its slot's key, never changed.
  *
  * | offset | bytes | field                                                                                     |
  * |--------|-------|-------------------------------------------------------------------------------------------|

@@ -1,5 +1,5 @@
 /**
- * One broker's view of the metadata log: follows it, keeps the image, and proposes batches for its next slot.
+ * One broker's view of the metadata log. It follows the log, keeps the image, and proposes batches for the next entry (slot).
  *
  * Reading a slot is not enough to apply it: the floor is read after the slot, and if it lies above, the image is reloaded from a snapshot. Every applied
  * batch must lead to the image hash that it states.

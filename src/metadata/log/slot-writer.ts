@@ -1,5 +1,5 @@
 /**
- * Writes one slot of the metadata log and finds out for certain who won it.
+ * Writes one entry (slot) of the metadata log with a conditional PUT, and finds out for certain which broker's write has won.
  *
  * Only an existing slot decides a PUT of unknown outcome. So the same bytes are sent until the store answers "created" or "exists"; "exists" is
  * decided by reading the slot and comparing the nonce. A slot won below the floor is lost: it had been deleted before.

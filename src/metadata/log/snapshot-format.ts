@@ -1,6 +1,7 @@
 /**
- * A snapshot: the image after one slot, as chunks of entities (entities.ts) and a manifest that names them. A chunk's content is a function of the image
- * alone, so writing it twice is harmless, and a chunk that has not changed since the last snapshot is named again instead of written.
+ * The format of a metadata snapshot: the image after one log entry, as chunks of entities (entities.ts) and a manifest that names them. A
+ * chunk's content is a function of the image alone, so writing it twice is harmless, and a chunk that has not changed since the last
+ * snapshot is named again instead of written.
  *
  * Both begin with: magic (8), format version u32 = 1, CRC32C of the rest u32.
  *

@@ -1,4 +1,4 @@
-/** Reads the image that a snapshot's manifest names, in a cluster's folder or in a backup. */
+/** Reads the metadata image that a snapshot's manifest names, in a cluster's folder or in a backup. */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { DamagedBytes } from "../byte-codec.ts";

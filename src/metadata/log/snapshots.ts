@@ -1,5 +1,6 @@
 /**
- * Snapshots in the bucket: writing one, loading the newest, and removing what they make superfluous. Several brokers may do each of it at the same time.
+ * Metadata snapshots in the bucket: writing one, loading the newest, and deleting the log entries and snapshots that they replace. Several
+ * brokers may do each of it at the same time.
  *
  * The two newest whole ones are kept, whoever wrote them. Order of removal: the floor is raised to just above the older one's slot, durably; then slots below the floor
  * go, then chunks that no manifest from the older one on names. So whoever is not below the floor finds every slot it needs, and a damaged newest
@@ -145,7 +146,7 @@ export class Snapshots {
         this.#learn(manifest);
         return image;
       } catch (error) {
-        // Of a newer release, it is no damage that an older snapshot could replace.
+        // A snapshot of a newer release is no damage that an older snapshot could replace.
         if (!(error instanceof Trouble) || error.code !== "metadata-damaged") throw error;
         logger.error("metadata.snapshot-unreadable", error.message, { slot });
         failure ??= error;

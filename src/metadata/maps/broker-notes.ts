@@ -1,4 +1,4 @@
-/** Notes about a broker, by node id. */
+/** Small facts about each broker in the metadata log, by node id, such as that it has stopped with an empty WAL. */
 import { ByteReader, ByteWriter } from "../byte-codec.ts";
 import type { BrokerState, MemberState } from "../entities.ts";
 import { OwnResourceType } from "../own-resources.ts";

@@ -38,7 +38,7 @@ export function endedEpochNote(epoch: EndedEpoch): MetadataRecord {
   return ENDED_EPOCHS.record(epoch, {});
 }
 
-/** Of an election, with the epoch of the controller before it. */
+/** The records for an election, with the epoch of the controller before it. */
 export function electionNotes(source: ConfigSource, epochBefore: number, epoch: number): readonly MetadataRecord[] {
   const election = ELECTED_EPOCH.record(CONTROLLER, epoch);
   return (ELECTED_EPOCH.get(source, CONTROLLER) ?? 0) === epochBefore ? [election] : [endedEpochNote(undefined), election];

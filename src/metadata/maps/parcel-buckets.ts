@@ -1,6 +1,7 @@
 /**
- * The bucket of `zone.buckets` that a broker epoch writes parcels to. The broker notes it before its first parcel there. Readers find the
- * parcels by the note, whatever their own settings say. The note goes after the last sweep (`controller/gc/parcel-sweep.ts`).
+ * The bucket of `zone.buckets` to which a broker epoch writes parcels, the temporary objects that relay records between zones. The broker
+ * notes it before its first parcel there. Readers find the parcels by the note, whatever their own settings say. The note goes after the
+ * last sweep (`controller/gc/parcel-sweep.ts`).
  */
 import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap, NUMBER, type ResourceSource, TEXT } from "./metadata-map.ts";

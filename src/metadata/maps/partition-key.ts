@@ -1,6 +1,6 @@
 /**
- * The key of a table with an entry for each partition. The resource is `TOPIC_ID:CHUNK`, for 16 partitions each, because a change copies the
- * whole resource. The name is the partition.
+ * The key of a metadata map with an entry for each partition. The resource is `TOPIC_ID:CHUNK`, for 16 partitions each, because a change
+ * copies the whole resource. The name is the partition.
  */
 
 export type PartitionKey = readonly [topicId: string, partition: number];

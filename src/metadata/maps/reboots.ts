@@ -1,7 +1,7 @@
 /**
- * Which boots are probably those of one machine. `MemberInfo.machineId` changes at each boot. A broker that returns with its WAL shows
- * where the disks of its former boot are now. The note stays while another broker is still registered from that boot, so that the brokers
- * of the new boot look for its WAL (`broker/search/rebooted-wals.ts`).
+ * Records which boot ids probably belong to one machine, so that its WALs are found after a reboot. `MemberInfo.machineId` changes at each
+ * boot. A broker that returns with its WAL shows where the disks of its former boot are now. The note stays while another broker is still
+ * registered from that boot, so that the brokers of the new boot look for its WAL (`broker/search/rebooted-wals.ts`).
  */
 import { hasLeft } from "../broker-status.ts";
 import type { ImageDraft } from "../image-draft.ts";

@@ -1,6 +1,7 @@
 /**
- * The settled count of a writer: its object keys with a lower count are committed or written off, so none of them is an orphan. Only such
- * objects may leave the image for a page (`../pages/README.md`). A count never falls, goes with the last sweep, and never returns.
+ * The settled count of a broker that writes segment objects: its keys with a lower count are committed or written off for deletion, so none
+ * of them is an orphan. Only such objects may leave the image for a page (`../pages/README.md`). A count never falls, goes with the last
+ * sweep, and never returns.
  *
  * Brokers that register in one slot share their epoch and count independently. So an epoch has a count for each of its writers.
  */

@@ -1,6 +1,7 @@
 /**
- * Which table a topic has. A committer writes the entry before it creates the table, so that a later change of settings cannot begin a
- * second table unnoticed. The entry stays while the table is off, and while the deleted topic can be undeleted. `weir table drop` removes it.
+ * Which Iceberg table a topic has. A committer writes the entry before it creates the table, so that a later change of settings cannot
+ * begin a second table unnoticed. The entry stays while the table is off, and while the deleted topic can be undeleted. `weir table drop`
+ * removes it.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";

@@ -1,4 +1,7 @@
-/** Since when records have been kept for a table that lacks them. With these notes, `table.hold.ms` ends in spite of moves and restarts. */
+/**
+ * Since when retention and log compaction have waited for an Iceberg table that lacks the records. With these entries, `table.hold.ms` ends
+ * in spite of moves and restarts.
+ */
 import { tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap } from "./metadata-map.ts";

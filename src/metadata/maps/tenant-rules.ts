@@ -1,4 +1,7 @@
-/** What is checked for tenants twice: by a broker against its image, for the message, and by the controller against its draft, which decides. */
+/**
+ * The rules for tenants, such as their partition limit. They are checked twice: by a broker against its image, for the message, and by the
+ * controller against its draft, which decides.
+ */
 import type { ConfigChange, ImageView } from "../cluster-metadata.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import type { ResourceSource } from "./metadata-map.ts";

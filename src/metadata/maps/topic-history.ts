@@ -1,6 +1,6 @@
 /**
- * What a topic's Iceberg table must know of the time before it. The controller writes both entries as JSON, and a fork inherits them. A
- * controller of 0.1.3 or earlier has written none.
+ * The history of a topic that its Iceberg table must know: the names of the topics that it was forked from, and when it last gained
+ * partitions. The controller writes both entries as JSON, and a fork inherits them. A controller of 0.1.3 or earlier has written none.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import type { TopicState } from "../entities.ts";
@@ -12,7 +12,7 @@ import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-
 export interface Growth {
   /** Afterwards. */
   readonly partitionCount: number;
-  /** Of the partitions before. */
+  /** The end offsets of the partitions before. */
   readonly endOffsets: readonly number[];
 }
 

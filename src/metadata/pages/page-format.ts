@@ -1,6 +1,6 @@
 /**
- * A page: an object that lists other objects, its *members*, and takes their place in the image. A committed object is either in the image
- * or a member of exactly one page (`docs/decisions/0030-old-ranges-leave-the-image.md`).
+ * The format of a metadata page: an object that lists old objects, its *members*, and takes their place in the image to save memory. A
+ * committed object is either in the image or a member of exactly one page (`docs/decisions/0030-old-ranges-leave-the-image.md`).
  *
  * | offset | bytes | field                                      |
  * |--------|-------|--------------------------------------------|

@@ -1,4 +1,7 @@
-/** What a page lists, and what the image notes of it. The list has one binary form, in the page and in the record that pages it in. Pure. */
+/**
+ * The list of old objects in a metadata page, and the summary of it that the image keeps. The list has one binary encoding, in the page and
+ * in the record that loads it back. Pure.
+ */
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 import { ByteWriter } from "../byte-codec.ts";
 import { FLAG, I64, type Layout, list, optional, SHARED_STRING, STRING, struct, VARINT } from "../layout.ts";

@@ -1,6 +1,6 @@
 /**
- * Which logs share ranges, and whether these may leave the image. The controller judges by it, and owners ask it before they write a page.
- * The rules have the names of `README.md`. Pure.
+ * Finds the forks of a topic that share offset ranges, and decides whether these may move from the image to a metadata page. The controller
+ * judges by it, and owners ask it before they write a page. The rules have the names of `README.md`. Pure.
  */
 import type { StreamId } from "../../storage/types.ts";
 import type { ObjectState, PartitionState, TopicState } from "../entities.ts";
@@ -31,7 +31,7 @@ export function judgeRun(source: PageSource, stream: StreamId, run: readonly Ran
   return unsettled === undefined ? { users } : { refusal: unsettled };
 }
 
-/** Rule P5. Answers why one of the objects must stay in the image. */
+/** Rule P5. Returns why one of the objects must stay in the image. */
 export function findUnsettled(source: ConfigSource, states: readonly ObjectState[]): string | undefined {
   const found = states.find(({ object }) => !isSettled(source, object.key));
   return found && `${found.object.key} is not below the settled count of its writer`;

@@ -1,4 +1,4 @@
-/** Questions about WALs with a remote side that the controller, recovering brokers and starting brokers must answer alike. */
+/** Rules about WALs with a remote replica (side) that the controller, recovering brokers and starting brokers must apply alike. */
 import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { isRunning } from "../broker-status.ts";
 import type { BrokerState } from "../entities.ts";

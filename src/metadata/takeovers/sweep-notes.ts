@@ -1,6 +1,6 @@
 /**
- * How far the sides of a WAL have been deleted from their buckets (`controller/gc/wal-sweep.ts`). It is in the log because a broker may
- * live for less time than lies between two sweeps.
+ * How far the obsolete replicas (sides) of a WAL have been deleted from their buckets (`controller/gc/wal-sweep.ts`). It is in the log
+ * because a broker may live for less time than lies between two sweeps.
  *
  * A note is stored as `BELOW_SIDE` after both sweeps, and as `BELOW_SIDE;FIRST_AT_MS` between them.
  */

@@ -1,6 +1,6 @@
 /**
- * The `TakeoverState` of an image that is being made. Guards: side numbers rise, the side of a WAL does not change once a takeover has
- * begun, and a retired WAL stays retired.
+ * The failover state (`TakeoverState`) of a metadata image that is being made. Guards: side numbers rise, the side of a WAL does not change
+ * once a takeover has begun, and a retired WAL stays retired.
  */
 import { assert } from "../../base/assert.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";

@@ -1,6 +1,7 @@
 /**
- * What the image knows for takeovers between machines: the sides of WALs, suspicions, and node ids that are not given again. All of it
- * exists from cluster format 6 on. The rules are in `docs/decisions/0017-sides-and-takeovers-between-machines.md`.
+ * The metadata for failovers (takeovers) between machines: the remote replicas (sides) of WALs, suspected brokers, and node ids that are
+ * not assigned again. All of it exists from cluster format 6 on. The rules are in
+ * `docs/decisions/0017-sides-and-takeovers-between-machines.md`.
  */
 import type { SideListing } from "../../storage/wal/sides/wal-side.ts";
 import { DamagedBytes } from "../byte-codec.ts";
@@ -45,7 +46,7 @@ const ATTEMPT = struct({
 });
 export type TakeoverAttempt = ValueOf<typeof ATTEMPT>;
 
-/** Of a WAL that has a remote side. A device-only WAL has none. */
+/** The state of a WAL that has a remote side. A device-only WAL has none. */
 export const REMOTE_WAL = struct({
   walId: STRING,
   /** It has every released commit above the WAL's committed position. */

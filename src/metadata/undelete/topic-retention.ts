@@ -32,7 +32,7 @@ export function isShorter(next: TopicRetention, noted: TopicRetention): boolean 
   return deletes(next) && (!deletes(noted) || isBelow(next.ms, noted.ms) || isBelow(next.bytes, noted.bytes));
 }
 
-/** Of each setting, the value that keeps more. */
+/** For each setting, the value that keeps more. */
 export function widen(noted: TopicRetention, next: TopicRetention): TopicRetention {
   return {
     policy: deletes(next) && !deletes(noted) ? noted.policy : next.policy,
