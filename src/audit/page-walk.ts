@@ -50,7 +50,7 @@ export function hasPages(image: ClusterImage): boolean {
   return Iterator.from(image.objects()).some(({ object }) => object.page !== undefined);
 }
 
-/** Returns the pages that cannot be read. When it resolves, the cluster's image has no log and no page that it has not seen. Rejects with a Trouble. */
+/** Returns the pages that cannot be read. It has then seen every log and page of the image. Rejects with a Trouble. */
 export function walkPages(cluster: AuditedCluster, options: WalkOptions): Promise<readonly LostPage[]> {
   return new PageWalk(cluster, options).run();
 }

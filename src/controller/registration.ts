@@ -138,7 +138,7 @@ function findOldRelease(draft: ImageDraft, others: readonly BrokerState[]): Brok
   return old.sort((left, right) => right.brokerEpoch - left.brokerEpoch)[0];
 }
 
-/** Returns false, and changes nothing, when a registered broker does not read `level`. Under the first format no other broker can be running. */
+/** Returns false, and changes nothing, when a registered broker does not read `level`. The first format has only one broker. */
 export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean {
   const { draft } = evaluation;
   if (draft.formatLevel >= level) return true;

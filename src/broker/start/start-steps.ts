@@ -95,7 +95,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
   return cluster;
 }
 
-/** WALs on which partitions of this node depended before and after the registration, other than its own. Returns the ids of those that are missed. */
+/** Compares the other WALs that this node's partitions need before and after the registration. Returns the ids of the missing ones. */
 export function reportOtherWals(
   before: readonly WalState[],
   after: readonly WalState[],

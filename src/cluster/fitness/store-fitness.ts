@@ -55,7 +55,7 @@ export class StoreFitness {
   readonly #tasks: PeriodicTasks;
   readonly #writes: StoreFault;
   readonly #reads: StoreFault;
-  /** The size of the last stalled request. Probes go on with them when that work has been given away. */
+  /** What the last stalls were about. Probes go on with it when that work has moved to other brokers. */
   #writtenBytes: number;
   #read: StoreRequest = { key: "", bytes: 0 };
   /** When the WAL last stopped being full. That also happens when the clients that wait give up. */

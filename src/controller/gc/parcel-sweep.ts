@@ -1,3 +1,9 @@
+/**
+ * Deletes the temporary objects for relaying between zones (parcels) that stopped brokers have left in zone buckets. Each broker epoch is
+ * swept twice, because a process that does not know yet that it was replaced may still write. The metadata log records the first sweep
+ * (`metadata/maps/parcel-buckets.ts`), so any broker can make the second. That one removes the entry. Parcels in the cluster's bucket
+ * belong to `orphan-sweep.ts`. Buckets are swept in parallel, because one that is down fails only at a deadline.
+ */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ConfigChange } from "../../metadata/cluster-metadata.ts";
 import { parcelPrefix } from "../../metadata/log/keys.ts";

@@ -1,3 +1,8 @@
+/**
+ * Decides when the deletion of leftover objects (a sweep) skips a bucket that the metadata log names. An operator takes a dead bucket out
+ * of the settings, and the sweeps must end then. Such a bucket may also be that of another broker's `wal`, and only be unavailable. So the
+ * first sweep skips it, and the second one waits for it for 24 sweep intervals, unless it denies access. Nothing in it is deleted.
+ */
 import { keepTrouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { withFolder } from "../../objectstore/scoped-store.ts";

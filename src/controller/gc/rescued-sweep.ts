@@ -1,3 +1,8 @@
+/**
+ * Deletes the records that were saved after a failover (`rescue.ts`) when their topics are deleted for good. All others stay until an
+ * operator deletes them, because they may be the only copy. The keys have only the topic's name, so a topic or a hidden fork of that name
+ * keeps them. So does one that has its records from a topic of that name, as after an undeletion under another name.
+ */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";
 import { listWholeFolder } from "../../objectstore/object-store.ts";

@@ -1,3 +1,11 @@
+/**
+ * Deletes the bucket objects of fully uploaded (retired) WALs, and of WAL replicas (sides) with a lower number than the listed one. Each is
+ * swept twice, because late PUTs create keys again. The metadata log records each sweep, so any broker can make the next one. A retired WAL
+ * then leaves the image (`../removal-rules.ts`).
+ *
+ * Invariants: only the folder of a WAL that the image knows is listed. What an image shows as dead is dead for ever, so a stale image does
+ * no harm. A fence object is never deleted. Records that the takeover of a retired WAL lacked are rescued first (`rescue.ts`).
+ */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { ALL_SIDES, getDeadSideLimit, readSweepNote } from "../../metadata/takeovers/sweep-notes.ts";
 import type { RemoteWal } from "../../metadata/takeovers/takeover-state.ts";

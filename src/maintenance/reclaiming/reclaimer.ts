@@ -59,7 +59,7 @@ export class Reclaimer {
   }
 
   /**
-   * Copies about `maxBytes` at most. `listStreams` gives this broker's partitions. Returns true when more is due. Rejects with a Trouble, or with
+   * Copies up to about `maxBytes`. `listStreams` gives this broker's partitions. True: more is due. Rejects with a Trouble, or with
    * `signal.reason`.
    */
   async run(listStreams: () => readonly MergeStream[], maxBytes: number, signal: AbortSignal): Promise<boolean> {
@@ -105,7 +105,7 @@ export class Reclaimer {
     return objects;
   }
 
-  /** Restates the checkpoints that would keep the `chosen` objects, or overdue records. Returns the streams with what they must keep then. */
+  /** Restates the checkpoints that would keep the `chosen` objects, or overdue records. Returns what each stream must keep then. */
   async #freeState(
     streams: readonly MergeStream[],
     chosen: readonly SurveyedObject[],

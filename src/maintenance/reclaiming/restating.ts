@@ -27,7 +27,7 @@ interface Restated extends RestatedCheckpoint {
 const CHECKPOINTS_PER_OBJECT = 2_000;
 
 /**
- * Returns the log start of each partition that has a new checkpoint: nothing below it is needed any more. Partitions that are being written to, or
+ * Returns the log start of each partition with a new checkpoint. Nothing below it is needed. Partitions that are being written to, or
  * cannot be opened, are left out. Rejects with a Trouble, or with `signal.reason`.
  */
 export async function restateCheckpoints(
