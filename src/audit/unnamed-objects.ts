@@ -1,7 +1,4 @@
-/**
- * Finds the segment objects that a lost metadata page may have listed. Their writer has finished with them, and neither the metadata image
- * nor a readable page refers to them.
- */
+/** Finds the segment objects that a lost metadata page may have listed: settled ones that no image or readable page refers to. */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { DamagedBytes } from "../metadata/byte-codec.ts";

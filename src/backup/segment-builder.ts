@@ -1,7 +1,4 @@
-/**
- * Appends batches to partitions without a broker, for backups and restores. It writes segment objects, and makes the metadata records that
- * commit them.
- */
+/** Appends batches to partitions without a broker, for backup and restore: it writes segment objects and their commit records. */
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { CommittedRangeRecord } from "../metadata/record-parts.ts";

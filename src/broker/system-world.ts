@@ -1,6 +1,4 @@
-/**
- * The real implementations of a broker's outside dependencies: system clock, kernel sockets, native devices, the configured object store.
- */
+/** The real outside dependencies of a broker: system clock, kernel sockets, native devices, the configured object store. */
 
 import { existsSync } from "node:fs";
 import { Bandwidth } from "../base/network/bandwidth.ts";

@@ -1,7 +1,4 @@
-/**
- * Closes what a broker has opened if its start fails half-way, newest first. Errors of closing are dropped, because the first error is what
- * matters.
- */
+/** Closes what a broker has opened if its start fails, newest first. Errors of closing are dropped, since the first one matters. */
 export class Undo {
   private readonly steps: { readonly run: () => unknown }[] = [];
 

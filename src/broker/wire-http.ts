@@ -1,7 +1,4 @@
-/**
- * Constructs the HTTP listeners of a broker, and their access control. They open first, so that /readyz answers during a long start, and
- * learn of users and ACLs when they are read.
- */
+/** Constructs a broker's HTTP listeners. They open first, so that /readyz responds during a long start. Users and ACLs come later. */
 
 import type { Config } from "../config/config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";

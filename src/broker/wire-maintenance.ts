@@ -1,7 +1,4 @@
-/**
- * Constructs the background work on the objects of a broker's partitions: retention, merging, log compaction, and moving old metadata to
- * the bucket.
- */
+/** Constructs the background work on segment objects: retention, merging, log compaction, and moving old metadata to the bucket. */
 
 import { Pacer } from "../base/rates/pacer.ts";
 import { Compaction } from "../maintenance/compaction/compaction.ts";

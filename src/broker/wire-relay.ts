@@ -1,7 +1,4 @@
-/**
- * Constructs the zone proxy (relay): a broker forwards requests from the clients of its zone to leaders in other zones, and serves the
- * proxies there.
- */
+/** Constructs the zone proxy (relay), which forwards the requests of its zone's clients to leaders in other zones, and its server. */
 
 import { Relay } from "../zones/relay.ts";
 import type { ServingParts } from "./parts.ts";

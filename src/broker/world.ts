@@ -1,7 +1,4 @@
-/**
- * The interface to all that a broker takes from outside, such as clock, network and storage, so that the simulator can replace it.
- * `system-world.ts` is the real one.
- */
+/** All that a broker takes from outside, such as clock and network, so that the simulator can replace `system-world.ts`. */
 
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";

@@ -1,7 +1,4 @@
-/**
- * The interface through which request handlers administer the whole cluster, such as moving partitions and describing brokers.
- * `cluster/peer-cluster-admin.ts` asks them.
- */
+/** The interface through which request handlers administer the whole cluster. `peer-cluster-admin.ts` implements it. */
 
 import type { WalRemoteConfig } from "../config/config.ts";
 import type { SupportedFeature } from "../metadata/features.ts";

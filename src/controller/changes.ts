@@ -197,7 +197,7 @@ export type Change =
   | { readonly kind: "open-wal"; readonly walId: string; readonly walEpoch: number; readonly sealedLsn: number }
   /**
    * The asker's word, under its present epoch, that it has frozen these partitions and that everything of them is committed. Outcome: ranges. Accepted are those
-   * of its WAL whose term and committed end are as stated, if there is a living broker to take them: `toNodeId`, or one for each by placement.
+   * of its WAL whose leader epoch and committed end are as stated, if there is a living broker to take them: `toNodeId`, or one for each by placement.
    */
   | {
       readonly kind: "hand-over";
@@ -217,7 +217,7 @@ export type Change =
       readonly untilMs?: number | undefined;
     }
   /**
-   * Another WAL of the asker is lost for good: its partitions depend on the asker's present one from now on, under the next term. The asker makes sure that no offset
+   * Another WAL of the asker is lost for good: its partitions depend on the asker's present one from now on, under the next leader epoch. The asker makes sure that no offset
    * that was lost is given again. Outcome: done.
    */
   | { readonly kind: "abandon-wal"; readonly walId: string }

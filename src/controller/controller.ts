@@ -91,11 +91,7 @@ export class Controller {
       outcome: "lost",
     });
     metrics.observedGauge("weir_controller_reigning", "1 while this broker is the controller.", () => (this.isActiveController ? 1 : 0));
-    metrics.observedGauge(
-      "weir_metadata_slot",
-      "Number of the newest metadata log entry (slot) that this broker has applied.",
-      () => log.image.slot,
-    );
+    metrics.observedGauge("weir_metadata_slot", "Newest applied metadata log entry (slot).", () => log.image.slot);
     metrics.observedGauge(
       "weir_metadata_snapshot_slot",
       "Metadata log entry (slot) of the newest snapshot that this broker knows. A broker that starts reads the later entries.",

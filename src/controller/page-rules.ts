@@ -1,7 +1,4 @@
-/**
- * Decides whether the metadata of old objects may move from memory to a page in the bucket, or back. A page is judged as a whole
- * (`metadata/pages/README.md`). Pure.
- */
+/** Decides whether a list of old objects may move, as a whole, to a metadata page or back (`metadata/pages/README.md`). Pure. */
 import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { isBelowSettled } from "../metadata/maps/settled-counts.ts";

@@ -1,7 +1,4 @@
-/**
- * Writes metadata pages, which list old objects, to the bucket. Then it asks the controller to put each page in the place of those objects
- * (`metadata/pages/README.md`).
- */
+/** Writes metadata pages, which list old objects, to the bucket, and has the controller commit them (`metadata/pages/README.md`). */
 import type { Crc32c } from "../base/crc32c.ts";
 import type { ObjectState } from "../metadata/entities.ts";
 import { encodePage } from "../metadata/pages/page-format.ts";

@@ -1,7 +1,4 @@
-/**
- * The controller's rules for settled counts: below such a count, all object keys of a broker are committed or given up
- * (`metadata/maps/settled-counts.ts`). Pure.
- */
+/** Rules for the count below which a broker's object keys are all committed or given up (`metadata/maps/settled-counts.ts`). Pure. */
 import { hasLeft } from "../metadata/broker-status.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";

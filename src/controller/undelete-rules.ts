@@ -1,7 +1,4 @@
-/**
- * When the controller makes and removes hidden forks: invisible clones of a topic that keep its records for `weir topic undelete`. Pure.
- * `gc/hidden-expiry.ts` ends them.
- */
+/** When the controller makes and removes hidden forks, the clones for `weir topic undelete`. Pure. `gc/hidden-expiry.ts` ends them. */
 import { allows } from "../metadata/cluster-format.ts";
 import { HiddenCause, type HiddenState, type TopicRetention } from "../metadata/cluster-metadata.ts";
 import type { TopicState } from "../metadata/entities.ts";

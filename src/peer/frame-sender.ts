@@ -1,7 +1,4 @@
-/**
- * Queues the frames for another broker while the socket is full. They are not copied, so their bytes must not change until they are sent,
- * or until `close`.
- */
+/** Queues frames for another broker while the socket is full. They are not copied, and must not change until sent, or until `close`. */
 import type { TransportConnection } from "../base/transport.ts";
 
 export class FrameSender {

@@ -1,7 +1,4 @@
-/**
- * A connection that another broker has made to this one, after its certificate was accepted. It serves a bounded number of requests at
- * once.
- */
+/** A connection from another broker, after its certificate was accepted. It serves a bounded number of requests at once. */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { encodeFrame, type PeerMessage, PROTOCOL_VERSION } from "./messages.ts";

@@ -1,7 +1,4 @@
-/**
- * Limits the connections from other brokers that have not finished their TLS handshake. An address that holds many of them loses its own
- * first.
- */
+/** Limits the unfinished TLS handshakes of other brokers. An address that holds many of them loses its own first. */
 import { hostOf } from "../base/ip-address.ts";
 
 export class PendingHandshakes<Connection> {

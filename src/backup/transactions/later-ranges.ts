@@ -1,6 +1,4 @@
-/**
- * Collects the offset ranges that brokers upload after a backup has taken its metadata image, so that the backup can complete transactions.
- */
+/** Collects the offset ranges that brokers upload after a backup has taken its metadata image, to complete transactions. */
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { findCopy } from "../../metadata/links/link-maps.ts";

@@ -1,7 +1,4 @@
-/**
- * Tells a backup how far each broker has uploaded its WAL, by the timestamps of the records. A WAL is uploaded in the order in which it was
- * written.
- */
+/** Tells a backup how far each broker has uploaded its WAL, by record timestamps. A WAL is uploaded in the order of its writes. */
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { RangeEntry } from "../../metadata/range-run.ts";
 

@@ -1,7 +1,4 @@
-/**
- * Constructs the broker's health checks: whether it can use the object store, and whether clients can reach it. A broker that is alone only
- * reports its stalls.
- */
+/** Constructs the checks that the broker can use the object store and that clients reach it. A lone broker only reports stalls. */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";

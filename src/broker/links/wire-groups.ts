@@ -1,7 +1,4 @@
-/**
- * Constructs what a broker does for the consumer groups of cluster links: the check in its group coordinator, and the link controller's
- * task.
- */
+/** Constructs what a broker does for the consumer groups of cluster links, in its group coordinator and as the link controller. */
 import { LINK_GROUPS } from "../../link/groups/group-call.ts";
 import { GroupHolds } from "../../link/groups/group-holds.ts";
 import { OrderSender } from "../../link/groups/group-orders.ts";

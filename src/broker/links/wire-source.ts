@@ -1,7 +1,4 @@
-/**
- * Constructs the connections to the source clusters of cluster links, the links' plans, and what the schema registry needs of a copied
- * topic.
- */
+/** Constructs the clients of the source clusters of cluster links, the links' plans, and the schema registry's view of a copy. */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";

@@ -1,7 +1,4 @@
-/**
- * Constructs the two ways in which a running broker finds out, before it responds to a client, that its partitions have failed over:
- * confirmations and the lease.
- */
+/** Constructs the checks by which a broker notices its own failover before it responds to clients: confirmations and the lease. */
 
 import type { Fencing } from "../../api/services.ts";
 import type { Clock } from "../../base/clock.ts";

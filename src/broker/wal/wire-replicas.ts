@@ -1,7 +1,4 @@
-/**
- * Constructs both ends of WAL replication between brokers, right after the registration: storing the replicas of others, and sending this
- * broker's WAL.
- */
+/** Constructs both ends of WAL replication between brokers, right after the registration. */
 
 import { rescueUntilDone } from "../../cluster/replicas/found-replicas.ts";
 import { RegionHolder } from "../../cluster/replicas/region-holder.ts";

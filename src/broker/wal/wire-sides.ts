@@ -1,7 +1,4 @@
-/**
- * Constructs the replicas (sides) of this broker's WAL in buckets. The first one is made between the registration and the opening of the
- * WAL.
- */
+/** Constructs the replicas (sides) of this broker's WAL in buckets. The first is made between registration and opening the WAL. */
 
 import { assert } from "../../base/assert.ts";
 import type { Lease } from "../../cluster/lease.ts";

@@ -1,7 +1,4 @@
-/**
- * Tracks how long partitions have been outside the zone that `weir.zone` sets for their topic. That decides when the balancer moves them
- * back, and when it warns of a zone without a broker.
- */
+/** Tracks how long partitions have been outside their topic's `weir.zone`: when the balancer moves them back, and when it warns. */
 import type { Exile } from "./home-zones.ts";
 
 /** Without it, partitions would return to a zone's only broker while `weir cluster drain` still waits for them to arrive. */

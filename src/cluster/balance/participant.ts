@@ -1,7 +1,4 @@
-/**
- * The part of every broker in partition balancing. It moves the partitions that the planning broker asks for, and knows whether it still
- * waits for its own share.
- */
+/** Every broker's part in partition balancing: it makes the planned moves, and knows whether it still waits for its own share. */
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isFaulty } from "../../metadata/balance/marks.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -89,12 +86,7 @@ export class Participant {
     const listed = `${names.join(",")}${moved.length > names.length ? ",..." : ""}`;
     if (moved.length > 0)
       logger.info("balance.move", `partitions have moved to broker ${toNodeId}: ${why}`, { ...fields, partitions: listed });
-    else
-      logger.info(
-        "balance.move-dropped",
-        `the balancer's partition move to broker ${toNodeId} was dropped, because it was late, rejected or replaced`,
-        fields,
-      );
+    else logger.info("balance.move-dropped", `a planned partition move to broker ${toNodeId} was late, rejected or replaced`, fields);
     return moved.length;
   }
 }

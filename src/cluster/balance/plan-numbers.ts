@@ -1,7 +1,4 @@
-/**
- * Plans the balancer's moves that do not depend on load: those of explicitly assigned partitions, of coordinator partitions, and from a
- * broker that is kept empty. Pure.
- */
+/** Plans the balancer's moves that ignore load: of assigned partitions, of coordinators, and off a broker that is kept empty. Pure. */
 import { FULL_USE } from "../../controller/placement/room.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";

@@ -1,7 +1,4 @@
-/**
- * The loop of the broker that plans partition moves. It collects the load of all brokers, cordons a slow one, and passes each result to the
- * balancer.
- */
+/** The loop of the broker that plans partition moves. It collects all brokers' load, cordons a slow one, and calls the balancer. */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";

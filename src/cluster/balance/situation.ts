@@ -1,7 +1,4 @@
-/**
- * Collects the inputs of one plan of the partition balancer, and makes the plan. It asks the overloaded brokers for their busy partitions,
- * and changes nothing.
- */
+/** Makes one plan of the partition balancer. It asks the overloaded brokers for their busy partitions, and changes nothing. */
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";

@@ -1,7 +1,4 @@
-/**
- * The request by which the balancer's planning broker collects the load of all brokers. It carries the stats of the previous responses, so
- * that every broker can export them.
- */
+/** The balancer's request for the load of all brokers. It carries the previous stats, so that every broker can export them. */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";

@@ -1,7 +1,4 @@
-/**
- * Looks at client activity on other brokers' partitions of the same topics. It is all that a broker can learn of clients that do not reach
- * it.
- */
+/** Looks at client activity on other brokers. It is all that a broker can learn of clients that cannot reach it. */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";

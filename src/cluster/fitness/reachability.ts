@@ -206,10 +206,7 @@ export class Reachability {
     if (clock.monotonicMs() >= returned.untilMs) {
       this.#returned = undefined;
       this.#count(returned.hasOtherCause ? "unclear" : "quiet");
-      return logger.info(
-        "broker.clients-quiet",
-        "this broker accepts partitions again, because there is no sign that clients failed to reach it",
-      );
+      return logger.info("broker.clients-quiet", "no client has failed to reach this broker, so it accepts partitions again");
     }
     if (clock.monotonicMs() >= returned.watchedUntilMs) return;
     const resumed = await findResumed(this.#options, returned.partitions);
@@ -224,10 +221,7 @@ export class Reachability {
     if (!resumed.some(({ hasWaited }) => hasWaited)) return;
     returned.watchedUntilMs = 0;
     if (returned.hasOtherCause)
-      return logger.info(
-        "broker.clients-returned",
-        "clients that were silent after a partition move have resumed; they may have waited for another broker",
-      );
+      return logger.info("broker.clients-returned", "clients that went silent after a partition move have resumed");
     const holdMs = longestPauseMs(HOLD, ++this.#counts.verdicts);
     await metadata.mark(this.#own, "unreachable", MARK_WITHIN_MS, clock.wallMs() + holdMs);
     this.#returned = undefined;

@@ -1,6 +1,4 @@
-/**
- * Moves partitions that this broker cannot serve to other brokers. The controller chooses their owners, and ignores pins, as in a drain.
- */
+/** Moves away partitions that this broker cannot serve. The controller chooses the new leaders, and ignores pins, as in a drain. */
 import type { HandOver } from "../../partition/hand-over.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";

@@ -1,7 +1,4 @@
-/**
- * Measures how long each kind of object store request has been stalled, without the time in which this process was paused. It logs and
- * exports that.
- */
+/** Logs and exports how long each kind of object store request has been stalled, without the time this process was paused. */
 import type { Clock } from "../../base/clock.ts";
 import type { RemoteSides } from "../../storage/wal/sides/remote-sides.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";

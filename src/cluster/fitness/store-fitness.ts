@@ -209,10 +209,7 @@ export class StoreFitness {
     this.#wasRecoveringBroker = isRecoveringBroker;
     await this.#writes.step();
     if (this.isYielding && !this.#wasYielding)
-      logger.warn(
-        "broker.yields",
-        "this broker cannot write to the object store, and lets its partitions fail over to a broker that can; no acknowledged record is lost",
-      );
+      logger.warn("broker.yields", "this broker cannot write to the bucket, so it allows a failover; no acknowledged record is lost");
     this.#wasYielding = this.isYielding;
     const own = metadata.image.getBroker(nodeId);
     if (own !== undefined && !this.#writes.isMarked && !this.#writes.isTroubled && this.#quarantine !== undefined)

@@ -1,7 +1,4 @@
-/**
- * Records when clients have used a partition: one bit for each of the last 30 samples, which is a minute. The lowest bit is the newest
- * sample. Pure.
- */
+/** When clients have used a partition: one bit for each of the last 30 samples (a minute). The lowest bit is the newest. Pure. */
 import type { Activity } from "./load-report.ts";
 
 export const NO_ACTIVITY: Activity = { writes: 0, reads: 0 };

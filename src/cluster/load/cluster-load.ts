@@ -1,7 +1,4 @@
-/**
- * The cluster's load as this broker last received it from the balancer's planning broker, and the metrics for autoscalers. Old stats are
- * absent, never 0.
- */
+/** The cluster's load as last received from the balancer, and the metrics for autoscalers. Old stats are absent, never 0. */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Loads } from "../../controller/placement/placement.ts";

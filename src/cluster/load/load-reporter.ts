@@ -49,11 +49,7 @@ export class LoadReporter {
       "Load (work) of this broker as a zone proxy (relay), over 10 s. It counts for autoscalers, and not for the balancer.";
     metrics.observedGauge("weir_broker_relayed_work_bytes_per_second", relayedHelp, () => this.#relayedWork);
     metrics.observedGauge("weir_broker_capacity_bytes_per_second", "broker.capacity, or less while this broker is saturated.", getCapacity);
-    metrics.observedGauge(
-      "weir_broker_use",
-      "Utilization: the load of this broker divided by its capacity.",
-      () => this.#work / getCapacity(),
-    );
+    metrics.observedGauge("weir_broker_use", "Load of this broker divided by its capacity.", () => this.#work / getCapacity());
     const help = "1 for an hour after this broker's event loop, network, volume or WAL could not keep up.";
     metrics.observedGauge("weir_broker_saturated", help, () => Number(watch.health.isSaturated));
   }

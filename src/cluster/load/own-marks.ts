@@ -1,6 +1,4 @@
-/**
- * Follows this broker's cordons (marks), which keep partitions away from it. It logs their changes, exports them, and removes expired ones.
- */
+/** Logs and exports this broker's cordons (marks), which keep partitions away from it, and removes expired ones. */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";

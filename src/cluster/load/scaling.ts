@@ -1,7 +1,4 @@
-/**
- * Computes the two metrics for autoscalers, utilization and wanted brokers, for the cluster and for each zone. The planner computes them
- * from each survey.
- */
+/** Computes the metrics for autoscalers from all brokers' load: utilization and wanted brokers, for the cluster and each zone. */
 import { type ClusterStats, type ScalingStats, TARGET_USE } from "./load-report.ts";
 
 export interface ScaledBroker {

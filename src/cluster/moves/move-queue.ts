@@ -131,11 +131,7 @@ export class MoveQueue {
       if (partitions.length > 0 && pinMs > 0) await metadata.pin(partitions, clock.wallMs() + pinMs, PIN_WITHIN_MS);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      logger.warn(
-        "partition.pin-failed",
-        `partitions could not be pinned to this broker, so the balancer may move them: ${error.message}`,
-        { partitions: partitions.length },
-      );
+      logger.warn("partition.pin-failed", `partitions were not pinned to this broker: ${error.message}`, { partitions: partitions.length });
     }
   }
 
@@ -247,15 +243,11 @@ export class MoveQueue {
       if (isLost || target === undefined || !isServing(target) || isLeaving(metadata.image, target)) {
         this.#waiting.delete(key);
         if (!isLost && !isPlanned(move))
-          logger.warn(
-            "partition.move-dropped",
-            `broker ${toNodeId} leaves the cluster, or has left it; the partition's move to it is cancelled`,
-            {
-              topicId,
-              partition,
-              to: toNodeId,
-            },
-          );
+          logger.warn("partition.move-dropped", `broker ${toNodeId} is leaving or has left; the move to it is cancelled`, {
+            topicId,
+            partition,
+            to: toNodeId,
+          });
       } else if (batch.length < BATCH_PARTITIONS && toNodeId === first.toNodeId && move.origin === first.origin) batch.push(move);
     }
     return batch;

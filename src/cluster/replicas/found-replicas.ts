@@ -1,7 +1,4 @@
-/**
- * Saves the replicas of other brokers' WALs that a starting broker finds on its device, before they may be erased. The caller has the
- * device's lock.
- */
+/** Saves the replicas of other brokers' WALs on a device before they may be erased. The caller has the device's lock. */
 import { Trouble } from "../../base/trouble.ts";
 import { mayHaveMore, Rescue, type RescueImage, type RescueOptions } from "../../controller/gc/rescue.ts";
 import type { ClusterImage } from "../../metadata/image.ts";

@@ -101,11 +101,7 @@ export class HeldReplica {
   /** Resolves when another replica may use the region. */
   free(reason: string): Promise<void> {
     void this.close(REPLICA_FAILURES.closed, reason);
-    this.#options.logger.info(
-      "wal.copy-freed",
-      `the replica of another broker's WAL was removed from this device: ${reason}`,
-      this.logFields,
-    );
+    this.#options.logger.info("wal.copy-freed", `another broker's WAL replica was removed: ${reason}`, this.logFields);
     return this.#then(() => eraseReplica(this.region));
   }
 
@@ -118,11 +114,7 @@ export class HeldReplica {
   }
 
   #fail(reason: string): void {
-    this.#options.logger.warn(
-      "wal.copy-write-failed",
-      `a write to the replica of another broker's WAL has failed: ${reason}`,
-      this.logFields,
-    );
+    this.#options.logger.warn("wal.copy-write-failed", `writing another broker's WAL replica failed: ${reason}`, this.logFields);
     void this.close(REPLICA_FAILURES.closed, "a write to the replica's device has failed");
   }
 }

@@ -1,7 +1,4 @@
-/**
- * Decides from the metadata log whether a replica of another broker's WAL is still needed. Its disk region is freed only by this, or
- * because the WAL's broker has discarded the replica.
- */
+/** Whether the metadata log still needs a replica of another broker's WAL. Only this, or a discard by that broker, frees it. */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { ReplicaHeader } from "../../storage/wal/regions/regions.ts";

@@ -1,7 +1,4 @@
-/**
- * The interface that says where `wal=` wants the WAL's remote replica. The implementations are `peer-preference.ts` and
- * `bucket-preference.ts`.
- */
+/** The interface that says where `wal=` wants the WAL's remote replica: `peer-preference.ts` or `bucket-preference.ts`. */
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 
 export interface SidePreference {

@@ -97,10 +97,7 @@ export class Suspicions {
     this.#options = options;
     this.#cascade = new CascadeLimit(options.clock);
     this.#sent = metrics.counter("weir_suspicions_opened_total", "Times that this broker has suspected another broker of having failed.");
-    this.#answered = metrics.counter(
-      "weir_suspicions_answered_total",
-      "Times that this broker was suspected of having failed, and has responded.",
-    );
+    this.#answered = metrics.counter("weir_suspicions_answered_total", "Times that this broker was wrongly suspected of failing.");
     metrics.observedGauge("weir_suspicions_open", "Brokers that are suspected of having failed, and have not responded.", () => {
       const { image } = options.metadata;
       return image.brokers().filter(({ nodeId }) => image.getSuspicion(nodeId) !== undefined).length;

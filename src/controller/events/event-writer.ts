@@ -1,7 +1,4 @@
-/**
- * Adds cluster events, such as a broker's failure, to the metadata log entry (slot) that is being made, and limits how many are retained.
- * It adds nothing to a slot without events.
- */
+/** Adds cluster events, such as a broker's failure, to the next metadata log entry, and bounds their maps. No event, no record. */
 import type { Clock } from "../../base/clock.ts";
 import {
   EVENT_AGE_MAX_MS,

@@ -1,7 +1,4 @@
-/**
- * Derives cluster events from broker registrations and their ends: a broker joins, stops, fails, is failed over, and returns or is
- * replaced.
- */
+/** Derives cluster events from registrations: a broker joins, stops, fails, is failed over, and returns or is replaced. */
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import { checkFailure, FAILURES, type Failure, listFailures } from "../../metadata/events/event-maps.ts";

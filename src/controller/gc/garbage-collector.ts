@@ -192,11 +192,7 @@ export class GarbageCollector {
     } catch (error) {
       if (signal.aborted) return;
       const { code, message } = keepTrouble(error);
-      logger.warn(
-        "objects.paging-failed",
-        `a metadata page that lists replaced segment objects could not be written, and is retried: ${message}`,
-        { code },
-      );
+      logger.warn("objects.paging-failed", `writing a metadata page of replaced objects failed, and is retried: ${message}`, { code });
     }
   }
 }

@@ -93,11 +93,7 @@ export class HiddenExpiry {
     );
     const surplus = listSurplus(kept, listKeepingTables(log.image));
     if (await this.#remove(expired)) {
-      logger.info(
-        "topic.undelete-expired",
-        "deleted topics can no longer be undeleted, because the time to undelete them has passed",
-        describe(expired),
-      );
+      logger.info("topic.undelete-expired", "deleted topics have expired, and can no longer be undeleted", describe(expired));
     }
     if (await this.#remove(surplus)) {
       const limits = `${MAX_HIDDEN_TOPICS} deleted topics with ${MAX_HIDDEN_PARTITIONS} partitions`;

@@ -57,11 +57,7 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
   }
 
   protected logDeleted(count: number): void {
-    this.deps.logger.info(
-      "objects.orphans-deleted",
-      "temporary objects for relaying between zones (parcels), left by stopped brokers, were deleted",
-      { count },
-    );
+    this.deps.logger.info("objects.orphans-deleted", "leftover cross-zone relay objects of stopped brokers were deleted", { count });
   }
 
   /** What the controller refuses or does not receive shows in the image, and is planned again. */

@@ -1,7 +1,4 @@
-/**
- * Gives `_schemas` to Weir's schema registry in the same metadata log entry that ends its copying by a cluster link, so no crash can come
- * between the two.
- */
+/** When a cluster link stops copying `_schemas`, the same metadata log entry gives it to Weir's registry, so no crash comes between. */
 import type { LinkedState } from "../../metadata/links/link-maps.ts";
 import { REGISTRY_NOTES, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { RecordEditor } from "../removal-rules.ts";

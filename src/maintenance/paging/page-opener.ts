@@ -1,7 +1,4 @@
-/**
- * Loads the offset ranges that a metadata page in the bucket lists back into the image, so that they can be changed (also rule I4 of
- * `metadata/pages/README.md`).
- */
+/** Loads the offset ranges that a metadata page lists back into memory, for rule I4 and for whoever must change them. */
 import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -26,10 +23,7 @@ export class PageOpener {
 
   constructor({ metadata, metrics }: PageOpenerOptions) {
     this.#metadata = metadata;
-    this.#pagedIn = metrics.counter(
-      "weir_pages_paged_in_total",
-      "Metadata pages whose offset ranges this broker has returned to the metadata in memory.",
-    );
+    this.#pagedIn = metrics.counter("weir_pages_paged_in_total", "Metadata pages that this broker has loaded back into memory.");
   }
 
   /** Afterwards the log has no range in the page. False: somebody else has seen to that. Rejects with a Trouble. */

@@ -1,7 +1,4 @@
-/**
- * Chooses the old offset ranges of a partition whose metadata moves from memory to a page in the bucket, and the pages that are loaded back
- * (`README.md`). Pure.
- */
+/** Chooses the old offset ranges whose metadata moves to a page in the bucket, and the pages to load back (`README.md`). Pure. */
 import { assert } from "../../base/assert.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { findCheckpointEnd } from "../../metadata/edits/topic-fork.ts";

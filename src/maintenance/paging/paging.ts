@@ -73,10 +73,7 @@ export class Paging {
     this.#width = options.pageWidth ?? PAGE_WIDTH;
     this.#tasks = new PeriodicTasks(options);
     const { metrics } = options;
-    this.#written = metrics.counter(
-      "weir_pages_written_total",
-      "Metadata pages in the bucket that have replaced old offset ranges in memory.",
-    );
+    this.#written = metrics.counter("weir_pages_written_total", "Metadata pages that have replaced old ranges in memory.");
     this.#refused = metrics.counter(
       "weir_pages_refused_total",
       "Metadata pages that were written and not used, because their offset ranges changed meanwhile.",

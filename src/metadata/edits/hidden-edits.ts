@@ -1,7 +1,4 @@
-/**
- * Makes hidden forks, which keep a topic's records for an undeletion, in the next metadata image. "topic-deleted" removes them, and
- * "topic-forked" makes a topic of one.
- */
+/** Makes hidden forks (clones for undeleting a topic) in the next image. "topic-deleted" removes one, "topic-forked" undeletes it. */
 import { assert } from "../../base/assert.ts";
 import { addCount } from "../counts.ts";
 import type { PartitionState } from "../entities.ts";

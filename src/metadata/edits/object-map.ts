@@ -1,7 +1,4 @@
-/**
- * The segment objects of a metadata image, by key. Most of them have one reference, and are stored without a state around them to save
- * memory.
- */
+/** The segment objects of a metadata image, by key. Most have one reference, and are stored without a wrapper to save memory. */
 import { CowMap, type CowMapEdit } from "../cow-map.ts";
 import type { ObjectState } from "../entities.ts";
 import type { SegmentObject } from "../range-run.ts";

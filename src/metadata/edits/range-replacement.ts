@@ -1,7 +1,4 @@
-/**
- * Computes a partition's metadata after merging or log compaction has replaced some of its offset ranges, or its checkpoint, by a new
- * object. Pure.
- */
+/** A partition's metadata after merging or log compaction has replaced offset ranges and its checkpoint by a new object. Pure. */
 import { assert } from "../../base/assert.ts";
 import type { PartitionState } from "../entities.ts";
 import type { RangeEntry, SegmentObject } from "../range-run.ts";

@@ -1,7 +1,4 @@
-/**
- * The topics, and the hidden forks that are kept for undeletion, of the next metadata image while it is made. Keeps the hash of topics,
- * partitions and ranges.
- */
+/** The topics and hidden forks of the next metadata image while it is made. Keeps the hash of topics, partitions and ranges. */
 import { assert } from "../../base/assert.ts";
 import type { HiddenState } from "../cluster-metadata.ts";
 import type { CowMapEdit } from "../cow-map.ts";

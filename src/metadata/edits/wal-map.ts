@@ -1,7 +1,4 @@
-/**
- * The WALs of a metadata image that is being made. Guards: a WAL belongs to one node id, and its epoch and its committed position only
- * rise.
- */
+/** The WALs of the next metadata image. Guards: a WAL belongs to one node id, and its epoch and its committed position only rise. */
 import { assert } from "../../base/assert.ts";
 import { ENTITY, type WalState } from "../entities.ts";
 import type { ImageHash } from "../image-hash.ts";

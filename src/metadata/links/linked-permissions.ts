@@ -1,7 +1,4 @@
-/**
- * The ACLs and quotas that a cluster link has copied from its source cluster. A link that follows its source changes and removes only
- * these.
- */
+/** The ACLs and quotas that a cluster link has copied. A link that follows its source cluster changes and removes only these. */
 
 import { MetadataMap, type ResourceSource, TEXT } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";

@@ -1,7 +1,4 @@
-/**
- * Since when retention and log compaction have waited for an Iceberg table that lacks the records. With these entries, `table.hold.ms` ends
- * in spite of moves and restarts.
- */
+/** Since when records are retained for an Iceberg table that lacks them, so that `table.hold.ms` ends despite moves and restarts. */
 import { tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap } from "./metadata-map.ts";

@@ -1,7 +1,4 @@
-/**
- * The rules for tenants, such as their partition limit. They are checked twice: by a broker against its image, for the message, and by the
- * controller against its draft, which decides.
- */
+/** Rules for tenants, such as the partition limit. A broker checks them for the message, and the controller again to decide. */
 import type { ConfigChange, ImageView } from "../cluster-metadata.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import type { ResourceSource } from "./metadata-map.ts";

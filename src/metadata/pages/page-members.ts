@@ -1,7 +1,4 @@
-/**
- * The list of old objects in a metadata page, and the summary of it that the image keeps. The list has one binary encoding, in the page and
- * in the record that loads it back. Pure.
- */
+/** The old objects that a metadata page lists, and their summary in the image. Page and page-in record share the encoding. Pure. */
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 import { ByteWriter } from "../byte-codec.ts";
 import { FLAG, I64, type Layout, list, optional, SHARED_STRING, STRING, struct, VARINT } from "../layout.ts";

@@ -1,7 +1,4 @@
-/**
- * Reads metadata pages, which list old objects, from the bucket on demand, into a cache with a limit. A page never changes, so nothing in
- * the cache is ever stale.
- */
+/** Reads metadata pages, which list old objects, on demand into a bounded cache. A page never changes, so the cache is never stale. */
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
