@@ -308,17 +308,8 @@ export class Evaluation implements DraftEditor {
         );
       }
       ends.set(partition, range.endOffset);
-      const { leaderEpoch, baseOffset, endOffset, maxTimestampMs, hasCheckpoint } = range;
-      records.push({
-        topicId,
-        partition: index,
-        leaderEpoch,
-        baseOffset,
-        endOffset,
-        maxTimestampMs,
-        sizeBytes: range.sizeBytes,
-        hasCheckpoint,
-      });
+      const { leaderEpoch, baseOffset, endOffset, maxTimestampMs, sizeBytes, hasCheckpoint } = range;
+      records.push({ topicId, partition: index, leaderEpoch, baseOffset, endOffset, maxTimestampMs, sizeBytes, hasCheckpoint });
     }
     this.add({ type: "object-committed", objectKey, sizeBytes, nodeId: asker.nodeId, walId, walCommitted, ranges: records });
     return { kind: "ranges", accepted };

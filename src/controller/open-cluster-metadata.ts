@@ -197,41 +197,20 @@ export class OpenedCluster {
    * Registers this process, replacing any former one with its node id. Rejects with Trouble "broker-fenced" when the WAL is another broker's, with
    * "cluster-occupied" when another node id uses the cluster, and with "registration-changed" when `expectedEpoch` is not the current one.
    */
-  async register({
-    walId,
-    rack,
-    listeners,
-    member: place = UNKNOWN_MEMBER,
-    peers = new NoPeers(),
-    expectedEpoch,
-    side,
-    takeover,
-    witness,
-    relay,
-    signal,
-  }: RegisterOptions): Promise<BrokerMetadata> {
-    const { clock, random, logger, metrics, onBug, allowSeveralBrokers = false, firstFormat = NEWEST_FORMAT } = this.#options;
+  async register(options: RegisterOptions): Promise<BrokerMetadata> {
+    const { walId, rack, listeners, expectedEpoch, side, takeover, witness, relay, signal, peers = new NoPeers() } = options;
+    const { clock, random, logger, metrics, onBug, crc32c, allowSeveralBrokers = false, firstFormat = NEWEST_FORMAT } = this.#options;
     const { nodeId } = this;
     const log = this.#log;
     const store = this.clusterStore;
     const checkPresence = this.#options.checkPresence ?? checkByPing(peers, clock, (id) => log.image.getBroker(id)?.brokerEpoch);
-    const controller = new Controller({
-      log,
-      nodeId,
-      clock,
-      random,
-      logger,
-      metrics,
-      allowSeveralBrokers,
-      firstFormat,
-      checkPresence,
-      isDraining: () => peers.isDraining,
-    });
+    const common = { log, nodeId, clock, random, logger, metrics, onBug };
+    const controller = new Controller({ ...common, allowSeveralBrokers, firstFormat, checkPresence, isDraining: () => peers.isDraining });
     const incarnation = randomUuid(random);
-    const member = { formatLevel: NEWEST_FORMAT, ...place };
+    const member = { formatLevel: NEWEST_FORMAT, ...(options.member ?? UNKNOWN_MEMBER) };
     const isNodeIdChosen = typeof this.#options.nodeId !== "number";
     const registration = { nodeId, isNodeIdChosen, expectedEpoch, incarnation, walId, rack, listeners, member, side, takeover, witness };
-    const reach = (slot: number, signal: AbortSignal): Promise<void> => catchUp({ log, clock, logger }, signal, slot);
+    const reach = (slot: number, signal: AbortSignal): Promise<void> => catchUp(common, signal, slot);
     const clients = connectToController({ log, controller, peers, nodeId, clock });
     const channel = new BrokerChannel(
       relay === undefined ? clients.own : connectThroughRecoveringBroker(relay, log, clients.own),
@@ -256,17 +235,13 @@ export class OpenedCluster {
     const isActiveController = (): boolean => controller.isActiveController;
     const replacedRetentionMs = this.#options.replacedRetentionMs ?? DEFAULT_REPLACED_RETENTION_MS;
     const writer = { brokerEpoch: channel.brokerEpoch, walId };
-    const keys = new KeyLedger({ log, channel, writer, clock, random, logger, metrics, onBug });
-    const pageWriter = new PageWriter(store, keys, this.#options.crc32c);
+    const keys = new KeyLedger({ ...common, channel, writer });
+    const pageWriter = new PageWriter(store, keys, crc32c);
     const collector = new GarbageCollector({
-      log,
+      ...common,
       store,
       channel,
-      clock,
-      logger,
-      metrics,
-      onBug,
-      crc32c: this.#options.crc32c,
+      crc32c,
       pageWriter,
       pageWidth: this.#options.pageWidth,
       isActiveController,
@@ -279,18 +254,14 @@ export class OpenedCluster {
       undeleteMs: this.#options.undelete?.keptMs,
     });
     return new BrokerMetadata({
-      log,
-      pages: new PageReader(store, this.#options.crc32c, this.#options),
+      ...common,
+      pages: new PageReader(store, crc32c, this.#options),
       pageWriter,
       keys,
       channel,
       relay: clients.relay,
       controller,
       collector,
-      clock,
-      random,
-      logger,
-      nodeId,
       walId,
       snapshotEverySlots,
       undelete: this.#options.undelete,

@@ -171,15 +171,8 @@ export class GarbageCollector {
 
   /** A page that is refused or cannot be written leaves its members to the next pass. */
   async #pageReplaced(): Promise<void> {
-    const {
-      log,
-      clock,
-      logger,
-      pageWriter,
-      pageWidth: width = REPLACED_PER_PAGE,
-      replacedRetentionMs: retentionMs,
-      isActiveController,
-    } = this.#deps;
+    const { log, clock, logger, pageWriter, replacedRetentionMs: retentionMs, isActiveController } = this.#deps;
+    const width = this.#deps.pageWidth ?? REPLACED_PER_PAGE;
     const { signal } = this.#tasks;
     const { image } = log;
     if (!allows(image, "pages") || image.garbage.size < width) return;

@@ -29,8 +29,6 @@ import { beginResync, cancelResync, finishResync, type TopicMaker } from "./resy
 
 type Edit<Op extends LinkEdit["op"]> = Extract<LinkEdit, { readonly op: Op }>;
 
-const DONE: ChangeOutcome = { kind: "done" };
-
 export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker): ChangeOutcome {
   if (!allows(editor.draft, "links")) return refusedByFormat(editor.draft, "links", "A link");
   switch (edit.op) {
@@ -131,7 +129,7 @@ function createLink(editor: DraftEditor, { link, producerIdFloor }: Edit<"create
     editor.add(PRODUCER_ID_FLOOR.record(null, draft.counters.nextProducerId));
   }
   editor.add(LINKS.record(link.name, link));
-  return DONE;
+  return { kind: "done" };
 }
 
 function updateLink(editor: RecordEditor, { name, set, copiedAgain = [] }: Omit<Edit<"update">, "op">): ChangeOutcome {
@@ -139,7 +137,7 @@ function updateLink(editor: RecordEditor, { name, set, copiedAgain = [] }: Omit<
   if (link === undefined) return unknownLink(name);
   editor.add(LINKS.record(name, { ...link, ...set }));
   for (const topic of copiedAgain) DELETED_AFTER_SWITCH.remove(editor, { link: name, topic });
-  return DONE;
+  return { kind: "done" };
 }
 
 function deleteLink(editor: RecordEditor, name: string): ChangeOutcome {
@@ -159,7 +157,7 @@ function deleteLink(editor: RecordEditor, name: string): ChangeOutcome {
   for (const record of DELETED_AFTER_SWITCH.listRemovals(draft, (resource) => resource === toDeletedResource(name))) editor.add(record);
   for (const record of LINKED_PERMISSIONS.listRemovals(draft, (resource) => isResourceOfLink(resource, name))) editor.add(record);
   LINKS.remove(editor, name);
-  return DONE;
+  return { kind: "done" };
 }
 
 function addTopic(editor: DraftEditor, edit: Edit<"add-topic">, maker: TopicMaker): ChangeOutcome {
@@ -171,7 +169,7 @@ function addTopic(editor: DraftEditor, edit: Edit<"add-topic">, maker: TopicMake
   if (created.outcome !== "done") return refused("link-topic-invalid", created.message);
   editor.add(LINKED_TOPICS.record(topicId, { link, state: "copying", revision: 0, changedAtMs: nowMs, sourceTopicId, firstTerm }));
   raiseFirstLeaderEpochs(editor, topicId, 0);
-  return DONE;
+  return { kind: "done" };
 }
 
 function changeTopics(editor: RecordEditor, { edits, nowMs }: Edit<"change-topics">): ChangeOutcome {
@@ -191,7 +189,7 @@ function changeTopics(editor: RecordEditor, { edits, nowMs }: Edit<"change-topic
     const { link: name } = entry;
     if (!isCopy(entry) && LINKS.get(draft, name)?.hasSwitched === false) updateLink(editor, { name, set: { hasSwitched: true } });
   }
-  return DONE;
+  return { kind: "done" };
 }
 
 function applyEdit(before: LinkedTopic, set: LinkedTopicEdit["set"], nowMs: number): LinkedTopic {

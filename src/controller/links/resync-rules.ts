@@ -21,7 +21,6 @@ export interface TopicMaker {
   delete(topicId: string): ChangeOutcome;
 }
 
-const DONE: ChangeOutcome = { kind: "done" };
 const MAX_TOPIC_NAME_LENGTH = 249;
 /** Leader epochs have 31 bits, and moves need room above the first leader epoch. */
 const MAX_FIRST_LEADER_EPOCH = 2 ** 31 - LEADER_EPOCH_DISTANCE;
@@ -42,16 +41,16 @@ export function beginResync(editor: DraftEditor, edit: Extract<ResyncEdit, { op:
   const kept = { sourceTopicId: entry?.sourceTopicId ?? null, firstTerm: entry?.firstTerm ?? 0, revision: (entry?.revision ?? 0) + 1 };
   const resync = { attemptId, before };
   editor.add(LINKED_TOPICS.record(topicId, { ...kept, link, state: "stopped", changedAtMs: nowMs, stop: RESYNCING, resync }));
-  return DONE;
+  return { kind: "done" };
 }
 
 export function cancelResync(editor: RecordEditor, { topicId, attemptId }: Extract<ResyncEdit, { op: "cancel-resync" }>): ChangeOutcome {
   const entry = LINKED_TOPICS.get(editor.draft, topicId);
-  if (entry?.resync?.attemptId !== attemptId) return DONE;
+  if (entry?.resync?.attemptId !== attemptId) return { kind: "done" };
   const { before } = entry.resync;
   if (before === null) LINKED_TOPICS.remove(editor, topicId);
   else editor.add(LINKED_TOPICS.record(topicId, { ...before, revision: entry.revision + 1 }));
-  return DONE;
+  return { kind: "done" };
 }
 
 /** The caller raises the leader epochs of the copy. Everything that can refuse is checked before the first record. */
@@ -104,7 +103,7 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
     const states = listGroupStates(draft, before).set(copyId, "resynced");
     editor.add(LINKED_GROUPS.record(groupId, withGroupStates({ link, state: "copying", revision }, states)));
   }
-  return DONE;
+  return { kind: "done" };
 }
 
 /** Its committer then writes the copy's id into the table (`table/commit/find-table.ts`). */
