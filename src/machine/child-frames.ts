@@ -42,11 +42,11 @@ export class MessageReader<Kind extends string> {
       this.#neededBytes = LENGTH_BYTES;
       if (bytes.length - at < LENGTH_BYTES) break;
       const length = bytes.readUInt32LE(at);
-      if (length < 1 || length > 1 + this.#maxBodyBytes) throw new BrokenProtocol(`an answer of ${length} bytes`);
+      if (length < 1 || length > 1 + this.#maxBodyBytes) throw new BrokenProtocol(`a response of ${length} bytes`);
       this.#neededBytes += length;
       if (bytes.length - at < this.#neededBytes) break;
       const kind = this.#kinds[bytes[at + LENGTH_BYTES]!];
-      if (kind === undefined) throw new BrokenProtocol("an answer of an unknown kind");
+      if (kind === undefined) throw new BrokenProtocol("a response of an unknown kind");
       const body = bytes.subarray(at + LENGTH_BYTES + 1, at + this.#neededBytes);
       at += this.#neededBytes;
       yield { kind, body };

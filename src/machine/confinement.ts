@@ -63,7 +63,7 @@ function tryLimitMemory(memoryBytes: number): string | undefined {
 }
 
 function tryFilterSystemCalls(): string | undefined {
-  const refused = (cause: string): string => `It can open files and sockets, because the seccomp filter was refused (${cause}).`;
+  const refused = (cause: string): string => `It can open files and sockets, because the seccomp filter was rejected (${cause}).`;
   const { arch } = process;
   if (arch !== "x64" && arch !== "arm64") return refused(arch);
   if (libc.prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) !== 0) return refused(readErrorName());

@@ -54,8 +54,8 @@ export async function findRemoteWalTrouble(
   if (kind === undefined) return undefined;
   return new Trouble({
     code: "wal-network-file-system",
-    message: `broker ${nodeId} is not taken over: its WAL ${walPlace} is on ${kind}, where a free lock does not prove that it has ended`,
-    remedy: `start broker ${nodeId} again, its partitions wait for that; for takeovers, put the WAL on a local file system or a block device`,
+    message: `broker ${nodeId} gets no failover: its WAL ${walPlace} is on ${kind}, where a free lock does not prove that it has ended`,
+    remedy: `start broker ${nodeId} again. Its partitions wait for that. For automatic failover, put the WAL on a local file system or a block device`,
     retryable: false,
     exitCode: 2,
   });

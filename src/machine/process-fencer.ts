@@ -60,7 +60,7 @@ export class ProcessFencer implements Fencer {
     const isStopped = neighbours.readCondition(member) === "stopped";
     const refusal = await findRemoteWalTrouble(nodeId, member, this.#options);
     if (refusal !== undefined || !isStopped || signal.aborted) return refusal;
-    const message = `broker ${nodeId} is stopped and does not answer; its process is ended`;
+    const message = `broker ${nodeId} is suspended and does not respond, so its process is killed to allow a failover`;
     logger.warn("peer.killed", message, { peer: nodeId, processId: member.processId });
     neighbours.kill(member);
     return undefined;

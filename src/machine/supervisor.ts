@@ -57,9 +57,9 @@ export class Supervisor {
   /** Resolves when all brokers have ended: 0 after a drain of all, 2 when one cannot start because of its configuration, else 1 or what the last one ended with. */
   async run(): Promise<number> {
     const { nodeIds, logger } = this.parts;
-    logger.info("supervisor.started", "brokers are started, each as a process of its own", { nodeIds: nodeIds.join(",") });
+    logger.info("supervisor.started", "the supervisor starts the brokers, each in its own process", { nodeIds: nodeIds.join(",") });
     await Promise.all(nodeIds.map((nodeId) => this.keepRunning(nodeId)));
-    logger.info("supervisor.stopped", "all brokers have ended", { exitCode: this.exitCode });
+    logger.info("supervisor.stopped", "the supervisor stops, because all its brokers have exited", { exitCode: this.exitCode });
     return this.exitCode;
   }
 
@@ -102,7 +102,7 @@ export class Supervisor {
       const pauseMs = failures === 1 ? 0 : Math.round(drawPauseMs(RESTART, failures - 1, random));
       const { exitCode, signal } = end;
       const facts = { broker: nodeId, processId: broker.processId, exitCode, signal, pauseMs };
-      logger.warn("supervisor.restarts", "a broker has ended and is started again", facts);
+      logger.warn("supervisor.restarts", "a broker process has exited, and the supervisor restarts it", facts);
       await clock.sleep(pauseMs, stopping).catch(() => {});
     }
   }

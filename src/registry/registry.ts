@@ -35,12 +35,12 @@ export class Registry implements RegistryPort {
     this.#options = options;
     // A broker with schema.registry.enable=false may own the topic, and must then serve the others.
     peers.handle(REGISTRY_CALL, (_from, call) => this.#load().forwarding.serve(call));
-    const help = "Requests that this broker has answered for the schema registry, by the class of their HTTP status.";
+    const help = "Schema registry requests that this broker has handled, by the class of their HTTP status.";
     const count = (digit: number): Counter => metrics.counter("weir_registry_requests_total", help, { status: `${digit}xx` });
     this.#requests = new Map([2, 4, 5].map((digit) => [digit, count(digit)]));
     metrics.observedGauge(
       "weir_registry_versions",
-      "Versions of subjects that this broker holds in memory, because it owns `_schemas`. Soft-deleted ones are included.",
+      "Versions of subjects that this broker holds in memory, because it leads `_schemas`. Soft-deleted ones are included.",
       () => this.#parts?.owner.versionCount ?? 0,
     );
   }

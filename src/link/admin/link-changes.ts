@@ -74,7 +74,7 @@ export async function createLink(parts: AdminParts, name: string, definition: Li
       hasSwitched: false,
     };
     const refused = await metadata.editLinks({ op: "create", link, producerIdFloor: drawProducerIdFloor(random) }, EDIT_DEADLINE_MS);
-    if (refused === undefined) logger.info("link.created", "a link was created", { link: name, sourceClusterId });
+    if (refused === undefined) logger.info("link.created", "a cluster link was created", { link: name, sourceClusterId });
     else if (refused.code !== "link-exists") throw refusal(refused.code, refused.message);
     else if (!isSame(LINKS.get(metadata.image, name) ?? wanted, wanted)) throw linkExists(name);
   }
@@ -95,7 +95,7 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
       const remedy = `if it is not needed, delete it with \`weir topic delete ${topic}\``;
       return {
         code: "link-topic-stays",
-        message: `${topic} is not chosen any more, but it is linked already and stays a copy`,
+        message: `${topic} no longer matches the link's patterns, but it is linked already and stays a copy`,
         remedy,
         topic,
       };
@@ -108,7 +108,7 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   const again = wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
   const renewed = isRenewed ? { hasSwitched: false } : {};
   await edit(parts, { op: "update", name, set: { ...toSettings(definition), ...again, ...renewed }, copiedAgain: definition.topics ?? [] });
-  parts.logger.info("link.updated", "a link was changed", { link: name, keys: Object.keys(definition).join(",") });
+  parts.logger.info("link.updated", "a cluster link was changed", { link: name, keys: Object.keys(definition).join(",") });
   await pollNow(parts, name);
   return { kind: "plan", plan, isApplied: true };
 }
@@ -157,7 +157,7 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
     }
     await parts.ports.switchedGroups.beforeDeletion(link, [...deleted.keys()]);
   }
-  logger.info("link.deleted", "a link was deleted", { link: name, deletedTopics: deleted.size });
+  logger.info("link.deleted", "a cluster link was deleted", { link: name, deletedTopics: deleted.size });
   return [...deleted].map(([topic, canUndelete]) => ({ topic, outcome: "done", canUndelete }));
 }
 
@@ -172,6 +172,6 @@ async function expectNoLastCopy(parts: AdminParts, link: Link, topics: readonly 
     return problem === null || isEmpty ? [] : `the records of ${topic.name} (${problem.code})`;
   });
   if (losses.length === 0) return;
-  const message = `this deletes for good what the source may lack: ${listSome(losses)}. ${obstacle.replace(/\.$/, "")}`;
+  const message = `this permanently deletes data that the source may lack: ${listSome(losses)}. ${obstacle.replace(/\.$/, "")}`;
   throw lossNotAccepted(message, `keep those topics with \`weir link failover ${link.name} --topic NAME\``);
 }

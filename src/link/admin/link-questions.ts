@@ -21,13 +21,13 @@ const show = (value: unknown): string => escapeControls(JSON.stringify(value) ??
 const checkName: Check = (value) => {
   if (typeof value === "string" && NAME.test(value)) return;
   throw invalid(
-    `${show(value)} is not a name for a link`,
+    `${show(value)} is not a valid link name`,
     "use up to 64 letters, digits, dots, hyphens and underscores, and begin with a letter or digit",
   );
 };
 
 const checkGroup: Check = (value) => {
-  if (typeof value !== "string" || Buffer.byteLength(value) > MAX_STRING_BYTES) throw invalid(`${show(value)} is not the id of a group`);
+  if (typeof value !== "string" || Buffer.byteLength(value) > MAX_STRING_BYTES) throw invalid(`${show(value)} is not a valid group id`);
 };
 
 const checkFlag: Check = (value, field) => {
@@ -93,7 +93,7 @@ function checkFields(value: unknown, what: string, checks: Readonly<Record<strin
 /** Throws a Trouble that says what is wrong. */
 export function checkQuestion(question: unknown): LinkQuestion {
   const verb = (question as { readonly verb?: unknown } | null)?.verb;
-  if (typeof verb !== "string" || !Object.hasOwn(VERBS, verb)) throw invalid(`${show(verb)} is not a verb of weir link`);
+  if (typeof verb !== "string" || !Object.hasOwn(VERBS, verb)) throw invalid(`${show(verb)} is not a subcommand of weir link`);
   checkFields(question, "the request", { verb: () => {}, ...VERBS[verb as LinkQuestion["verb"]] }, true);
   return question as LinkQuestion;
 }

@@ -36,7 +36,7 @@ export function sumProgress(copies: readonly PartitionCopy[], partitionCount: nu
 export function findCopyProblem({ partitionCount, entry }: NamedTopic, copies: readonly PartitionCopy[]): LinkProblem | null {
   if (entry.stop !== undefined) return entry.stop;
   if (copies.length >= partitionCount) return copies.find(({ problem }) => problem !== null)?.problem ?? null;
-  const message = `the owners of ${partitionCount - copies.length} of its ${partitionCount} partitions have not reported`;
+  const message = `the leaders of ${partitionCount - copies.length} of its ${partitionCount} partitions have not reported`;
   return { code: "link-owner-silent", message, remedy: "if this lasts, check that all brokers run" };
 }
 

@@ -157,7 +157,7 @@ export class Promotion {
       listSourceTopics(source, names),
       this.#request.isForced ? undefined : ports.switchedGroups.findReaders(source, names),
     ]);
-    const late = () => refusal("source-slow", "the source has not answered in time", "if it is lost, use `weir link failover`");
+    const late = () => refusal("source-slow", "the source has not responded in time", "if it is lost, use `weir link failover`");
     const answer = await withDeadline(clock, PREPARE_MS, asking.catch(keepTrouble), late);
     if (answer instanceof Trouble) return this.#sift(topics, () => toProblem(answer));
     const [listed, readers] = answer;
@@ -243,7 +243,7 @@ export class Promotion {
 function findUnknownOutcome(copies: readonly PartitionCopy[]): LinkProblem | undefined {
   const doubtMs = copies.reduce((longest, copy) => Math.max(longest, copy.doubtMs ?? 0), 0);
   if (doubtMs === 0) return undefined;
-  const message = "a forwarded batch may still arrive at the source, because it was not answered or a broker has ended";
+  const message = "a forwarded batch may still arrive at the source, because it got no response or a broker has stopped";
   return { code: "link-forward-in-doubt", message, remedy: `repeat the command in ${Math.ceil(doubtMs / 1000)} s` };
 }
 

@@ -109,10 +109,14 @@ export class ControlledLink {
     const byCode = new Map(notable.map((problem) => [problem.code, problem]));
     for (const { code, message, remedy } of byCode.values()) {
       if (!this.#logged.has(code))
-        logger.warn(code === SOURCE_IN_USE ? "link.source-in-use" : "link.problem", message, { link, code, remedy });
+        logger.warn(code === SOURCE_IN_USE ? "link.source-in-use" : "link.problem", `a cluster link has a problem: ${message}`, {
+          link,
+          code,
+          remedy,
+        });
     }
     for (const code of this.#logged)
-      if (!byCode.has(code)) logger.info("link.problem-ended", "a problem of the link has ended", { link, code });
+      if (!byCode.has(code)) logger.info("link.problem-ended", "a problem of a cluster link is resolved", { link, code });
     this.#logged = new Set(byCode.keys());
   }
 }

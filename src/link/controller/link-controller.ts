@@ -38,12 +38,15 @@ export class LinkController {
     const { metadata, peers, metrics } = options;
     metadata.onChange(() => this.#follow());
     peers.handle(LINK_CONTROLLER_CALL, (_, question) => this.#answer(question));
-    metrics.observedSeries("weir_link_topics", "Topics of a link in each state. The controller reports it.", ["link", "state"], () =>
-      this.#countTopics(),
+    metrics.observedSeries(
+      "weir_link_topics",
+      "Topics of a cluster link in each state. The controller reports it.",
+      ["link", "state"],
+      () => this.#countTopics(),
     );
     metrics.observedSeries(
       "weir_link_problems",
-      "Problems of a link, and its topics that are stopped or cannot be linked. The controller reports it.",
+      "Problems of a cluster link, and its topics that are stopped or cannot be linked. The controller reports it.",
       ["link"],
       () =>
         this.#measure(({ problems, unlinked }, link) => {
@@ -53,7 +56,7 @@ export class LinkController {
     );
     metrics.observedSeries(
       "weir_link_source_in_use",
-      "1 if a client uses a topic at the source after its switch. The controller reports it.",
+      "1 if a client still uses a topic at a link's source cluster after its promotion or failover. The controller reports it.",
       ["link"],
       () => this.#measure(({ warnings }) => Number(warnings.some(({ code }) => code === SOURCE_IN_USE))),
     );
@@ -75,7 +78,7 @@ export class LinkController {
     const nodeId = findLinkController(metadata.image);
     if (nodeId !== config.nodeId) return peers.request(nodeId, LINK_CONTROLLER_CALL, question, deadlineMs);
     return withDeadline(clock, deadlineMs, this.#answer(question), () => {
-      throw new Trouble({ code: "link-controller-silent", message: "the controller has not answered in time", retryable: true });
+      throw new Trouble({ code: "link-controller-silent", message: "the controller has not responded in time", retryable: true });
     });
   };
 

@@ -40,5 +40,5 @@ export function toOffset(value: bigint): number | undefined {
 }
 
 export function invalidAnswer(what: string): Trouble {
-  return new Trouble({ code: "source-answer-invalid", message: `the source has answered with ${what}`, retryable: true });
+  return new Trouble({ code: "source-answer-invalid", message: `the source has responded with ${what}`, retryable: true });
 }

@@ -9,13 +9,13 @@ export function observeCopies(metrics: Metrics, copiers: ReadonlyMap<string, Lin
     [...copiers].map(([link, copier]) => ({ labels: { link }, value: read(copier) }));
   metrics.observedSeries(
     "weir_link_lag_seconds",
-    "What a failover could lose, for the worst partition of this broker. It is +Inf until a first backfill has ended.",
+    "Seconds of records that a failover could lose, for this broker's worst partition. It is +Inf until a first backfill has ended.",
     ["link"],
     each((copier) => listLive(copier).reduce((worst, { lagMs = Number.POSITIVE_INFINITY }) => Math.max(worst, lagMs), 0) / 1000),
   );
   metrics.observedSeries(
     "weir_link_lag_records",
-    "Offsets between this broker's copies and the ends that the source reported last.",
+    "Offsets by which this broker's linked partitions lag behind the end offsets that the source reported last.",
     ["link"],
     each((copier) => listLive(copier).reduce((sum, { lagRecords }) => sum + lagRecords, 0)),
   );
@@ -27,13 +27,13 @@ export function observeCopies(metrics: Metrics, copiers: ReadonlyMap<string, Lin
   );
   metrics.observedSeries(
     "weir_link_skipped_offsets_total",
-    "Offsets that the source deleted before they were copied.",
+    "Offsets that a link's source deleted before they were copied.",
     ["link"],
     each(({ counts }) => counts.skippedOffsets),
   );
   metrics.observedSeries(
     "weir_link_fetch_errors_total",
-    "Failed tries to copy a partition. A change of leader at the source also counts.",
+    "Failed attempts to fetch a partition from a link's source. A change of leader at the source also counts.",
     ["link"],
     each(({ counts }) => counts.fetchErrors),
   );

@@ -121,7 +121,11 @@ export class LinkCopier implements FetcherOwner {
       this.counts.fetchErrors += 1;
       if (copy.failures > LASTING_FAILURES && clock.monotonicMs() - this.#warnedAtMs >= WARNING_PAUSE_MS) {
         this.#warnedAtMs = clock.monotonicMs();
-        logger.warn("link.copy-failing", problem.message, { link: this.#link.name, topic: copy.topic, code: problem.code });
+        logger.warn("link.copy-failing", `a cluster link cannot copy a topic: ${problem.message}`, {
+          link: this.#link.name,
+          topic: copy.topic,
+          code: problem.code,
+        });
       }
     }
     this.#schedule(copy, drawPauseMs(BACKOFF, copy.failures, random));
@@ -329,7 +333,7 @@ export class LinkCopier implements FetcherOwner {
     const { topic, partition } = copy;
     copy.skippedOffsets += toOffset - fromOffset;
     this.counts.skippedOffsets += toOffset - fromOffset;
-    const message = "the source has deleted records before they were copied";
+    const message = "a cluster link skips offsets, because the source has deleted records before they were copied";
     this.#options.logger.warn("link.offsets-skipped", message, { link: this.#link.name, topic, partition, fromOffset, toOffset });
   }
 
@@ -360,7 +364,12 @@ export class LinkCopier implements FetcherOwner {
         const edits = [{ topicId, revision: entry.revision, set: { state: "stopped", stop: stop! } } as const];
         const writing = metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, STOP_DEADLINE_MS);
         if ((await writing.catch(toProblem)) !== undefined) continue;
-        logger.error("link.topic-stopped", stop!.message, { link: this.#link.name, topic, code: stop!.code, remedy: stop!.remedy });
+        logger.error("link.topic-stopped", `a cluster link has stopped copying a topic: ${stop!.message}`, {
+          link: this.#link.name,
+          topic,
+          code: stop!.code,
+          remedy: stop!.remedy,
+        });
       }
       this.#stops.delete(topicId);
     }

@@ -17,11 +17,11 @@ export class ForwardMetrics {
     };
     const bytesHelp = "Bytes of record batches that were forwarded to a link's source, copied back and acknowledged.";
     metrics.observedSeries("weir_link_forwarded_bytes_total", bytesHelp, ["link"], () => list("bytes"));
-    const errorsHelp = "Record batches that were to be forwarded to a link's source, and were answered with an error.";
+    const errorsHelp = "Record batches that were to be forwarded to a link's source, and got an error response.";
     metrics.observedSeries("weir_link_forward_errors_total", errorsHelp, ["link"], () => list("errors"));
     this.#seconds = metrics.histogram(
       "weir_link_forward_seconds",
-      "Time from forwarding a record batch until its copy is durable.",
+      "Time from forwarding a record batch to a link's source until its copy is durable.",
       BUCKETS,
     );
   }
@@ -34,6 +34,8 @@ export class ForwardMetrics {
       return;
     }
     counts.errors++;
-    if (isFailure(outcome)) this.#logger.warn("link.forward-failed", outcome.message, { link, topic, outcome: outcome.kind });
+    if (!isFailure(outcome)) return;
+    const message = `a cluster link could not forward a produced batch to its source: ${outcome.message}`;
+    this.#logger.warn("link.forward-failed", message, { link, topic, outcome: outcome.kind });
   }
 }

@@ -228,7 +228,7 @@ export class Forwarder {
     if (said.kind !== "written" && said.kind !== "duplicate") return said;
     // A source that has lost records, or has a new topic, assigns offsets at which the copy has other records.
     const isOld = said.kind === "duplicate" || said.baseOffset < endBefore;
-    if (isOld && !log.hasSequenceOf(batch)) return unknown("the source names a place for the batch at which the copy does not have it");
+    if (isOld && !log.hasSequenceOf(batch)) return unknown("the source reports an offset for the batch at which the copy does not have it");
     const endOffset = said.kind === "written" ? said.baseOffset + batch.recordCount : log.logEndOffset;
     if (!(await this.#options.copies.awaitCopied(log, endOffset, leftMs)))
       return unknown("the source has the batch, and the copy does not yet");

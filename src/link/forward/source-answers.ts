@@ -56,10 +56,10 @@ const shorten = (text: string): string => text.slice(0, MAX_MESSAGE_CHARACTERS);
 
 /** Undefined: the source has left the partition out. */
 export function readSourceAnswer(answer: PartitionProduceResponse | undefined, recordCount: number): ForwardOutcome {
-  if (answer === undefined) return unknown("the source has not answered for this partition");
+  if (answer === undefined) return unknown("the source has not responded for this partition");
   const { errorCode, baseOffset, logAppendTimeMs } = answer;
   if (errorCode === ErrorCodes.NONE) {
-    if (baseOffset < 0n || baseOffset > MAX_OFFSET) return unknown(`the source has answered with the offset ${baseOffset}`);
+    if (baseOffset < 0n || baseOffset > MAX_OFFSET) return unknown(`the source has responded with the offset ${baseOffset}`);
     return { kind: "written", baseOffset: Number(baseOffset), logAppendTimeMs };
   }
   if (errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return { kind: "duplicate" };
@@ -69,7 +69,7 @@ export function readSourceAnswer(answer: PartitionProduceResponse | undefined, r
       .map(({ batchIndex, batchIndexErrorMessage: text }) => ({ batchIndex, batchIndexErrorMessage: text && shorten(text) }));
     return { kind: "refused", answer: { ...answer, recordErrors, errorMessage: answer.errorMessage && shorten(answer.errorMessage) } };
   }
-  const said = `the source has answered ${errorInfo(errorCode)?.name ?? `with error code ${errorCode}`}`;
+  const said = `the source has responded with ${errorInfo(errorCode)?.name ?? `error code ${errorCode}`}`;
   if (LACKS_RIGHT.has(errorCode))
     return notWritten(`${said}. Give the link's user WRITE on the topic there, and before Kafka 2.8 IDEMPOTENT_WRITE on the cluster`);
   return BEFORE_THE_APPEND.has(errorCode) ? notWritten(said) : unknown(said);

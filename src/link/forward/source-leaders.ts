@@ -38,7 +38,7 @@ export class SourceLeaders {
     const isOther = sourceTopicId !== null && topicId !== ZERO_UUID && topicId !== sourceTopicId;
     const place = isOther ? undefined : places.get(partition);
     if (place !== undefined) return place;
-    if (errorCode !== ErrorCodes.NONE) return `the source has answered ${errorInfo(errorCode)?.name ?? errorCode} for the topic`;
+    if (errorCode !== ErrorCodes.NONE) return `the source has responded with ${errorInfo(errorCode)?.name ?? errorCode} for the topic`;
     return isOther ? "the source has another topic of this name now" : "the partition has no leader at the source";
   }
 

@@ -156,8 +156,9 @@ export class GroupHolds implements GroupGate {
     const atMs = clock.monotonicMs();
     if (hold !== undefined && this.#outcomes.get(key)?.hold?.code !== hold.code) {
       const fields = { link, group: request.groupId, code: hold.code };
-      if (hold.code === MEMBERS_AT_SOURCE) logger.info("link.group-held", `the group waits: ${hold.message}`, fields);
-      else logger.warn("link.group-held", `the group waits: ${hold.message}`, fields);
+      const message = `a consumer group waits until its cluster link has moved it to this cluster: ${hold.message}`;
+      if (hold.code === MEMBERS_AT_SOURCE) logger.info("link.group-held", message, fields);
+      else logger.warn("link.group-held", message, fields);
     }
     this.#outcomes.delete(key);
     for (const [oldKey, old] of this.#outcomes) {

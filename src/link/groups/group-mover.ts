@@ -75,7 +75,7 @@ export class GroupMover {
     const reading = pool.use(link, (source) => readSourceGroup(source, groupId));
     const group = await (isSourceOptional ? withDeadline(clock, LAST_COPY_MS, reading.catch(ignoreTrouble)) : reading);
     if (group === undefined) {
-      await finish(rest, "a switch, without an answer of the source");
+      await finish(rest, "a switch, without a response from the source");
       return true;
     }
     if (rest.some(isPromoted)) await finish(rest.filter(isPromoted), "promotion", group);

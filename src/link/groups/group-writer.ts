@@ -132,7 +132,7 @@ export class GroupWriter {
       for (const { topicId } of topics) states.set(topicId, "moved");
       if (!(await store({ state: "moved" }))) return;
       const fields = { link: link.name, group: groupId, cause, topics: topics.length, offsets: offsets.length };
-      this.#options.logger.info("link.group-moved", "a group has moved to this cluster", fields);
+      this.#options.logger.info("link.group-moved", "a cluster link has moved a consumer group and its offsets to this cluster", fields);
     });
   }
 
@@ -158,7 +158,7 @@ export class GroupWriter {
       for (const { topicId } of returned) states.set(topicId, "copying");
       if (!(await store({ state: "copying", revision: (entry?.revision ?? 0) + 1 }))) return;
       const fields = { link: link.name, group: groupId, topics: returned.length };
-      logger.info("link.group-returned", "a group runs at the source again, and its offsets are copied", fields);
+      logger.info("link.group-returned", "a consumer group runs at the source cluster again, so its link copies its offsets again", fields);
     });
   }
 

@@ -150,7 +150,7 @@ function byGroupId<Answer extends { readonly groupId: string }>(answers: readonl
   const byId = new Map(answers.map((answer) => [answer.groupId, answer]));
   return (groupId) => {
     const answer = byId.get(groupId);
-    if (answer === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_SERVER_ERROR, `offsets of group ${groupId}`, "the answer omits them");
+    if (answer === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_SERVER_ERROR, `offsets of group ${groupId}`, "the response omits them");
     return answer;
   };
 }

@@ -62,7 +62,7 @@ export async function checkAccess(
   }
   const warnings: LinkProblem[] = [];
   if (!tells)
-    warnings.push({ code: "source-rights-unknown", message: "the source does not tell whether the link may read and write its topics" });
+    warnings.push({ code: "source-rights-unknown", message: "the source does not report whether the link may read and write its topics" });
   if (!describesCluster) {
     const message = "the link sees only those groups of the source on which it has DESCRIBE";
     warnings.push({ code: "source-groups-hidden", message, remedy: "allow it DESCRIBE on the source's cluster and on all groups" });

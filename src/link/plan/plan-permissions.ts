@@ -76,7 +76,7 @@ function warnOfMissingUsers(acls: readonly Acl[], { hasUser }: PermissionsPlanOp
     {
       code: "principals-without-user",
       message: `passwords cannot be copied, and these principals have no user here: ${listSome(missing)}`,
-      remedy: "create them with weir user, unless they log in with a certificate or a token",
+      remedy: "create them with weir user, unless they authenticate with a certificate or a token",
     },
   ];
 }

@@ -153,7 +153,11 @@ export class Resync implements LinkTask {
       (_, partition) => metadata.committedRanges.getForkedEnd({ topicId: copyId, partition }) ?? 0,
     );
     const fields = { link: link.name, topic: name, keptAs };
-    logger.info("link.resynced", `topic ${name} is a copy again, and ${keptAs} keeps its former records`, fields);
+    logger.info(
+      "link.resynced",
+      `a resync has made topic ${name} a copy of its link's source again, and ${keptAs} keeps its former records`,
+      fields,
+    );
     return { topic: name, outcome: "done", keptAs, commonEnds, ...ofTable };
   }
 
@@ -224,7 +228,7 @@ export class Resync implements LinkTask {
   async #cancel(link: string, topicId: string, attemptId: string, reason: string): Promise<void> {
     const { metadata, logger } = this.#parts;
     const topic = metadata.image.getTopicById(topicId)?.name ?? topicId;
-    logger.warn("link.resync-failed", `the resync of ${topic} is cancelled: ${reason}`, { link, topic });
+    logger.warn("link.resync-failed", `the resync of topic ${topic} with its link's source is cancelled: ${reason}`, { link, topic });
     try {
       await this.#edit({ op: "cancel-resync", topicId, attemptId });
     } catch (error) {

@@ -66,7 +66,7 @@ export async function findEnds(parts: OwnerParts, request: EndsRequest): Promise
   const logs = await Promise.all(request.partitions.map((partition) => partitions.open(topicId, partition)));
   const stopped = logs.filter((log) => log instanceof PartitionLog && log.isCopy) as PartitionLog[];
   if (stopped.length < logs.length)
-    throw new Trouble({ code: "link-owner-changed", message: `a partition of ${topic} has no owner, or is moving`, retryable: true });
+    throw new Trouble({ code: "link-owner-changed", message: `a partition of ${topic} has no leader, or is moving`, retryable: true });
   await storage.flushToObjects();
   const client = sources.open(link);
   try {

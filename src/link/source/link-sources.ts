@@ -39,7 +39,7 @@ export class LinkSources implements Sources {
     if (!this.files.has(name)) return;
     throw mistake(
       "link-from-beside-file",
-      `broker ${this.#options.nodeId} has the file ${name}.properties, whose login is only for the address in that file`,
+      `broker ${this.#options.nodeId} has the file ${name}.properties, whose credentials are only for the address in that file`,
       "leave --from out, or choose another name for the link",
     );
   }

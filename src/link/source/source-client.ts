@@ -96,7 +96,7 @@ export class SourceClient extends KafkaClient {
     } catch (error) {
       connection?.close();
       // A login fails so if it cannot read the source's messages.
-      if (!(error instanceof Trouble)) throw connectionTrouble(formatPlace(place), `the login has failed: ${messageOf(error)}`);
+      if (!(error instanceof Trouble)) throw connectionTrouble(formatPlace(place), `authentication has failed: ${messageOf(error)}`);
       // With the client's own code, the next bootstrap server is tried.
       throw error.cause instanceof Trouble && error.cause.code === "broker-unreachable" ? error.cause : error;
     }

@@ -35,7 +35,7 @@ export function rewordForLink(trouble: Trouble, { nodeId, fileName }: Reacher): 
   if (trouble.code === "broker-too-old") return reword("source-too-old", "cannot use the source", "use Kafka 2.1 or newer as the source");
   if (LOGIN_CODES.includes(trouble.code) || KERBEROS_CODES.includes(trouble.code)) {
     const remedy = trouble.code === "sasl-authentication-failed" ? "check the name and the password, or the token" : trouble.remedy;
-    return reword("source-login-refused", "cannot log in to the source", `${remedy} (${fileName})`);
+    return reword("source-login-refused", "cannot authenticate to the source", `${remedy} (${fileName})`);
   }
   if (trouble.code !== "broker-unreachable") return trouble;
   if (TLS_FAILURE.test(detail)) {
@@ -45,10 +45,10 @@ export function rewordForLink(trouble: Trouble, { nodeId, fileName }: Reacher): 
     return reword("source-tls-failed", "has no TLS connection to the source", remedy);
   }
   if (hasTimedOut(trouble))
-    return reword("source-slow", "gets no answer from the source in time", "check the load of the source, and the network to it");
+    return reword("source-slow", "gets no response from the source in time", "check the load of the source, and the network to it");
   const remedy =
     trouble.message.search(CLOSED_HINT) >= 0
-      ? `if the source needs TLS, a client certificate or a login, put its address and those settings into ${fileName}`
+      ? `if the source needs TLS, a client certificate or SASL, put its address and those settings into ${fileName}`
       : "check that the source is running, and that every broker here reaches the addresses that it advertises";
   return reword("source-unreachable", "cannot reach the source", remedy);
 }

@@ -121,9 +121,9 @@ export class Forwarding {
     const { metadata, config, peers, clock } = this.#options;
     const owner = this.#getOwner();
     if (owner === undefined) return this.#await(this.#askWithoutTopic(call), call.withinMs);
-    if (owner < 0) throw notNow(`${SCHEMAS_TOPIC} has no owner`);
+    if (owner < 0) throw notNow(`${SCHEMAS_TOPIC} has no leader`);
     if (owner === config.nodeId) return queue === "large" ? this.#inQueue(queue, call, () => this.serve(call)) : this.serve(call);
-    if (!isAnswering(peers.getState(owner))) throw notNow(`broker ${owner}, which owns ${SCHEMAS_TOPIC}, does not answer`);
+    if (!isAnswering(peers.getState(owner))) throw notNow(`broker ${owner}, the leader of ${SCHEMAS_TOPIC}, does not respond`);
     const isReplaced = (): boolean => this.#getOwner() !== owner && !isAnswering(peers.getState(owner));
     const reply = await this.#inQueue(queue, call, () =>
       this.#await(peers.request(owner, REGISTRY_CALL, call, Math.max(1, call.withinMs)), call.withinMs, isReplaced),
@@ -137,7 +137,7 @@ export class Forwarding {
   }
 
   async #inQueue(queue: Queue, { roomBytes }: RegistryCall, ask: () => Promise<RegistryReply>): Promise<RegistryReply> {
-    if (this.#takenBytes[queue] + roomBytes > QUEUE_BYTES[queue]) throw notNow(`too many requests wait for the owner of ${SCHEMAS_TOPIC}`);
+    if (this.#takenBytes[queue] + roomBytes > QUEUE_BYTES[queue]) throw notNow(`too many requests wait for the leader of ${SCHEMAS_TOPIC}`);
     this.#takenBytes[queue] += roomBytes;
     try {
       return await ask();
@@ -161,7 +161,9 @@ export class Forwarding {
       const leftMs = deadlineMs - clock.monotonicMs();
       if (leftMs > 0 && !isReplaced()) timer = clock.schedule(Math.min(leftMs, LOOK_EVERY_MS), look);
       else
-        givenUp.reject(new Trouble({ code: "registry-timeout", message: `the owner of ${SCHEMAS_TOPIC} gave no answer`, retryable: true }));
+        givenUp.reject(
+          new Trouble({ code: "registry-timeout", message: `the leader of ${SCHEMAS_TOPIC} has not responded`, retryable: true }),
+        );
     };
     let timer = clock.schedule(Math.min(Math.max(1, withinMs), LOOK_EVERY_MS), look);
     try {
@@ -190,7 +192,7 @@ function answerFailure(method: string, failures: readonly Trouble[]): RegistryAn
   if (error.code === "peer-unsupported") {
     return answerError(
       RegistryErrorCodes.STORE_ERROR,
-      `The owner of ${SCHEMAS_TOPIC} runs a release without a schema registry. Upgrade it.`,
+      `The leader of ${SCHEMAS_TOPIC} runs a release without a schema registry. Upgrade it.`,
     );
   }
   const outcome = method === "GET" || failures.every(({ code }) => code === NOT_NOW) ? "" : " A change may have taken effect.";

@@ -45,9 +45,10 @@ export class Owner {
       describeTopic: () => TOPIC,
       createShard: (log) => new RegistryShard(options, log, setAside),
       onLoaded: () => {},
-      onUnloaded: (_shard, reason) => logger.info("registry.unloaded", "the schema registry is no longer served here", { reason }),
-      onOpenFailed: (_partition, message) => logger.warn("registry.load-waits", message),
-      onTopicNotCreated: (message) => logger.warn("registry.topic-not-created", message),
+      onUnloaded: (_shard, reason) => logger.info("registry.unloaded", "this broker no longer serves the schema registry", { reason }),
+      onOpenFailed: (_partition, message) =>
+        logger.warn("registry.load-waits", `the schema registry cannot open its topic yet: ${message}`),
+      onTopicNotCreated: (message) => logger.warn("registry.topic-not-created", `the schema registry cannot create its topic: ${message}`),
     });
   }
 

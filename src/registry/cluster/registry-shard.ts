@@ -90,7 +90,7 @@ export class RegistryShard implements LogShard {
   /** For one request. `deadlineMs`: by the monotonic clock. No change begins later. */
   async open(deadlineMs: number): Promise<RegistryStore> {
     if (this.#reading !== undefined && this.#options.clock.monotonicMs() - this.#readingSinceMs > JOIN_READ_WITHIN_MS) {
-      throw notNow(`${SCHEMAS_TOPIC} is still being read. If that has failed, the owner's log has the reason at registry.load-waits`);
+      throw notNow(`${SCHEMAS_TOPIC} is still being read. If that has failed, its leader's log has the reason at registry.load-waits`);
     }
     await this.#catchUp();
     const state = this.#registry;
@@ -127,7 +127,8 @@ export class RegistryShard implements LogShard {
       fromOffset: isLoad ? log.logStartOffset : this.#offset,
       endOffset: this.#durableEnd,
       take: (bytes, fromOffset) => this.#replay(registry, bytes, fromOffset),
-      onProblem: ({ message, offset }) => logger.warn("registry.load-waits", message, { offset }),
+      onProblem: ({ message, offset }) =>
+        logger.warn("registry.load-waits", `the schema registry cannot read its topic yet: ${message}`, { offset }),
       isClosed: () => {
         // A hand-over that fails lets the log serve again, and the state would then lack records.
         if (!this.isServing) this.close();

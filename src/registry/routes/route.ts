@@ -108,8 +108,8 @@ export function parseBody<Shape extends z.ZodObject>({ body }: RouteRequest, sha
 /** Throws a RegistryError. */
 export function expectRoom({ roomBytes }: RouteRequest, sizeBytes: number): void {
   if (sizeBytes <= roomBytes) return;
-  const remedy = "Ask for parts of a list with the parameters offset and limit, and for a schema without the parameter format.";
-  throw new RegistryError("TOO_LARGE", `The answer has more than ${roomBytes} bytes. ${remedy}`);
+  const remedy = "Request parts of a list with the parameters offset and limit, and a schema without the parameter format.";
+  throw new RegistryError("TOO_LARGE", `The response has more than ${roomBytes} bytes. ${remedy}`);
 }
 
 /** A JSON array of what `show` gives for the items, cut by the parameters `offset` and `limit`. Others are served meanwhile. */

@@ -103,7 +103,7 @@ export async function answerRequest(
     clusterId: metadata.image.clusterId,
     release,
     report: (done) =>
-      logger.info("registry.changed", `${JSON.stringify(who.principal)} ${done}`, {
+      logger.info("registry.changed", `${JSON.stringify(who.principal)} ${done} in the schema registry`, {
         principal: who.principal,
         host: "host" in who ? who.host : undefined,
       }),

@@ -131,7 +131,7 @@ export class BatchCheck {
     const query = new URLSearchParams({ topic: demand.topicName, part: demand.part, strategy: demand.strategy });
     const { status, body } = await registry.ask({ method: "GET", target: `/validation/${id}?${query}`, body: NO_BODY }, "broker");
     const { refusal, message = "" }: { refusal?: string; message?: string } = JSON.parse(Buffer.from(body).toString());
-    if (status !== 200) return { kind: "unavailable", message: `The schema registry has answered ${status}: ${message}` };
+    if (status !== 200) return { kind: "unavailable", message: `The schema registry has responded with ${status}: ${message}` };
     if (refusal === undefined) accepted.set(demand, id, askedMs);
     else accepted.delete(demand, id);
     return refusal === undefined ? ACCEPTED : { kind: "refused", message: refusal };

@@ -20,7 +20,7 @@ const MAX_WAITING_IDS = 256;
 /** While a question is older, the topic's batches do not wait. Each wait holds up all requests of its connection. */
 export const LOOK_UP_TIMEOUT_MS = 3_000;
 
-const SILENT: Verdict = { kind: "unavailable", message: "The schema registry has not answered in time." };
+const SILENT: Verdict = { kind: "unavailable", message: "The schema registry has not responded in time." };
 const CROWDED: Verdict = { kind: "unavailable", message: `${MAX_WAITING_IDS} other ids of this topic wait for the schema registry.` };
 
 interface Question {

@@ -13,16 +13,26 @@ export function declareDecoderMetrics(
       "Jobs that wait for the process that parses schemas and records",
       () => queue.length,
     );
-    metrics.observedGauge("weir_decoder_waiting_bytes", "Schemas and records of the jobs that wait for the decoder", () => queue.bytes);
+    metrics.observedGauge(
+      "weir_decoder_waiting_bytes",
+      "Bytes of the schemas and records that wait for the schema decoder",
+      () => queue.bytes,
+    );
   }
   return {
     jobSeconds: metrics.histogram(
       "weir_decoder_job_seconds",
-      "Time from a call of the decoder to its result, with the wait",
+      "Time from a call of the schema decoder to its result, including the wait in its queue",
       [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10, 60],
     ),
-    starts: metrics.counter("weir_decoder_starts_total", "Starts of the decoder process and of the checker process"),
-    tooCostly: metrics.counter("weir_decoder_limits_exceeded_total", "Schemas and records that have exceeded the decoder's time or memory"),
-    unavailable: metrics.counter("weir_decoder_unavailable_total", "Jobs that failed because the decoder was overloaded or did not run"),
+    starts: metrics.counter("weir_decoder_starts_total", "Starts of the child processes that parse schemas and check produced values"),
+    tooCostly: metrics.counter(
+      "weir_decoder_limits_exceeded_total",
+      "Schemas and records that have exceeded the schema decoder's time or memory limit",
+    ),
+    unavailable: metrics.counter(
+      "weir_decoder_unavailable_total",
+      "Jobs that failed because the schema decoder was overloaded or did not run",
+    ),
   };
 }

@@ -173,12 +173,12 @@ export class Dispatcher {
     child.isReady = true;
     if (body.length === 0 || this.#hasToldGaps) return;
     this.#hasToldGaps = true;
-    this.#parts.logger.warn("decoder.unconfined", `The schema decoder works with fewer restrictions. ${readMessage(body)}`);
+    this.#parts.logger.warn("decoder.unconfined", `The schema decoder process is not fully sandboxed. ${readMessage(body)}`);
   }
 
   #takeAnswer({ kind, body }: Answer): void {
     const running = this.#running;
-    if (running === undefined) throw new BrokenProtocol("an answer without a request");
+    if (running === undefined) throw new BrokenProtocol("a response without a request");
     const { job } = running;
     if (kind === "exhausted") {
       this.#exceedMemory("allocation failed");
@@ -197,7 +197,10 @@ export class Dispatcher {
   }
 
   #reportBug(job: Job, stack: string): void {
-    this.#parts.logger.error("decoder.bug", "A schema format has failed in an unexpected way.", { task: job.task.verb, stack });
+    this.#parts.logger.error("decoder.bug", "The schema decoder has hit a bug while it processed a schema or a record.", {
+      task: job.task.verb,
+      stack,
+    });
     job.refuseStep("schema-invalid", "Weir cannot process this input because of a bug. The log has the event decoder.bug.");
   }
 
@@ -247,7 +250,10 @@ export class Dispatcher {
   #refuse(job: Job, limit: string, setting: string, cause: string): void {
     const excess = `needs more than ${limit}${this.#parts.limits.areSettings ? ` (${setting})` : ""}`;
     this.metrics.tooCostly.add(1);
-    this.#parts.logger.warn("decoder.limit-exceeded", `A schema or a record ${excess}.`, { task: job.task.verb, cause });
+    this.#parts.logger.warn("decoder.limit-exceeded", `The schema decoder rejects a schema or a record that ${excess}.`, {
+      task: job.task.verb,
+      cause,
+    });
     job.refuseCostlyStep(excess);
     this.#continueLater(job);
   }

@@ -208,8 +208,8 @@ function createAjv(exactNodes: readonly SchemaNode[]): Ajv2020 {
 
 function findUnevaluatedFault(node: SchemaNode, value: ExactJson, budget: Budget): string | undefined {
   const [key] = judgeUnevaluated(node, value, budget).find(([, verdict]) => verdict === false) ?? [];
-  if (typeof key === "string") return `has the property ${show(key)}, which "unevaluatedProperties" refuses`;
-  return key === undefined ? undefined : `has item ${key}, which "unevaluatedItems" refuses`;
+  if (typeof key === "string") return `has the property ${show(key)}, which "unevaluatedProperties" rejects`;
+  return key === undefined ? undefined : `has item ${key}, which "unevaluatedItems" rejects`;
 }
 
 /** Saves the exact arithmetic for most numbers. A bound may be rounded, so a number that equals it is not clear. */

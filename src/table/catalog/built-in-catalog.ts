@@ -162,7 +162,7 @@ export class BuiltInCatalog implements Catalog {
       if (folder !== undefined && !isNoted) {
         isNoted = await this.#note(folder, "dropped");
       } else if (await this.#swap(name, undefined)) {
-        logger.info("table.dropped", `the table ${name} was dropped by ${cause}`, { table: name, location: folder?.location });
+        logger.info("table.dropped", `the Iceberg table ${name} was dropped by ${cause}`, { table: name, location: folder?.location });
       }
     }
   }
@@ -199,7 +199,7 @@ export class BuiltInCatalog implements Catalog {
     const { image } = this.#options.metadata;
     const pointer = TABLE_POINTERS.get(image, name);
     if (pointer !== undefined || TABLE_POINTERS.getText(image, name) === undefined) return pointer;
-    throw damaged(`the pointer of the table ${name}`, "this release does not know its form");
+    throw damaged(`the pointer of the table ${name}`, "this release does not know its format");
   }
 
   #getLive(name: string): TablePointer | undefined {

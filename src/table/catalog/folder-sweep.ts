@@ -115,15 +115,15 @@ export class FolderSweep {
     if (TABLE_POINTERS.resources(image).some((name) => TABLE_POINTERS.getText(image, name)?.includes(folder) === true)) return true;
     const foreign = home.findTrouble({ location, home: note.home });
     if (foreign !== undefined) {
-      logger.warn("table.folder-left", `the files of a dropped table are not deleted: ${foreign.message}`, { location });
+      logger.warn("table.folder-left", `the files of a dropped Iceberg table are not deleted: ${foreign.message}`, { location });
       return true;
     }
     const result = await this.#empty(folder, signal);
     if (!this.#isInCharge) return false;
-    logDeletionTrouble(logger, result, `files of the dropped table at ${location}`);
+    logDeletionTrouble(logger, result, `files of the dropped Iceberg table at ${location}`);
     const count = result.deletedCount;
     if (result.trouble === undefined && note.cause === "dropped")
-      logger.info("table.folder-emptied", "the files of a dropped table were deleted", { location, count });
+      logger.info("table.folder-emptied", "the files of a dropped Iceberg table were deleted", { location, count });
     // The pace of `deletePaced` holds between folders too.
     await clock.sleep(Math.min(1, count / MAX_KEYS_PER_REQUEST) * 1_000, signal);
     return result.trouble === undefined;

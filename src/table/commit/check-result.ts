@@ -21,7 +21,7 @@ function findConversionError(job: ConvertJob, result: JobResult): string | undef
   const starts = new Map(job.partitions.map(({ partition, from }) => [partition, from]));
   for (const { partition, from, to } of result.partitions) {
     const isAsked = starts.get(partition) === from && starts.delete(partition);
-    if (!isAsked || !Number.isSafeInteger(to) || to < (from ?? 0)) return `has answered with wrong offsets of partition ${partition}`;
+    if (!isAsked || !Number.isSafeInteger(to) || to < (from ?? 0)) return `has returned wrong offsets of partition ${partition}`;
   }
   if (job.table.mode === "append" && result.removed.length > 0) return "has removed files of an append table";
   return hasAdvanced(result) || result.added.length + result.removed.length === 0 ? undefined : "has changed files without a record";

@@ -45,7 +45,7 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
     version = created === "exists" ? await tables.load(wanted.name) : created;
     if (version === undefined) throw busy(`the catalog neither creates nor shows table ${wanted.name}`);
     const fields = { topic: topic.name, table: `${config.namespace}.${wanted.name}`, mode: wanted.mode, location: version.location };
-    if (created !== "exists") logger.info("table.created", `table ${fields.table} was created for topic ${topic.name}`, fields);
+    if (created !== "exists") logger.info("table.created", `Iceberg table ${fields.table} was created for topic ${topic.name}`, fields);
   }
   if (!isTableOf(ports, topicId, version)) {
     await binder.unbind();

@@ -356,7 +356,7 @@ export class TableCommitter {
   }
 
   #endSweep(trouble: Trouble | undefined): void {
-    if (trouble !== undefined) this.#journal.noteUpkeepFailure("the hourly sweep", trouble);
+    if (trouble !== undefined) this.#journal.noteUpkeepFailure("the hourly deletion of unused files", trouble);
     this.#run?.reviewFiles();
     this.#advance({ type: "found-stale" });
     this.#wakeAfter(0);

@@ -42,9 +42,10 @@ export class TableJournal {
     if (state === this.#reported) return;
     this.#reported = state;
     const fields = { topic, code: trouble?.code, remedy: trouble?.remedy };
-    if (trouble === undefined) logger.info("table.resumed", `the table of topic ${topic} continues`, { topic });
-    else if (!trouble.retryable) logger.error("table.stopped", `the table of topic ${topic} has stopped: ${trouble.message}`, fields);
-    else logger.warn("table.waiting", `the table of topic ${topic} waits: ${trouble.message}`, fields);
+    if (trouble === undefined) logger.info("table.resumed", `the Iceberg table of topic ${topic} continues`, { topic });
+    else if (!trouble.retryable)
+      logger.error("table.stopped", `the Iceberg table of topic ${topic} has stopped: ${trouble.message}`, fields);
+    else logger.warn("table.waiting", `the Iceberg table of topic ${topic} waits: ${trouble.message}`, fields);
   }
 
   noteCommit({ offsets, removed, gaps = [], errorRows = 0 }: TableChange): void {
@@ -54,7 +55,7 @@ export class TableJournal {
     if (offsets === undefined) this.#counts.mergedFiles += removed.length;
     for (const { from, to } of gaps) this.#counts.gapOffsets += to - from;
     for (const gap of gaps.slice(0, MAX_GAP_LINES)) {
-      const message = `topic ${topic} has deleted or compacted offsets before its table had them`;
+      const message = `topic ${topic} has deleted or compacted offsets before they reached its Iceberg table`;
       this.#ports.logger.warn("table.gap", message, { topic, ...gap, gaps: gaps.length });
     }
   }
@@ -65,12 +66,16 @@ export class TableJournal {
 
   noteDrop({ kind, table }: TableJob, cause: DropCause): void {
     const fields = { topic: this.#topic, mode: table.mode, kind, cause };
-    this.#ports.logger.info("table.result-dropped", "the result of a job no longer fits its table, and is dropped", fields);
+    this.#ports.logger.info(
+      "table.result-dropped",
+      "an Iceberg table has changed during a conversion or merge, whose files are discarded",
+      fields,
+    );
   }
 
   noteSchema(schema: TableSchema): void {
     const fields = { topic: this.#topic, schemaId: schema["schema-id"], columns: schema.fields.length };
-    this.#ports.logger.info("table.evolved", `the table of topic ${this.#topic} has new or wider columns`, fields);
+    this.#ports.logger.info("table.evolved", `the Iceberg table of topic ${this.#topic} has new or wider columns`, fields);
   }
 
   noteBacklog(lagOffsets: number, lagMs: number): void {
@@ -78,14 +83,14 @@ export class TableJournal {
     if (clock.monotonicMs() - this.#progressMs < PROGRESS_PAUSE_MS) return;
     this.#progressMs = clock.monotonicMs();
     const fields = { topic: this.#topic, lagOffsets, lagMs: Math.round(lagMs) };
-    logger.info("table.catching-up", `the table of topic ${this.#topic} is catching up`, fields);
+    logger.info("table.catching-up", `the Iceberg table of topic ${this.#topic} is catching up`, fields);
   }
 
   /** `work`: "a merge" or "the hourly sweep". */
   noteUpkeepFailure(work: string, { code, message, remedy }: Trouble): void {
     const topic = this.#topic;
     this.#counts.upkeepFailures++;
-    this.#ports.logger.warn("table.upkeep-failed", `${work} has failed in the table of topic ${topic}`, {
+    this.#ports.logger.warn("table.upkeep-failed", `${work} has failed in the Iceberg table of topic ${topic}`, {
       topic,
       code,
       cause: message,

@@ -81,7 +81,7 @@ export class TableListing {
     const { metadata, clock } = this.#ports;
     const binding = TABLE_BINDINGS.get(metadata.image, topic.topicId);
     if (binding === undefined) return undefined;
-    const late = () => waits("table-busy", "the catalog has not answered in time");
+    const late = () => waits("table-busy", "the catalog has not responded in time");
     const leftMs = endMs - clock.monotonicMs();
     const loaded = leftMs > 0 ? await withDeadline(clock, leftMs, this.#load(topic.topicId, binding), late) : late();
     const facts = { name: binding.name, mode: binding.mode, state: "off" as const };

@@ -33,22 +33,28 @@ export function declareTableMetrics(metrics: Metrics, listTables: () => readonly
 
   gauge(
     "weir_table_lag_seconds",
-    "For how long the oldest uploaded offset that a table lacks has waited. If the committer cannot load the table, for how long it has tried.",
+    "The age of the oldest uploaded offset that an Iceberg table lacks. If the table cannot be loaded, the time since the first attempt.",
     (state) => getLagMs(state) / 1000,
   );
-  gauge("weir_table_lag_offsets", "Uploaded offsets that a table lacks.", ({ lag }) => lag?.offsets);
+  gauge("weir_table_lag_offsets", "Uploaded offsets that an Iceberg table lacks.", ({ lag }) => lag?.offsets);
   gauge(
     "weir_table_interval_seconds",
-    "A table's `weir.table.interval.ms`. So much lag is usual.",
+    "An Iceberg table's `weir.table.interval.ms`. That much lag is normal.",
     ({ settings }) => settings.intervalMs / 1000,
   );
-  gauge("weir_table_stopped", "1 if a table has stopped. `weir table describe` shows the remedy.", (state) => Number(hasStopped(state)));
-  gauge("weir_table_files", "Files of rows and of deletes in a table's current snapshot.", ({ version }) => version?.totals.files);
-  gauge("weir_table_size_bytes", "The size of the files in a table's current snapshot.", ({ version }) => version?.totals.bytes);
-  counter("weir_table_commits_total", "Commits of rows and of merges to a table.", "commits");
-  counter("weir_table_conflicts_total", "Commits that were repeated because the table had changed.", "conflicts");
-  counter("weir_table_merged_files_total", "Files that merges have replaced in a table.", "mergedFiles");
+  gauge("weir_table_stopped", "1 if an Iceberg table has stopped. `weir table describe` shows the remedy.", (state) =>
+    Number(hasStopped(state)),
+  );
+  gauge("weir_table_files", "Data files and delete files in an Iceberg table's current snapshot.", ({ version }) => version?.totals.files);
+  gauge("weir_table_size_bytes", "The size of the files in an Iceberg table's current snapshot.", ({ version }) => version?.totals.bytes);
+  counter("weir_table_commits_total", "Commits to an Iceberg table, with new rows or merged files.", "commits");
+  counter("weir_table_conflicts_total", "Commits that were retried because the Iceberg table had changed.", "conflicts");
+  counter("weir_table_merged_files_total", "Files that merges have replaced in an Iceberg table.", "mergedFiles");
   counter("weir_table_error_rows_total", "Rows of records that could not be decoded. They have the column `_kafka_error`.", "errorRows");
-  counter("weir_table_gap_offsets_total", "Offsets that a topic deleted or compacted before its table had them.", "gapOffsets");
-  counter("weir_table_upkeep_failures_total", "Merges and hourly sweeps of a table that have failed. They are repeated.", "upkeepFailures");
+  counter("weir_table_gap_offsets_total", "Offsets that a topic deleted or compacted before they reached its Iceberg table.", "gapOffsets");
+  counter(
+    "weir_table_upkeep_failures_total",
+    "Failed merges and failed deletions of unused files in an Iceberg table. They are retried.",
+    "upkeepFailures",
+  );
 }

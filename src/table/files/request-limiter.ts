@@ -50,7 +50,7 @@ export class RequestLimiter {
 function busy(): Trouble {
   return new Trouble({
     code: "table-requests-busy",
-    message: `a request of a table has waited ${MAX_WAIT_MS / 1_000} s behind those of other tables`,
+    message: `a request for an Iceberg table has waited ${MAX_WAIT_MS / 1_000} s behind those of other tables`,
     remedy: "Check the network and the load of the tables' store and catalog.",
     retryable: true,
   });

@@ -40,10 +40,18 @@ const MAX_HELD = 100_000;
 
 export function declareHoldMetrics(metrics: Metrics): Readonly<Record<Removal, { readonly waits: Counter; readonly lapses: Counter }>> {
   const declare = (by: Removal) => ({
-    waits: metrics.counter("weir_table_hold_waits_total", "Checks of a partition that kept due records, because its table lacks them.", {
-      by,
-    }),
-    lapses: metrics.counter("weir_table_hold_lapses_total", "Times that `table.hold.ms` ended for records that their table lacks.", { by }),
+    waits: metrics.counter(
+      "weir_table_hold_waits_total",
+      "Times that retention or log compaction retained records, because the Iceberg table lacks them.",
+      {
+        by,
+      },
+    ),
+    lapses: metrics.counter(
+      "weir_table_hold_lapses_total",
+      "Times that `table.hold.ms` expired for records that the Iceberg table lacks.",
+      { by },
+    ),
   });
   return { retention: declare("retention"), compaction: declare("compaction") };
 }
@@ -73,18 +81,18 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     else this.#held.set(key.join(), { ...before, marks, lapsedEnd });
 
     const fields = { topic: topic.name, partition, by: removal, tableOffset: offset, dueOffset: wantedOffset };
-    const cause = problem === undefined ? "its table lacks" : `its table may lack (${problem})`;
+    const cause = problem === undefined ? "its Iceberg table lacks" : `its Iceberg table may lack (${problem})`;
     if (lapsedEnd < wantedOffset && offset < wantedOffset) this.#counters[removal].waits.add(1);
     if (lapsedEnd > before.lapsedEnd) {
       this.#counters[removal].lapses.add(1);
-      logger.warn("table.hold-lapsed", `table.hold.ms has ended, so ${removal} removes records of a topic that ${cause}`, fields);
+      logger.warn("table.hold-lapsed", `table.hold.ms has expired, so ${removal} removes a topic's records that ${cause}`, fields);
     }
     const isLong = marks.length > 0 && times.earliestMs - marks[0]![1] >= Math.min(LONG_WAIT_MS, times.holdMs / 8);
     const stored = TABLE_HOLDS.get(metadata.image, key) ?? [];
     const wanted = isLong ? marks : [];
     // The growth of the last mark is not worth a write.
     if (wanted.length !== stored.length || wanted[0]?.[1] !== stored[0]?.[1]) {
-      if (stored.length === 0) logger.warn("table.holding", `${removal} keeps records of a topic that ${cause}`, fields);
+      if (stored.length === 0) logger.warn("table.holding", `${removal} keeps a topic's records that ${cause}`, fields);
       this.#store(key, wanted).catch(this.#options.onBug);
     }
     return Math.max(offset, lapsedEnd);

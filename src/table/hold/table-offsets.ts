@@ -64,7 +64,7 @@ export class TableOffsets {
       await withDeadline(clock, WAIT_MS, loading);
       load = this.#find(topic);
     }
-    return { offset: getOffset(load), problem: load === undefined ? "its catalog has not answered yet" : load.problem };
+    return { offset: getOffset(load), problem: load === undefined ? "its catalog has not responded yet" : load.problem };
   }
 
   #identify(topic: TopicView): string {

@@ -164,7 +164,7 @@ export class IcebergTables implements Tables {
     writer.noteCommitted();
     if (retention !== undefined) {
       const fields = { table: next.name, files: writer.removed.files, rows: writer.removed.rows };
-      logger.info("table.retention-applied", "the oldest files of a table were past its retention and are removed", fields);
+      logger.info("table.retention-applied", "the oldest files of an Iceberg table have exceeded its retention, and are removed", fields);
     }
     return toVersion(next);
   }

@@ -93,6 +93,9 @@ export class JobHost {
     const isOfWorker = trouble.code.startsWith("table-worker-");
     const stack = trouble instanceof WorkerExhausted ? trouble.bugStack : undefined;
     if (isOfWorker) meters.failures.add(1);
-    logger.warn(isOfWorker ? "table.worker-failed" : "table.job-failed", trouble.message, { ...fields, stack });
+    logger.warn(isOfWorker ? "table.worker-failed" : "table.job-failed", `a job for an Iceberg table has failed: ${trouble.message}`, {
+      ...fields,
+      stack,
+    });
   }
 }

@@ -4,22 +4,35 @@ import type { Metrics } from "../../telemetry/telemetry.ts";
 export type JobMetrics = ReturnType<typeof declareJobMetrics>;
 
 export function declareJobMetrics(metrics: Metrics, countWaiting: () => number, countWorkers: () => number) {
-  metrics.observedGauge("weir_table_waiting_jobs", "Jobs of tables that wait for a worker, or for a call to another broker.", countWaiting);
-  metrics.observedGauge("weir_table_workers", "Worker processes for tables, busy or idle.", countWorkers);
+  metrics.observedGauge(
+    "weir_table_waiting_jobs",
+    "Conversions and merges for Iceberg tables that wait for a worker, or for a call to another broker.",
+    countWaiting,
+  );
+  metrics.observedGauge("weir_table_workers", "Worker processes for Iceberg tables, busy or idle.", countWorkers);
   const countJobs = (kind: string) => {
     const count = (outcome: string) =>
-      metrics.counter("weir_table_jobs_total", "Jobs of tables that this broker has run.", { kind, outcome });
+      metrics.counter("weir_table_jobs_total", "Conversions and merges for Iceberg tables that this broker has run.", { kind, outcome });
     return { done: count("done"), failed: count("failed"), cancelled: count("cancelled") };
   };
   return {
     jobs: { convert: countJobs("convert"), merge: countJobs("merge") },
-    bytes: metrics.counter("weir_table_converted_bytes_total", "Batches that this broker has converted for tables, as they are stored."),
-    rows: metrics.counter("weir_table_converted_rows_total", "Rows that this broker has made of records, with the error rows."),
-    errorRows: metrics.counter("weir_table_converted_error_rows_total", "Error rows that this broker has made of records."),
-    starts: metrics.counter("weir_table_worker_starts_total", "Starts of worker processes for tables."),
+    bytes: metrics.counter(
+      "weir_table_converted_bytes_total",
+      "Stored bytes of the batches that this broker has converted for Iceberg tables.",
+    ),
+    rows: metrics.counter(
+      "weir_table_converted_rows_total",
+      "Records that this broker has converted to Iceberg rows, including error rows.",
+    ),
+    errorRows: metrics.counter(
+      "weir_table_converted_error_rows_total",
+      "Records that this broker could not decode, and has converted to error rows.",
+    ),
+    starts: metrics.counter("weir_table_worker_starts_total", "Starts of worker processes for Iceberg tables."),
     failures: metrics.counter(
       "weir_table_worker_failures_total",
-      "Jobs whose worker has exceeded a limit, has ended, or has answered wrongly.",
+      "Jobs for Iceberg tables whose worker process exceeded a limit, exited, or sent an invalid response.",
     ),
   };
 }

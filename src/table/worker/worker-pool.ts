@@ -82,7 +82,7 @@ export class WorkerPool {
       });
     if (gaps === "" || this.#hasToldGaps) return;
     this.#hasToldGaps = true;
-    logger.warn("table.worker-unconfined", `The workers of tables run with fewer restrictions. ${gaps}`);
+    logger.warn("table.worker-unconfined", `The worker processes for Iceberg tables are not fully sandboxed. ${gaps}`);
   }
 
   #keep(worker: WorkerProcess): void {

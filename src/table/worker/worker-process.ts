@@ -66,7 +66,7 @@ export class WorkerExhausted extends Trouble {
 
   constructor(excess: string, isOwnFault: boolean, bugStack?: string) {
     const remedy = "If this repeats, raise table.worker.memory.bytes.";
-    super({ code: "table-worker-exhausted", message: `the work on a table ${excess}`, retryable: true, remedy });
+    super({ code: "table-worker-exhausted", message: `a job for an Iceberg table ${excess}`, retryable: true, remedy });
     this.excess = excess;
     this.isOwnFault = isOwnFault;
     this.bugStack = bugStack;
@@ -74,7 +74,7 @@ export class WorkerExhausted extends Trouble {
 }
 
 export const workerFailed = (what: string): Trouble =>
-  new Trouble({ code: "table-worker-failed", message: `a worker process for tables ${what}`, retryable: true });
+  new Trouble({ code: "table-worker-failed", message: `a worker process for Iceberg tables ${what}`, retryable: true });
 
 export function fileDamaged(message: string): Trouble {
   const remedy = "Restore the file, or rebuild the table from the log with `weir table drop TOPIC`.";
@@ -219,7 +219,7 @@ export class WorkerProcess {
     const { kind, body } = message;
     if (this.#replies === undefined || this.#inbox !== undefined) throw new BrokenProtocol(`"${kind}" at the wrong time`);
     if (kind === "exhausted") throw this.#exceedMemory();
-    if (kind === "bug") throw new WorkerExhausted("meets a bug in Weir, whose stack is in the log", false, readText(body));
+    if (kind === "bug") throw new WorkerExhausted("hits a bug in Weir, whose stack trace is in the log", false, readText(body));
     if (kind === "damaged") throw fileDamaged(escapeControls(readText(body)));
     if (kind === "step") {
       const step = parseMessage(STEP, body);

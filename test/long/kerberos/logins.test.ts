@@ -347,6 +347,6 @@ testKerberos("while the KDC of a link hangs, clients log in and produce, and the
   await createTopicRaw(await logIn(broker), "own");
   for (const connection of await Promise.all(connections)) expect((await produceValues(connection, "own", 0, ["a"])).errorCode).toBe(0);
   expect(Bun.peek.status(creating)).toBe("pending");
-  expect((await creating).stderr).toMatch(/cannot log in to the source.*the KDC cannot be reached/s);
+  expect((await creating).stderr).toMatch(/cannot authenticate to the source.*the KDC cannot be reached/s);
   expect(await broker.stop()).toBe(0);
 });

@@ -108,7 +108,7 @@ describe.if(hasWeir && hasKafkaTools)("a link from Apache Kafka (needs dist/weir
     "is not created with a file that does not fit, and the command names the cause",
     async () => {
       const mistakes = [
-        [kafka.makeLinkFile("scram", WRONG), /cannot log in to the source.*password/s],
+        [kafka.makeLinkFile("scram", WRONG), /cannot authenticate to the source.*password/s],
         [kafka.makeLinkFile("tls").replace(/^ssl.truststore.*$/m, ""), /no TLS connection.*ssl\.truststore\.location/s],
         [kafka.makeLinkFile("tls").replace(/^ssl.keystore.*$/gm, ""), /client certificate|certificate required/i],
         [kafka.makeLinkFile("plain").replace(/^(security|sasl).*$/gm, ""), /needs TLS, a client certificate or a login/],

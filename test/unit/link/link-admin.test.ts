@@ -19,9 +19,9 @@ import { ManualClock } from "../support/manual-clock.ts";
 const create = (wish: unknown, name = "old") => ({ verb: "create", name, wish, isDryRun: false });
 
 test.each([
-  [null, "not a verb"],
-  [{ verb: "constructor" }, "not a verb"],
-  [create({}, "../old"), "not a name for a link"],
+  [null, "not a subcommand"],
+  [{ verb: "constructor" }, "not a subcommand"],
+  [create({}, "../old"), "not a valid link name"],
   [create({ topics: ["orders-(eu|us)"] }), "is a regular expression"],
   [create({ topics: [".*"] }), "is a regular expression"],
   [create({ excludes: [".*-tmp"] }), "is a regular expression"],

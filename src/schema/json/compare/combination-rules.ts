@@ -70,7 +70,7 @@ function reportNoBranch(writer: Writer, reader: SchemaNode, keyword: string): Fi
 function reportOverlap(writer: Writer, reader: SchemaNode, first: SchemaNode, second: SchemaNode): Finding {
   return report(writer, reader, (w, r) => ({
     rule: "ONE_OF_BRANCHES_OVERLAP",
-    reason: `A value of ${w} may match both ${first.path} and ${second.path} in ${r}, and "oneOf" refuses such a value.`,
+    reason: `A value of ${w} may match both ${first.path} and ${second.path} in ${r}, and "oneOf" rejects such a value.`,
     loosen: 'Replace "oneOf" with "anyOf".',
     tighten: 'Use the same "oneOf" as the old schema.',
   }));
@@ -93,7 +93,7 @@ export function demandCondition(checker: Checker, reader: SchemaNode, { test, ne
     return [
       report(writer, reader, (w, r) => ({
         rule: "CONDITION_MISMATCH",
-        reason: `${w} may allow values that "if", "then" and "else" refuse in ${r}.`,
+        reason: `${w} may allow values that "if", "then" and "else" reject in ${r}.`,
         loosen: 'Remove "if", "then" and "else".',
         tighten: 'Use the same "if", "then" and "else" as the old schema.',
       })),

@@ -45,7 +45,7 @@ export function prefixWriterPath(finding: Finding, prefix: string): Finding {
 export function reportKeyword(writer: Located, reader: Located, keyword: string): Finding {
   return report(writer, reader, (w, r) => ({
     rule: nameRule(keyword),
-    reason: `${w} may allow values that "${keyword}" refuses in ${r}.`,
+    reason: `${w} may allow values that "${keyword}" rejects in ${r}.`,
     loosen: `Remove "${keyword}".`,
     tighten: `Use the same "${keyword}" as the old schema.`,
   }));

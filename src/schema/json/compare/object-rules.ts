@@ -79,7 +79,7 @@ function reportUndeclaredInWriter(writer: Writer, schema: SchemaNode, name: stri
     if (!property.isUnrestricted) {
       return {
         rule: ["PROPERTY_ADDED_TO_PARTIALLY_OPEN_CONTENT_MODEL", "PROPERTY_REMOVED_FROM_PARTIALLY_OPEN_CONTENT_MODEL"],
-        reason: `${w} does not declare ${show(name)}, so ${property.path} applies to it there, and that allows values which ${r} refuses.`,
+        reason: `${w} does not declare ${show(name)}, so ${property.path} applies to it there, and that allows values which ${r} rejects.`,
         loosen: `Give ${show(name)} the schema that the old schema has at ${property.path}.`,
         tighten: `${keep}.`,
       };
@@ -103,14 +103,14 @@ function reportUndeclaredInReader(writer: Writer, reader: SchemaNode, name: stri
     if (schema.types === 0 && !isPattern) {
       return {
         rule: ["PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", "PROPERTY_ADDED_TO_CLOSED_CONTENT_MODEL"],
-        reason: `${w} declares ${show(name)}, but ${r} does not, and it refuses undeclared properties.`,
+        reason: `${w} declares ${show(name)}, but ${r} does not, and it rejects undeclared properties.`,
         loosen: `Keep ${show(name)} as the old schema declares it, or remove "${getKeyword(schema)}".`,
         tighten: `Remove ${show(name)}.`,
       };
     }
     return {
       rule: ["PROPERTY_REMOVED_FROM_PARTIALLY_OPEN_CONTENT_MODEL", "PROPERTY_ADDED_TO_PARTIALLY_OPEN_CONTENT_MODEL"],
-      reason: `${r} does not declare ${show(name)}, so ${schema.path} applies to it there, and that refuses values which ${w} allows.`,
+      reason: `${r} does not declare ${show(name)}, so ${schema.path} applies to it there, and that rejects values which ${w} allows.`,
       loosen: isPattern ? `Remove ${schema.path}.` : `Keep ${show(name)} as the old schema declares it.`,
       tighten: `Give ${show(name)} the schema that the old schema has at ${schema.path}.`,
     };
@@ -155,7 +155,7 @@ function* checkAdditional(checker: Checker, writer: Writer, reader: SchemaNode, 
     for (const own of patterns.filter((own) => isUnknown(own.pattern) && !checker.fits(checker.createWriter([own.schema]), schema))) {
       yield report(own.schema, reader, (w, r) => ({
         rule: "PATTERN_PROPERTIES_MISMATCH",
-        reason: `${w} allows properties that match ${show(own.pattern.source)}, but ${r} lacks this pattern, and its "${keyword}" refuses them.`,
+        reason: `${w} allows properties that match ${show(own.pattern.source)}, but ${r} lacks this pattern, and its "${keyword}" rejects them.`,
         loosen: `Keep ${show(own.pattern.source)} in "patternProperties" as the old schema has it.`,
         tighten: `Remove ${show(own.pattern.source)} from "patternProperties".`,
       }));
@@ -166,7 +166,7 @@ function* checkAdditional(checker: Checker, writer: Writer, reader: SchemaNode, 
   if (schema.types !== 0 && !written.isUnrestricted) return yield* checker.check(written, schema);
   yield report(writer, reader, (w, r) => ({
     rule: "ADDITIONAL_PROPERTIES_MISMATCH",
-    reason: `${w} allows undeclared properties, but "${keyword}" ${schema.types === 0 ? "refuses" : "restricts"} them in ${r}.`,
+    reason: `${w} allows undeclared properties, but "${keyword}" ${schema.types === 0 ? "rejects" : "restricts"} them in ${r}.`,
     loosen: `Remove "${keyword}".`,
     tighten: `Set "${keyword}" to false.`,
   }));

@@ -54,7 +54,7 @@ export function reportValues(writer: Writer, reader: SchemaNode, refused: readon
     return {
       rule: "ENUM_VALUE_MISSING",
       reason: `${w} allows ${values}, which ${r} does not accept.`,
-      loosen: isOnlyUnlisted ? `List ${values} in "enum" too.` : `Remove the keywords that refuse ${values}.`,
+      loosen: isOnlyUnlisted ? `List ${values} in "enum" too.` : `Remove the keywords that reject ${values}.`,
       tighten: refused.length < writer.values!.length ? `Remove ${values} from "enum".` : "Keep the values of the old schema.",
     };
   });

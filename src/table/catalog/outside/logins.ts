@@ -44,7 +44,10 @@ export function makeLogin(parts: LoginParts): Login {
   if (auth === "sigv4") return new AwsLogin(parts);
   if (auth === "bearer")
     return { remedy: "Set table.catalog.credential to a valid token.", sign: async (request) => withToken(request, credential) };
-  return { remedy: "Set table.catalog.auth to the login that the catalog needs.", sign: async (request) => ({ ...request, secrets: [] }) };
+  return {
+    remedy: "Set table.catalog.auth to the authentication method that the catalog needs.",
+    sign: async (request) => ({ ...request, secrets: [] }),
+  };
 }
 
 function withToken(request: RestRequest, token: string): SignedRequest {
@@ -166,7 +169,7 @@ class AwsLogin implements Login {
     const signer = this.#signer ?? (await this.#load());
     try {
       const headers = await withDeadline(this.#parts.clock, REQUEST_TIMEOUT_MS, signer.sign(request));
-      if (headers === undefined) throw new Error("the AWS default chain does not answer");
+      if (headers === undefined) throw new Error("the AWS default chain does not respond");
       return { ...request, headers, secrets: [headers["x-amz-security-token"] ?? ""], ca: signer.authorities };
     } catch (error) {
       if (error instanceof Trouble) throw error;

@@ -61,9 +61,9 @@ export class RestClient {
     const fail = (code: Parameters<typeof catalogTrouble>[0], remedy: string) => catalogTrouble(code, description, remedy);
     if (isLoginRefused(status)) return fail("login-refused", this.#login.remedy);
     if (status === 403) return fail("login-refused", `Allow the broker to ${permission} in the catalog. ${this.#login.remedy}`);
-    if (isUnavailable(status)) return fail("unavailable", "Check the catalog. The table continues when it answers again.");
+    if (isUnavailable(status)) return fail("unavailable", "Check the catalog. The table continues when it responds again.");
     if (body !== undefined && status >= 400 && status !== 404)
-      return fail("refused", "See the catalog's answer in this line, and its log.");
+      return fail("refused", "See the catalog's response in this line, and its log.");
     // The catalog may have a new prefix.
     this.#session = undefined;
     return fail("unavailable", "Check table.catalog.uri and table.catalog.warehouse. Weir follows no redirect.");

@@ -65,7 +65,7 @@ export async function sendRest(web: WebParts, request: SignedRequest, setting: s
   const { type, message } = isObject(body?.error) ? body.error : { type: body?.error, message: body?.error_description ?? body?.message };
   const [errorType = "", errorMessage = ""] = [type, message].map((text) => (typeof text === "string" ? quote(text, secrets) : ""));
   const said = body === undefined ? ["no JSON"] : [errorType, errorMessage].filter((text) => text !== "");
-  return { status, body, errorType, errorMessage, description: [`${subject} was answered with status ${status}`, ...said].join(": ") };
+  return { status, body, errorType, errorMessage, description: [`${subject} got a response with status ${status}`, ...said].join(": ") };
 }
 
 /** Only the first line. AWS answers a wrong signature with all headers after it. */

@@ -61,7 +61,7 @@ test(
     // Without root, Yama may forbid tracing by itself.
     const trace = process.getuid?.() === 0 ? "done" : expect.any(String);
     expect(free).toEqual({ ...Object.fromEntries(names.map((name) => [name, "done"])), exec: "ENOENT", trace });
-    expect(freeLog).toEqual([expect.stringMatching(/^decoder.unconfined .*seccomp filter was refused \(EPERM\)/)]);
+    expect(freeLog).toEqual([expect.stringMatching(/^decoder.unconfined .*seccomp filter was rejected \(EPERM\)/)]);
   },
   TIMEOUT_MS,
 );
