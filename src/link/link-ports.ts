@@ -1,4 +1,4 @@
-/** What the parts of this module ask of each other. `broker/links/` connects them. */
+/** The interfaces between the parts of cluster linking. `broker/links/` connects them. */
 import type { KafkaClient } from "../client/kafka-client.ts";
 import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../protocol/links/link-reports.ts";
@@ -60,7 +60,7 @@ export interface LocalCopies {
   beforePromotion(settle: (topicId: string) => Promise<boolean>, getDoubtMs: (topicId: string) => number): void;
 }
 
-/** The copies of all brokers. A partition whose owner does not answer, or that has none, is missing in an answer. */
+/** The copies of all brokers. A partition whose owner does not answer, or that has none, is missing in a response. */
 export interface ClusterCopies {
   report(link: string, deadlineMs: number): Promise<readonly PartitionCopy[]>;
   /**

@@ -1,4 +1,4 @@
-/** A Trouble as the status, a plan or a refusal shows it. */
+/** Converts a Trouble (an operational error) to the problem that a cluster link's status or plan shows. */
 import { keepTrouble, Trouble } from "../base/trouble.ts";
 import type { LinkProblem } from "../protocol/links/link-reports.ts";
 
@@ -8,7 +8,7 @@ export function toProblem(error: unknown): LinkProblem {
   return remedy === undefined ? { code, message } : { code, message, remedy };
 }
 
-/** Refuses a command that would destroy records or rows for good. `message` names them. */
+/** Rejects a command that would destroy records or rows for good. `message` names them. */
 export function lossNotAccepted(message: string, alternative: string): Trouble {
   const remedy = `${alternative}. If the loss is acceptable, add --accept-data-loss`;
   return new Trouble({ code: "link-data-loss-not-accepted", message, remedy, retryable: false });

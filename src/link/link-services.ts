@@ -1,4 +1,4 @@
-/** What a broker has for links. `broker/links/wire-links.ts` constructs it, and the handlers find it in `ApiServices.links`. */
+/** A broker's services for cluster links. `broker/links/wire-links.ts` constructs them, and handlers use `ApiServices.links`. */
 import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan } from "../protocol/links/link-reports.ts";
@@ -9,7 +9,7 @@ import type { ClusterCopies, LinkTask, Sources, SwitchedGroups } from "./link-po
 export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "forwards" | "acls"> & { readonly sourceClusterId?: string };
 
 export interface LinkCommands {
-  /** A Trouble becomes a refusal. */
+  /** A Trouble becomes a rejection. */
   answer(question: LinkQuestion): Promise<LinkAnswer>;
   /** The link for each of these new topics that it is about to copy. Undefined: no link chooses one of them. */
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined;
@@ -29,7 +29,7 @@ export interface LinkPorts {
   readonly switchedGroups: SwitchedGroups;
   /** What `create` and `update` would do. Rejects with a Trouble. */
   plan(link: PlannedLink, isDryRun: boolean): Promise<LinkPlan>;
-  /** `patterns` choose among the link's topics. Rejects with a Trouble, which refuses the whole command. */
+  /** `patterns` choose among the link's topics. Rejects with a Trouble, which rejects the whole command. */
   resync(link: Link, patterns: readonly string[], acceptsLoss: boolean): Promise<readonly TopicResult[]>;
   /** Uploads the topics' newest records. The result says why they could not be undeleted after a deletion. */
   prepareUndelete(topicIds: readonly string[]): Promise<string | undefined>;

@@ -1,4 +1,7 @@
-/** The frames between a confined child and its parent. A frame is a length of 4 bytes, little-endian, and that many bytes. A message is a frame whose first byte is its kind. */
+/**
+ * The framing of messages between a sandboxed child process and its parent. A frame is a length of 4 bytes, little-endian, and that many
+ * bytes. A message is a frame whose first byte is its kind.
+ */
 
 export const LENGTH_BYTES = 4;
 

@@ -7,7 +7,7 @@ import { tryReadFile } from "../base/system/try-read-file.ts";
 export interface ConfinedProcess {
   /** Never throws. A process that has ended reads nothing. */
   write(chunks: readonly Uint8Array[]): void;
-  /** Of its main thread, in steps of 10 ms. Undefined: the system does not tell. */
+  /** The CPU time of its main thread, in steps of 10 ms. Undefined: the system does not tell. */
   readProcessorMs(): number | undefined;
   /** Resident, without the executable. 0: the system does not tell. */
   readMemoryBytes(): number;
@@ -34,7 +34,7 @@ export interface ProcessListener {
  * No lower limit would have an effect.
  */
 const ENVIRONMENT = { MIMALLOC_ARENA_RESERVE: "32MiB" };
-/** How the runtime ends when the kernel refuses memory. */
+/** How the runtime ends when the kernel rejects memory. */
 export const CRASHES = ["SIGABRT", "SIGSEGV", "SIGILL", "SIGTRAP", "SIGBUS"];
 /** USER_HZ is 100 on x64 and arm64. */
 const TICK_MS = 10;

@@ -1,4 +1,4 @@
-/** A child process that handles untrusted input gives up its permissions here. It cannot get them back. */
+/** The sandbox of a child process that handles untrusted input: here it gives up its privileges. It cannot get them back. */
 import { dlopen, FFIType, ptr, read } from "bun:ffi";
 import { readdirSync, writeFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
@@ -44,7 +44,7 @@ export function becomeSubordinate(name: string, keepsPriority = false): void {
   });
 }
 
-/** Call it when all code is loaded. Returns a sentence for each restriction that the system has refused. */
+/** Call it when all code is loaded. Returns a sentence for each restriction that the system has rejected. */
 export function confine(memoryBytes: number): string[] {
   return [tryLimitMemory(memoryBytes), tryFilterSystemCalls()].filter((gap) => gap !== undefined);
 }

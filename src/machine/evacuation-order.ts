@@ -1,4 +1,7 @@
-/** What an evacuator is asked to do. A broker sends it to its child process as JSON, and `weir wal evacuate` builds it from its flags. */
+/**
+ * The parameters of an evacuation, which recovers the WAL of a failed broker and reassigns its partitions. A broker sends them to its child
+ * process as JSON, and `weir wal evacuate` builds them from its flags.
+ */
 import type { RecoveringBroker } from "../metadata/takeovers/takeover-state.ts";
 
 export interface EvacuationOrder {

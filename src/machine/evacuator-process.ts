@@ -1,7 +1,7 @@
 /**
- * The child processes that evacuate dead brokers (`weir wal evacuate`). One of them may be the standby, which has read the metadata log
- * and waits for a node id. A takeover then waits neither for the start of a process nor for a long log. Each process evacuates once.
- * All of them end with their parent.
+ * The child processes that recover the WAL of a failed broker and reassign its partitions (`weir wal evacuate`). One of them may be the
+ * standby, which has read the metadata log and waits for a node id. A failover then waits neither for the start of a process nor for a long
+ * log. Each process evacuates once. All of them end with their parent.
  *
  * Neighbours: `recovery/standby.ts` is the child's side, and `cluster/takeover/standby-manager.ts` says when a standby is needed.
  */
@@ -21,7 +21,7 @@ export interface Evacuators {
 /** What a running broker does for its evacuator. */
 export interface EvacuationParent {
   onNews(news: EvacuationNews): void;
-  /** Passes a request to the controller, and resolves with the answer. This module only carries both. */
+  /** Passes a request to the controller, and resolves with the response. This module only carries both. */
   relay(request: never): Promise<unknown>;
 }
 

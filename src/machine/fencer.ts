@@ -1,6 +1,6 @@
 /**
- * The port through which a takeover keeps a suspected broker from writing to its WAL again. `process-fencer.ts` is the body for brokers
- * of one machine. A fencer need not be sure: the evacuation proves the fence before it changes anything, by taking the WAL's lock.
+ * The interface by which a failover keeps a suspected broker from writing to its WAL again. `process-fencer.ts` implements it for brokers
+ * of one machine. A fencer need not be sure: the recovery proves the fence before it changes anything, by taking the WAL's lock.
  */
 import type { Trouble } from "../base/trouble.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";

@@ -1,4 +1,4 @@
-/** A confined child's ends of its two pipes. All calls block. */
+/** How a sandboxed child process reads from and writes to its parent. All calls block. */
 import { readSync, writeSync } from "node:fs";
 import { LENGTH_BYTES } from "./child-frames.ts";
 

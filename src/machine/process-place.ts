@@ -1,4 +1,4 @@
-/** How other processes of this machine find a process and its WAL. What the system does not tell stays empty. */
+/** Identifies a broker's process and WAL for the other processes of this machine. What the system does not report stays empty. */
 
 import { readdirSync, readlinkSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";

@@ -38,7 +38,7 @@ export class SystemProcessor implements Processor {
   }
 }
 
-/** Of the texts of /proc/stat and /proc/self/status. A core that waits for a device is idle too. */
+/** Parses the texts of /proc/stat and /proc/self/status. A core that waits for a device is idle too. */
 export function sumIdleMs(stat: string, status: string): number {
   const allowed =
     /^Cpus_allowed_list:\s*(\S+)/m

@@ -1,4 +1,4 @@
-/** What the kernel and the resolver know about the way from this machine to another. Nothing is sent to that other machine. */
+/** Looks up the network route from this machine to another in the kernel and the resolver. Nothing is sent to that other machine. */
 import { networkInterfaces } from "node:os";
 import type { Environment } from "../base/system/process-environment.ts";
 import { tryFindProxy } from "../base/system/proxy.ts";

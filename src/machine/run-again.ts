@@ -33,7 +33,7 @@ function openLibc() {
 }
 
 /**
- * The answer runs the program, and returns only if that fails. A signal that the runtime has caught and not yet dispatched is lost then. So
+ * The result runs the program, and returns only if that fails. A signal that the runtime has caught and not yet dispatched is lost then. So
  * call it first thing in a turn of the event loop.
  */
 export function prepareToRunAgain(args: readonly string[], inheritance: unknown): () => void {

@@ -1,13 +1,13 @@
-/** The two ways in which a request ends without a result. */
+/** The errors of a schema registry request: an error response, or a sign that it must be retried. */
 import { Trouble } from "../base/trouble.ts";
 import { RegistryErrorCodes } from "../protocol/registry-request.ts";
 import { findSubjectFault } from "../schema/subject-names.ts";
 
-/** An answer for the client, with one of Confluent's error codes. */
+/** A response for the client, with one of Confluent's error codes. */
 export class RegistryError extends Error {
   override readonly name = "RegistryError";
   readonly errorCode: number;
-  /** Further fields of the answer. */
+  /** Further fields of the response. */
   readonly more: object | undefined;
 
   constructor(code: keyof typeof RegistryErrorCodes, message: string, more?: object) {

@@ -1,4 +1,4 @@
-/** What the registry is given. */
+/** The dependencies of the schema registry. */
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { SchemaDecoder } from "../schema/schema-decoder.ts";

@@ -1,6 +1,6 @@
 /**
- * Who may do what with a subject. The subjects `T-key` and `T-value` follow the ACLs of the topic `T`. Any other subject is the topic
- * resource `subject:NAME`, which no topic can be called. In the context of a tenant, both have the tenant's prefix.
+ * Authorizes access to the subjects of the schema registry. The subjects `T-key` and `T-value` follow the ACLs of the topic `T`. Any other
+ * subject is the topic resource `subject:NAME`, which no topic can be called. In the context of a tenant, both have the tenant's prefix.
  *
  * Protobuf serializers register each import under its path. So an ALLOW for WRITE on the literal resource `subject:*.proto` lets its
  * holder read and register every subject that ends in `.proto`, unless an ACL denies that on the subject.
@@ -23,7 +23,7 @@ const OPERATIONS = {
 } as const;
 export type Action = keyof typeof OPERATIONS;
 
-/** What the permission to imports allows, and the operations whose DENY takes it away. */
+/** What the permission to import allows, and the operations whose DENY takes it away. */
 const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
   list: [Operation.READ, Operation.DESCRIBE],
   read: [Operation.READ],
@@ -58,7 +58,7 @@ export class RegistryPermissions {
     return OPERATIONS[action].some((operation) => this.#authorizer.isAllowed(caller, operation, AclResource.TOPIC, name, true));
   }
 
-  /** Throws a RegistryError. `shown`: what the refusal names instead of a subject that the caller must not learn. */
+  /** Throws a RegistryError. `shown`: what the rejection names instead of a subject that the caller must not learn. */
   demand(action: Action, subject: string, shown?: string): void {
     const caller = this.#caller;
     this.demandInside(subject);
@@ -76,7 +76,7 @@ export class RegistryPermissions {
     throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${action} ${what}. That needs ${needed} on ${where}.`);
   }
 
-  /** For a subject or a context. The refusal is the same whoever has it. Throws a RegistryError. */
+  /** For a subject or a context. The rejection is the same whoever has it. Throws a RegistryError. */
   demandInside(subject: string): void {
     const [caller, names] = [this.#caller, this.#names];
     if (caller === "broker" || !names.isOutside(subject)) return;

@@ -1,6 +1,6 @@
 /**
- * The subjects of tenants, and their names for one caller. The tenant `shop` has the context `.shop`. It also has the subjects
- * `shop.T-key` and `shop.T-value` of the default context, which an adopted topic brings along.
+ * Maps the registry subjects of tenants to the names that one caller sees. The tenant `shop` has the context `.shop`. It also has the
+ * subjects `shop.T-key` and `shop.T-value` of the default context, which an adopted topic brings along.
  *
  * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. Members call it
  * `orders-value`, and others `shop.orders-value`. These names are only convenience: `registry-permissions.ts` decides by the stored name.

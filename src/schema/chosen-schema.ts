@@ -1,5 +1,5 @@
 /**
- * The rules for records without a schema id, whose schema a user chooses. The client and the tables both follow them.
+ * The rules for records without a schema id, whose schema a user chooses. The client and Iceberg tables both follow them.
  *
  * - Bytes fit the chosen schema only if it explains all of them. Left-over bytes and undeclared Protobuf fields show a wrong choice.
  * - An id in a header counts before the choice.

@@ -1,5 +1,5 @@
 /**
- * The port to the decoder, a child process that parses the schemas and records of users. Its methods are those of `SchemaFormat`.
+ * The interface of the decoder, a child process that parses the schemas and records of users. Its methods are those of `SchemaFormat`.
  *
  * Each rejects with a Trouble:
  * - "schema-invalid": a schema does not parse. The message says why.

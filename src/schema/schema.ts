@@ -44,7 +44,7 @@ export type SchemaForm =
 
 /** Where the maps of a Protobuf schema stand before nested messages, which the comparable forms leave out. The texts are only compared. */
 export interface MapPositions {
-  /** Of those whose entries the message indexes of records count. */
+  /** The positions of the maps whose entries the message indexes of records count. */
   readonly counted: string;
   readonly uncounted: string;
   /** An earlier release has stored the text, for all clients, however they count. */
@@ -73,7 +73,7 @@ export interface Taggable {
   /** The first one is shown. */
   readonly paths: readonly string[];
   readonly tags: readonly string[];
-  /** Of a field of the outermost record. */
+  /** The name of a field of the outermost record. */
   readonly topLevelName?: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * What the handlers ask about tables. `broker/tables/wire-tables.ts` has the body, which loads the rest of this module only if a table
- * exists.
+ * The interface by which request handlers list, drop and resume Iceberg tables. `broker/tables/wire-tables.ts` implements it, and loads the
+ * rest of this module only if a table exists.
  */
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { CatalogEndpoint } from "../protocol/tables/table-calls.ts";
@@ -15,7 +15,7 @@ export interface StoredTable {
 }
 
 export interface TableCommands {
-  /** Of those among `topics` that have a table and are visible. Rejects with a Trouble. */
+  /** Lists those among `topics` that have a table and are visible. Rejects with a Trouble. */
   list(topics: readonly TopicView[], isVisible: (topic: string) => boolean, hasDetail: boolean): Promise<readonly TableFields[]>;
   /** Undefined: the topic has no table, or its creation has not begun. Rejects with a Trouble. */
   drop(topic: TopicView, isDryRun: boolean): Promise<StoredTable | undefined>;

@@ -1,4 +1,4 @@
-/** What the commands for links share. They run at the broker that was asked. */
+/** The dependencies and helpers that the subcommands of `weir link` share. They run at the broker that was asked. */
 
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
@@ -29,14 +29,14 @@ export interface NamedTopic {
   readonly entry: LinkedTopic;
 }
 
-/** For the answers of the link controller and the owners, which do not ask the source for them. */
+/** For the responses of the link controller and the owners, which do not ask the source for them. */
 export const REPORT_DEADLINE_MS = 1_500;
 
 export function refusal(code: string, message: string, remedy?: string): Trouble {
   return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false });
 }
 
-/** A refusal rejects with a Trouble. */
+/** A rejection rejects with a Trouble. */
 export async function edit({ metadata }: AdminParts, change: LinkEdit): Promise<void> {
   const refused = await metadata.editLinks(change, EDIT_DEADLINE_MS);
   if (refused !== undefined) throw refusal(refused.code, refused.message);

@@ -1,4 +1,7 @@
-/** Makes copies ordinary topics without the source, in one slot. The owners then add the gap and abort open transactions. */
+/**
+ * Fails a cluster link over: one metadata log entry turns its copied topics into ordinary ones, without contacting the source. The owners
+ * then add the gap and abort open transactions.
+ */
 import { keepTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";

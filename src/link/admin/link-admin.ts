@@ -1,4 +1,4 @@
-/** Answers the questions of `weir link`. The caller has checked the question and the client's permissions. */
+/** Handles the requests of `weir link`, the command for cluster links. The caller has checked the request and the client's permissions. */
 
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-maps.ts";
@@ -33,7 +33,7 @@ export class LinkAdmin implements LinkCommands {
       return topics.length === 0 ? [] : [{ op: "find", link: link.name, topics } as const];
     });
     if (asked.length === 0) return undefined;
-    // Without an answer the topic is created, and the link shows a conflict if the source has it.
+    // Without a response the topic is created, and the link shows a conflict if the source has it.
     const finding = asked.map(async (question) => {
       const answer = await askLinkController(question, REPORT_DEADLINE_MS).catch(ignoreTrouble);
       return (answer?.found ?? []).map((topic) => [topic, question.link] as const);

@@ -1,4 +1,4 @@
-/** Creates, updates and deletes links. Each function rejects with a Trouble that says why it was refused. */
+/** Creates, updates and deletes cluster links. Each function rejects with a Trouble that gives the reason. */
 
 import type { Random } from "../../base/random.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -85,7 +85,7 @@ export async function createLink(parts: AdminParts, name: string, definition: Li
 export async function updateLink(parts: AdminParts, link: Link, definition: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { name } = link;
   const wanted = { ...link, ...toSettings(definition) };
-  // An address without a cluster id is refused if the link has a file.
+  // An address without a cluster id is rejected if the link has a file.
   if (definition.from) parts.ports.sources.open({ name, from: definition.from }).close();
   const planned = await parts.ports.plan(wanted, isDryRun);
   const topics = listTopics(parts.metadata.image, link);

@@ -1,4 +1,4 @@
-/** Checks a question of `weir link`, which any client can send. */
+/** Validates a request of `weir link`, which any client can send. */
 import { escapeControls, mistake, type Trouble } from "../../base/trouble.ts";
 import { parseBootstrap } from "../../client/settings/client-settings.ts";
 import type { LinkQuestion } from "../../protocol/links/link-call.ts";

@@ -1,4 +1,4 @@
-/** Joins the metadata, the link controller's report and the owners' reports. It never waits for the source. */
+/** Builds a cluster link's status from the metadata and the reports of the controller and the leaders, without asking the source. */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { isCopy, type Link } from "../../metadata/links/link-maps.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";

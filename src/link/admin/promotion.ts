@@ -1,7 +1,7 @@
 /**
- * Makes copies ordinary topics without loss.
+ * Promotes the topics that a cluster link copies: they become ordinary topics, and no record is lost.
  *
- *   1. Refuse a topic that a group reads at the source, or that was written there in the last 10 s. `--force` skips these checks.
+ *   1. Reject a topic that a group reads at the source, or that was written there in the last 10 s. `--force` skips these checks.
  *      Wait while a forwarded batch may still arrive at the source.
  *   2. Write "promoting". The owners hold new batches and finish the forwarded ones.
  *   3. Wait until each owner durably has the source's end. No transaction may be open.
@@ -87,7 +87,7 @@ export class Promotion {
     return [...this.#results.values()].sort((left, right) => (left.topic < right.topic ? -1 : 1));
   }
 
-  /** The poll brings the newest partitions and settings. A chosen topic that is not linked is refused, so that `--all` means all. */
+  /** The poll brings the newest partitions and settings. A chosen topic that is not linked is rejected, so that `--all` means all. */
   async #choose(): Promise<NamedTopic[]> {
     const { metadata } = this.#parts;
     const link = this.#link;
@@ -115,7 +115,7 @@ export class Promotion {
     this.#results.set(topic, { topic, outcome: "refused", problem });
   }
 
-  /** Refuses the topics with a problem, and returns the others. */
+  /** Rejects the topics with a problem, and returns the others. */
   #sift(topics: readonly NamedTopic[], findProblem: (topic: NamedTopic) => LinkProblem | undefined): NamedTopic[] {
     return topics.filter((topic) => {
       const problem = findProblem(topic);

@@ -1,4 +1,4 @@
-/** What the link controller does and knows for one link. */
+/** The tasks that the controller runs for one cluster link, and their latest reports. */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";

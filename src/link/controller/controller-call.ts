@@ -1,4 +1,4 @@
-/** What any broker asks of the link controller. */
+/** The peer call by which any broker reaches the link controller, the part of the active controller that manages cluster links. */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
 

@@ -1,4 +1,4 @@
-/** Which settings of a source's topic its copy gets. */
+/** Decides which settings of a source topic a cluster link applies to its copy. */
 import type { Config } from "../../config/config.ts";
 import { describeLargestBatch } from "../../config/limits.ts";
 import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../../config/topic-settings.ts";

@@ -1,7 +1,7 @@
 /**
- * Stops the copy of a topic that the source has deleted. Otherwise the offsets of all groups would wait for it, and nobody could delete it.
- * A broker of the source may only have had old metadata, so the copy goes on if the topic is listed again. Its owners then compare its id.
- * A topic without an id counts as created again.
+ * Stops copying a topic that was deleted in a link's source cluster. Otherwise the offsets of all groups would wait for it, and nobody
+ * could delete it. A broker of the source may only have had old metadata, so the copy goes on if the topic is listed again. Its owners then
+ * compare its id. A topic without an id counts as created again.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
@@ -52,7 +52,7 @@ export class GoneTopics {
       return gone.has(topicId) ? [{ topicId, revision, set: { state: "stopped", stop: deletedAtSource(link, name) } }] : [];
     });
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
-      // It is refused if a topic has changed its state. The next poll tries again.
+      // It is rejected if a topic has changed its state. The next poll tries again.
       await metadata.editLinks(
         { op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs: clock.latestWallMs() },
         EDIT_DEADLINE_MS,

@@ -1,4 +1,4 @@
-/** Keeps the links while this broker is the controller, and answers the other brokers' questions. Without links it has no timer. */
+/** Manages the cluster links while this broker is the controller, and reports on them. Without links it has no timer. */
 import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { isRunning } from "../../metadata/broker-status.ts";

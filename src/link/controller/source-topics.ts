@@ -1,4 +1,4 @@
-/** Reads the topics of a source, many with one request. Each function rejects with a Trouble. */
+/** Reads the topics of a link's source cluster, many with one request. Each function rejects with a Trouble. */
 
 import { Trouble } from "../../base/trouble.ts";
 import { describeConfigs } from "../../client/admin/configs.ts";

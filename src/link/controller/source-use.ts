@@ -1,5 +1,6 @@
 /**
- * The link controller's task to notice clients that use the source after a switch. The source is not fenced, so they can only be reported.
+ * Detects clients that still use a link's source cluster after a promotion or failover. The source is not fenced, so they can only be
+ * reported.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";

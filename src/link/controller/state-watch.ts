@@ -1,4 +1,4 @@
-/** Logs the changes of linked topics' states, and ends a promotion whose broker has not finished it. */
+/** Logs the state changes of the topics of cluster links, and ends a promotion whose broker has not finished it. */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";

@@ -1,4 +1,4 @@
-/** Runs one task for one link, never twice at once, with a client of its own. So a slow task delays no other. */
+/** Runs one periodic task of a cluster link, never twice at once, with its own Kafka client. So a slow task delays no other. */
 
 import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";

@@ -1,4 +1,4 @@
-/** The link controller's task for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
+/** The controller's task that copies new topics, partition counts and settings from a link's source cluster. It deletes no topic. */
 
 import { type Random, randomUuid } from "../../base/random.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";

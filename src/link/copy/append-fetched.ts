@@ -1,4 +1,4 @@
-/** Checks and appends what one fetch has brought for one partition. It reads headers and checksums, and no records. */
+/** Validates and appends the batches that a cluster link has fetched for one partition. It reads headers and checksums, and no records. */
 import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";
 import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";

@@ -1,4 +1,4 @@
-/** What the owner of a partition knows of its copy beside the log. Nothing of it is stored, because the log's end is the progress. */
+/** The leader's state of a partition that a cluster link copies. None of it is stored, because the log's end is the progress. */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
@@ -39,7 +39,7 @@ export class CopiedPartition implements StreamId {
   problem: LinkProblem | null = null;
   /** This broker has found it. The metadata log may not have it yet. */
   stop: LinkStop | undefined;
-  /** The log's end when a batch was refused. A second refusal there stops the topic. */
+  /** The log's end when a batch was rejected. A second rejection there stops the topic. */
   refusedAtOffset = -1;
   wasOutOfRange = false;
   sourceStartOffset: number | undefined;

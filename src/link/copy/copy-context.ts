@@ -1,4 +1,4 @@
-/** What the files of this folder take from their broker. */
+/** The dependencies of the code that copies partitions from a link's source cluster. */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";

@@ -1,4 +1,4 @@
-/** The metrics of the copies, for each link that has had partitions at this broker. */
+/** The metrics of copying, for each cluster link that has had partitions at this broker. */
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { LinkCopier } from "./link-copier.ts";
 import { isDeletedAtSource } from "./stops.ts";

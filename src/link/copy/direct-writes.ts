@@ -1,6 +1,6 @@
 /**
- * Tells the batches that producers wrote to the source from those that this broker forwarded. The copy of a forwarded batch and its
- * acknowledgement arrive in either order.
+ * Distinguishes the batches that producers wrote directly to a link's source cluster from those that this broker forwarded there. The copy
+ * of a forwarded batch and its acknowledgement arrive in either order.
  */
 
 interface Range {

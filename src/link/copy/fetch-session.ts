@@ -1,4 +1,4 @@
-/** Makes the Fetch requests of one connection. Within a session (KIP-227), a request names only the partitions that have changed. */
+/** Builds the Fetch requests to a link's source cluster. Within a session (KIP-227), they name only partitions that have changed. */
 import { type FetchRequest, newFetchPartition, newFetchRequest } from "../../protocol/messages/fetch.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
@@ -43,7 +43,7 @@ export class FetchSession {
     if (this.#isWanted && fetchState.askedOffset >= 0) this.#forgotten.push(fetchState.copy);
   }
 
-  /** The source has lost the session, or has refused one. */
+  /** The source has lost the session, or has rejected one. */
   reset(): void {
     this.#epoch = OPENING_EPOCH;
   }

@@ -1,6 +1,6 @@
 /**
- * Fetches partitions from one broker of the source, on a connection of its own. The next fetch is sent before the last one's batches are
- * appended, and nothing waits for their durability. So a fetcher holds at most two answers.
+ * Fetches partitions from one broker of a link's source cluster, on its own connection. The next fetch is sent before the last one's
+ * batches are appended, and nothing waits for their durability. So a fetcher holds at most two responses.
  *
  * Invariant: a log takes a gap in offsets for the source's. So a partition whose batches were not all appended leaves the fetcher, and what
  * was fetched behind them is dropped.
@@ -70,7 +70,7 @@ const MEBIBYTE = 1024 * 1024;
 /** The lag of an idle partition is up to twice this. */
 const MAX_WAIT_MS = 400;
 const MAX_ANSWER_BYTES = 8 * MEBIBYTE;
-/** For one answer of each fetcher. */
+/** For one response of each fetcher. */
 const ALL_ANSWERS_BYTES = 48 * MEBIBYTE;
 const LEAST_PACED_BYTES = 16 * 1024;
 /** Between fetches that bring nothing, if the source does not wait. */
@@ -88,7 +88,7 @@ export class Fetcher {
   readonly #session: FetchSession;
   /** By `CopiedPartition.name`. Those that were served last come last. */
   readonly #fetchStates = new Map<string, FetchState>();
-  /** By what an answer calls a topic. */
+  /** By what a response calls a topic. */
   readonly #topicNames = new Map<string, string>();
   readonly #closing = new AbortController();
   #maxVersion: number;
@@ -112,7 +112,7 @@ export class Fetcher {
     return [...this.#fetchStates.values()].map(({ copy }) => copy);
   }
 
-  /** For how long the source has owed an answer. */
+  /** For how long the source has owed a response. */
   get silentMs(): number {
     return this.#askedAtMs === undefined ? 0 : this.#options.clock.monotonicMs() - this.#askedAtMs;
   }
@@ -234,7 +234,7 @@ export class Fetcher {
     const nowMs = this.#options.clock.monotonicMs();
     for (const fetchState of this.#fetchStates.values()) {
       const { copy, highWatermark, askedOffset, position } = fetchState;
-      // A session's answer leaves out what has not changed. A new leader may report an end below the records that it has.
+      // A session's response leaves out what has not changed. A new leader may report an end below the records that it has.
       if (highWatermark === undefined || highWatermark < askedOffset || (isFull && !loads.has(fetchState))) continue;
       copy.noteSourceEnd(highWatermark, askedAtMs);
       fetchState.stableEnds.advance(copy.log!, highWatermark);
@@ -337,7 +337,7 @@ export class Fetcher {
       return this.#owner.refuse(copy, outcome);
     }
     if (outcome === "not-owner" || log.logEndOffset !== nextOffset) return this.#retry(fetchState);
-    // The first batch of an answer is whole, whatever its size (KIP-74).
+    // The first batch of a response is whole, whatever its size (KIP-74).
     if (isAlone && nextOffset === fromOffset) return this.#retry(fetchState, toProblem(invalidAnswer(`no new batch for ${copy.name}`)));
     fetchState.appendedOffset = nextOffset;
     copy.problem = null;

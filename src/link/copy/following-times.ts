@@ -1,6 +1,7 @@
 /**
- * The link controller's task that stores when each topic was last following. A new owner that cannot reach the source takes its lag from
- * that time, and a compacted topic is judged by it. It also stores roughly where the source's partitions end, for a failover.
+ * The controller's task that stores when each topic of a cluster link was last caught up with its source (following). A new owner that
+ * cannot reach the source takes its lag from that time, and a compacted topic is judged by it. It also stores roughly where the source's
+ * partitions end, for a failover.
  */
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-maps.ts";
@@ -51,7 +52,7 @@ export class FollowingTimes implements LinkTask {
       return Object.keys(set).length === 0 ? [] : [{ topicId, revision, set }];
     });
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
-      // It is refused if a topic has changed its state. The next poll tries again.
+      // It is rejected if a topic has changed its state. The next poll tries again.
       await metadata.editLinks({ op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs }, DEADLINE_MS);
     }
     return {};

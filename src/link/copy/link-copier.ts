@@ -1,6 +1,6 @@
 /**
- * Copies this broker's partitions of one link. Before a partition is fetched, and after each failure, its leader is looked up and its log is
- * compared with the source's. It then gets a fetch state in a fetcher of that leader (`fetcher.ts`).
+ * Copies this broker's partitions of one cluster link from the source. Before a partition is fetched, and after each failure, its leader is
+ * looked up and its log is compared with the source's. It then gets a fetch state in a fetcher of that leader (`fetcher.ts`).
  */
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
@@ -104,7 +104,7 @@ export class LinkCopier implements FetcherOwner {
     return this.#getQuestions().listOffsets(nodeId, copies, LATEST);
   }
 
-  /** A long poll does not return when the source deletes records. Rejects with a Trouble, also if one partition has no answer. */
+  /** A long poll does not return when the source deletes records. Rejects with a Trouble, also if one partition has no response. */
   async refreshStarts(nodeId: number, copies: readonly CopiedPartition[]): Promise<void> {
     for (const [copy, start] of await this.#getQuestions().listOffsets(nodeId, copies, EARLIEST)) {
       if (start instanceof Trouble) throw start;

@@ -1,6 +1,7 @@
 /**
- * Ends the transactions whose marker the source may have removed before it was copied. Retention does that, and so does log compaction at a
- * Weir source. Such a transaction would stay open here, until a later marker of its producer decided it.
+ * Ends the transactions in a linked partition whose commit or abort marker the source cluster may have removed before it was copied.
+ * Retention does that, and so does log compaction at a Weir source. Such a transaction would stay open here, until a later marker of its
+ * producer decided it.
  *
  * A source keeps a marker as long as a record of its transaction. So a transaction is in doubt only if the source has none of its copied
  * records any more. They are aborted, superseded or deleted there, and an abort is right in each case. Its marker takes an offset of a gap.
@@ -34,12 +35,12 @@ export function getGapEnd({ baseOffset, lastOffset, recordCount }: CopiedBatch):
   return recordCount === 0 && baseOffset === lastOffset ? baseOffset + 1 : baseOffset;
 }
 
-/** For the gaps of one answer of the source. Its methods reject with a Trouble, and with `signal.reason`. */
+/** For the gaps of one response of the source. Its methods reject with a Trouble, and with `signal.reason`. */
 export class LostMarkers {
   readonly #options: CopyOptions;
   readonly #copy: CopiedPartition;
   readonly #turns: GapTurns;
-  /** A transaction that begins in the answer still had its marker when the answer was read. */
+  /** A transaction that begins in the response still had its marker when the response was read. */
   readonly #answerOffset: number;
   /** Undefined: the source was not asked yet. */
   #removed: OpenTransaction[] | undefined;

@@ -1,4 +1,4 @@
-/** The copies of this broker's partitions. It follows the image and the ownership, and has one `LinkCopier` for each link. */
+/** Starts and stops copying the linked partitions that this broker leads, with one `LinkCopier` for each cluster link. */
 import { Pacer } from "../../base/rates/pacer.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -108,7 +108,7 @@ export class OwnedCopies implements LocalCopies {
       const [ends] = await Promise.all([copier.readEnds(nodeId, led), switching.length > 0 && copier.refreshStarts(nodeId, switching)]);
       const waits = [...ends].map(async ([copy, end]) => {
         if (typeof end !== "number" || copy.phase !== "fetching") return;
-        // A source that has less than the copy had at the question may have been truncated.
+        // A source that has less than the copy had at the time of the request may have been truncated.
         if (end < startEnds.get(copy)!) return;
         if (end >= (copy.sourceEndOffset ?? 0)) copy.noteSourceEnd(end, askedAtMs);
         if (await copy.awaitCopied(end, endMs - clock.monotonicMs())) reached.add(copy);

@@ -1,4 +1,4 @@
-/** Asks the owners of linked partitions about their copies. A broker answers for its own partitions without the network. */
+/** Asks the leaders of linked partitions, which may include this broker, how far they have copied from the source cluster. */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -27,7 +27,7 @@ interface CatchUpRequest {
 export const LINK_REPORT = peerCall<{ readonly link: string }, readonly PartitionCopy[]>("link-report");
 export const LINK_CATCH_UP = peerCall<CatchUpRequest, readonly PartitionCopy[]>("link-catch-up");
 
-/** Of a deadline, what an owner may use. Its answer names the partitions that have caught up, and must still arrive. */
+/** The share of a deadline that an owner may use. Its response names the partitions that have caught up, and must still arrive. */
 const OWNER_SHARE = 0.9;
 
 export class PeerCopies implements ClusterCopies {
@@ -62,7 +62,7 @@ export class PeerCopies implements ClusterCopies {
     return metadata.image.slot < slot ? [] : owned.catchUp(topicIds, Math.max(0, endMs - clock.monotonicMs()));
   }
 
-  /** Only the present owner's answer counts for a partition. */
+  /** Only the present owner's response counts for a partition. */
   async #askOwners(topicIds: readonly string[], ask: (owner: number) => Promise<readonly PartitionCopy[]>): Promise<PartitionCopy[]> {
     const { metadata } = this.#options;
     const owners = new Set<number>();

@@ -1,4 +1,4 @@
-/** The short requests of a copy to its source. They have their own connections, so none waits behind a long poll. */
+/** A link's short requests to its source cluster, such as ListOffsets. With their own connections, none waits behind a long poll. */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
@@ -67,7 +67,7 @@ export class SourceQuestions {
     return new Map(copies.map((copy) => [copy, find(copy)]));
   }
 
-  /** Unlike a fetch, this is refused while a new leader's high watermark is below the former one's (KIP-207). */
+  /** Unlike a fetch, this is rejected while a new leader's high watermark is below the former one's (KIP-207). */
   async listOffsets(nodeId: number, copies: readonly CopiedPartition[], timestamp: bigint): Promise<Answers<number>> {
     const wanted = copies.map(({ topic, partition, leader }) => ({ topic, partition, leaderEpoch: leader.epoch }));
     const response = await this.#ask(() => listOffsets(this.#client, nodeId, wanted, timestamp, { timeoutMs: 10_000 }));

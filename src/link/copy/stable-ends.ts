@@ -1,6 +1,7 @@
 /**
- * Tells a copy which transactions its source has decided. Kafka reads the two ends of an answer one after the other, so the last stable
- * offset can rest on a marker beyond that answer's high watermark. It counts once the copy has the high watermark of a later answer.
+ * Tracks the last stable offset of a linked partition, below which the source cluster has decided all transactions. Kafka reads the high
+ * watermark and the last stable offset of a response one after the other, so the latter can rest on a marker beyond that response's high
+ * watermark. It counts once the copy has the high watermark of a later response.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
 
@@ -12,7 +13,7 @@ export class StableEnds {
   #waiting = 0;
   #waitsForOffset = 0;
 
-  /** Called once for each answer, before its batches are appended. */
+  /** Called once for each response, before its batches are appended. */
   advance(log: Pick<PartitionLog, "logEndOffset" | "settleCopiedBelow">, highWatermark: number): void {
     // A new leader may report a lower one.
     this.#highestEnd = Math.max(this.#highestEnd, highWatermark);

@@ -1,4 +1,4 @@
-/** The reasons for stopping a topic that lie in the source's history. `partition/copies/` has those that lie in a batch. */
+/** The errors that stop a cluster link's topic after the source has deleted, truncated or compacted it. See also `partition/copies/`. */
 import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 

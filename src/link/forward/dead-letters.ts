@@ -1,4 +1,4 @@
-/** The dead letters of a share group whose dead-letter topic is a copy. They are forwarded as a producer's batches are, or they wait. */
+/** If a cluster link copies a share group's dead-letter topic, dead letters are forwarded to the source like any batch, or wait. */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";

@@ -1,6 +1,6 @@
 /**
- * What the former owner of a partition may have forwarded. A broker that starts or gains a copy is in doubt about it, until the former
- * owner tells it otherwise. After a move without an unanswered batch, that takes one call.
+ * After a leader change, asks the former leader of a linked partition whether batches that it forwarded may still reach the source cluster.
+ * Until it responds, a broker that starts or gains the partition assumes so. After a move without an unanswered batch, that takes one call.
  */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -31,7 +31,7 @@ interface OutcomesRequest {
   readonly slot: number;
 }
 
-/** The answer says for each partition how many milliseconds a batch may still take to the source. */
+/** The response says for each partition how many milliseconds a batch may still take to the source. */
 export const LINK_DOUBTS = peerCall<OutcomesRequest, readonly number[]>("link-doubts");
 
 const ANSWER_WITHIN_MS = 2_000;

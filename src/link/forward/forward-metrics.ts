@@ -1,4 +1,4 @@
-/** What forwarding counts and logs. */
+/** The metrics and the log event of forwarding produced batches to a link's source cluster. */
 import type { Histogram, Logger, Metrics, Series } from "../../telemetry/telemetry.ts";
 import { type ForwardOutcome, isFailure } from "./source-answers.ts";
 

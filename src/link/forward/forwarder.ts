@@ -1,8 +1,8 @@
 /**
- * Sends produced batches of copies to their source, and reports one as written only when the copy has it durably. So no promotion, takeover
- * or failover loses an acknowledged batch.
+ * Forwards the batches that are produced to a linked topic to the source cluster, and acknowledges each only when it is copied back and
+ * durable. So no promotion, link failover or broker failure loses an acknowledged batch.
  *
- * Neighbours: `api/produce/linked-produce.ts` decides what is forwarded, held or refused. `source-routes.ts` has the connections.
+ * Neighbours: `api/produce/linked-produce.ts` decides what is forwarded, held or rejected. `source-routes.ts` has the connections.
  */
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -41,7 +41,7 @@ export interface Forward {
   onFailure(): void;
 }
 
-/** Of batches that wait for the source or the copy. A request that finds less in use may exceed it. */
+/** The limit for batches that wait for the source or the copy. A request that finds less in use may exceed it. */
 export const MAX_FORWARDED_BYTES = 32 * 1024 * 1024;
 export const MOVE_WAIT_MS = 1_000;
 /** A promotion ends after 10 s. */
@@ -56,7 +56,7 @@ export class Forwarder {
   readonly #routes: SourceRoutes;
   readonly #metrics: ForwardMetrics;
   readonly #unknown = new UnknownOutcomes();
-  /** By topic id: what the source has not answered, or the producer has not been told. */
+  /** By topic id: the batches that have no response from the source, or none to the producer. */
   readonly #unfinished = new Map<string, Map<Promise<unknown>, number>>();
   readonly #moving = new Set<StreamKey>();
   #change: PromiseWithResolvers<void> | undefined;
@@ -136,7 +136,7 @@ export class Forwarder {
     return set;
   }
 
-  /** For the partition's next owner. An unanswered batch stays on its connection until that times out, and is in doubt from then. */
+  /** For the partition's next owner. An unanswered batch stays on its connection until that times out, and its outcome is unknown from then. */
   getHandedDoubtMs(id: StreamId): number {
     return this.#listUnfinished(id).length > 0 ? SOURCE_ANSWER_MS + UNKNOWN_OUTCOME_MS : this.#getDoubtMs(id.topicId);
   }

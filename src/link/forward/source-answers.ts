@@ -1,4 +1,4 @@
-/** What the source's answer to a forwarded batch means. `api/produce/linked-produce.ts` chooses the codes for the producer. */
+/** Interprets the source cluster's response to a forwarded batch. `api/produce/linked-produce.ts` chooses the producer's error code. */
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
 

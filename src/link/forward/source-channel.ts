@@ -1,4 +1,4 @@
-/** The connection on which the batches of one client connection go to one broker of the source. They leave in the order of the calls. */
+/** The connection on which a link forwards the batches of one client connection, in order, to one broker of the source cluster. */
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import type { ClientConnection } from "../../client/client-connection.ts";
 import {
@@ -17,11 +17,11 @@ export interface ChannelBatch {
   readonly recordCount: number;
   /** Called at the moment of sending, and the bytes are copied at once. Undefined: the batch must not be sent any more. */
   takeBytes(): Uint8Array | undefined;
-  /** Called once. `isInTransit`: the source has not answered, so the batch may still arrive there. */
+  /** Called once. `isInTransit`: the source has not responded, so the batch may still arrive there. */
   settle(outcome: ForwardOutcome, isInTransit?: boolean): void;
 }
 
-/** For the source's replicas. It is below the time for which the connection waits for an answer. */
+/** For the source's replicas. It is below the time for which the connection waits for a response. */
 const SOURCE_TIMEOUT_MS = 10_000;
 const FIRST_WITH_TOPIC_IDS = 13;
 

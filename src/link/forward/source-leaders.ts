@@ -1,4 +1,4 @@
-/** Where the partitions of one link's source are led, as far as forwarding has asked. */
+/** Caches the partition leaders of a link's source cluster, for forwarding produced batches. */
 import type { Clock } from "../../base/clock.ts";
 import { ClientConnection, type Place } from "../../client/client-connection.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";

@@ -1,5 +1,5 @@
 /**
- * The ways to the sources: the leaders of each link, and a channel for each client connection and source broker.
+ * Routes forwarded batches to the source clusters of links, with one connection for each client connection and source broker.
  *
  * The batches of a client connection are routed in order. While one is unanswered, later ones of its partition take the same channel, also
  * if the partition has another leader by then.
@@ -20,7 +20,7 @@ export interface SourceRoutesOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** Of one broker, to all sources. */
+/** The limit for one broker, to all sources. */
 export const MAX_CHANNELS = 2_000;
 export const IDLE_MS = 30_000;
 const SWEEP_MS = 1_000;
@@ -122,7 +122,7 @@ export class SourceRoutes {
       }
       channel.usedMs = clock.monotonicMs();
       const request = requests.getOrInsertComputed(channel, () => new Map());
-      // Of two batches of a partition in one request, Kafka keeps only one.
+      // If a request has two batches of one partition, Kafka keeps only one.
       if (request.has(key)) {
         send(channel, request);
         request.clear();
@@ -147,7 +147,7 @@ export class SourceRoutes {
     return channel;
   }
 
-  /** A channel stays until the source has answered, because a promotion must know the outcome. */
+  /** A channel stays until the source has responded, because a promotion must know the outcome. */
   #sweep(idleMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const [name, { leaders, queues, usedMs }] of this.#sources) {

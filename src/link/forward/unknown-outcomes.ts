@@ -1,6 +1,6 @@
 /**
- * Forwarded batches that may still appear at the source. A topic with one is not promoted, because the source would then get a batch beyond
- * the end that was copied, and its producer would repeat it here.
+ * Tracks the batches that were forwarded to a link's source cluster with an unknown outcome, and may still appear there. A topic with one
+ * is not promoted, because the source would then get a batch beyond the end that was copied, and its producer would repeat it here.
  */
 import type { BatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { StreamId } from "../../storage/types.ts";
@@ -16,7 +16,7 @@ export class UnknownOutcomes {
   readonly #topics = new Map<string, Map<string | symbol, number>>();
   #sweepAtMs = 0;
 
-  /** `isInTransit`: the source has not answered. Otherwise it has the batch in its log or never will. */
+  /** `isInTransit`: the source has not responded. Otherwise it has the batch in its log or never will. */
   note({ topicId, partition }: StreamId, batch: BatchProducer, isInTransit: boolean, nowMs: number): void {
     this.set(topicId, `${partition} ${isInTransit ? nameOf(batch) : ANSWERED}`, UNKNOWN_OUTCOME_MS, nowMs);
   }

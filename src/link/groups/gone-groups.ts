@@ -1,5 +1,5 @@
 /**
- * Forgets the groups that the source has deleted or expired, so that short-lived groups do not pile up in a link that runs for years.
+ * Forgets the consumer groups that a link's source cluster has deleted or expired, so that short-lived groups do not pile up over years.
  * Their offsets first stay for `offsets.retention.minutes`, because the source may only be locked or emptied.
  */
 import type { Clock } from "../../base/clock.ts";

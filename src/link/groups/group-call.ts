@@ -1,4 +1,4 @@
-/** What the link controller asks of the coordinators of a link's groups. */
+/** The peer call by which the controller has group coordinators copy the offsets of a cluster link's groups, or move the groups. */
 import type { GroupPresence } from "../../group/group-gate.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";

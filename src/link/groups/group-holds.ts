@@ -1,6 +1,7 @@
 /**
- * Holds the clients of a group until it has moved here in their topics, and carries out the link controller's orders. It runs at every
- * coordinator. Requests for the same topics share one attempt to move the group, and the outcome of an attempt is reused for a moment.
+ * Makes the clients of a consumer group wait until its cluster link has moved the group here for their topics. It runs at every
+ * coordinator, and also handles the link controller's requests. Requests for the same topics share one attempt to move the group, and the
+ * outcome of an attempt is reused for a moment.
  */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";

@@ -1,5 +1,6 @@
 /**
- * Moves a group here for some of its topics: it asks the source whether the group has stopped there, and takes its last offsets.
+ * Moves a consumer group from a link's source cluster to this one, for some of its topics. It checks that the group has stopped there, and
+ * copies its last offsets.
  *
  * Neighbours: `group-holds.ts` (who waits for a move), `group-writer.ts` (the changes).
  */

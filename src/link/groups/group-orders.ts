@@ -1,4 +1,4 @@
-/** Brings the link controller's orders to the coordinators of their groups. */
+/** Sends the link controller's requests about consumer groups to their coordinators. */
 import type { Clock } from "../../base/clock.ts";
 import { groupBySize } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";

@@ -1,6 +1,6 @@
 /**
- * The link controller's work for groups: it has the source's groups noted, copies their offsets, and has them moved in topics that were
- * switched. The offsets are read first, then the topics catch up, and only then are the offsets committed.
+ * The controller's task for the consumer groups of a cluster link. It records the source's groups, copies their offsets, and moves them for
+ * topics that were promoted or failed over. The offsets are read first, then the topics catch up, and only then are the offsets committed.
  *
  * Neighbours: `source-groups.ts` (the reading), `group-orders.ts` (the way to the coordinators), `group-writer.ts` (what they do).
  */

@@ -1,4 +1,4 @@
-/** What the topics of a link mean for a group: which of its offsets may be copied now, and whether it still depends on the source. */
+/** Decides which offsets of a consumer group a cluster link may copy now, and whether the group still depends on the source. */
 import { Trouble } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { isFollowed, listGroupStates } from "../../metadata/links/group-states.ts";

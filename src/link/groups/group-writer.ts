@@ -1,11 +1,11 @@
 /**
- * Changes the offsets and the entries of linked groups, at their coordinator.
+ * At a group coordinator: writes the offsets that a cluster link copies, and the link's entry for the group.
  *
  * Invariants
  * - The source's offsets reach only topics in which the group has not moved. After a topic's switch, only the group's move brings any.
  * - The source's last offsets are durable here before the entry says "moved". Nobody is admitted before that.
  * - Offsets are checked and applied in one synchronous step. One change of an entry runs at a time, and no copy runs beside it.
- * - A group leaves the state "moved" only with a new revision, so offsets that were read before its move are refused.
+ * - A group leaves the state "moved" only with a new revision, so offsets that were read before its move are rejected.
  *
  * Neighbours: `group-mover.ts` (when a group moves), `group-task.ts` (the link controller's side), `metadata/links/group-states.ts`.
  */
@@ -30,7 +30,7 @@ export interface GroupWriterOptions {
 }
 
 export interface Move {
-  /** Of the entry, before the offsets were read. */
+  /** The revision of the entry, before the offsets were read. */
   readonly revision: number;
   readonly topics: readonly NamedTopic[];
   readonly isShare: boolean;
@@ -65,7 +65,7 @@ export class GroupWriter {
     return this.#changes.get(groupId);
   }
 
-  /** Gives the reason of a refusal. The offsets of other topics are stored all the same. */
+  /** Gives the reason of a rejection. The offsets of other topics are stored all the same. */
   copy(link: Link, { groupId, revision, isShare, offsets }: Order<"copy">): Promise<string | undefined> {
     return this.#options.groups.withShard(groupId, async (shard) => {
       const { image } = this.#options.metadata;

@@ -1,4 +1,7 @@
-/** What a coordinator has of a group, topic by topic. Offsets of a former topic of the same name do not count, though they may still be there. */
+/**
+ * The offsets and members that a linked consumer group has in this cluster, topic by topic. Offsets of a former topic of the same name do
+ * not count, though they may still be there.
+ */
 import type { CoordinatorShard } from "../../group/coordinator-shard.ts";
 import type { GroupError, OffsetToCommit } from "../../group/group-types.ts";
 import { listTopicIds } from "../../group/share/state-index.ts";
@@ -34,7 +37,7 @@ export class LocalGroup {
     return this.hasMembers && this.#shard.getGroup(this.#groupId)!.isSubscribedTo(name);
   }
 
-  /** Of a consumer group. */
+  /** The offsets of a consumer group. */
   listOffsets({ name: topic, topicId }: NamedTopic): OffsetToCommit[] {
     return [...(this.#shard.offsets.ofGroup(this.#groupId).get(topic) ?? [])].flatMap(([partition, committed]) =>
       committed.topicId === topicId || committed.topicId === ZERO_UUID ? [{ ...committed, topic, topicId, partition }] : [],

@@ -1,4 +1,4 @@
-/** Reads the groups of a source: their members, and their stable offsets. */
+/** Reads the consumer groups of a link's source cluster: their members and their stable offsets. */
 import { forEachAtOnce, groupBySize } from "../../base/collections/lists.ts";
 import { keepTrouble, type Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { fetchOffsets } from "../../client/admin/groups/committed-offsets.ts";
@@ -41,7 +41,7 @@ export interface SourceGroup extends Positions, Members {
 const GROUPS_PER_REQUEST = 200;
 const BROKERS_AT_ONCE = 4;
 const NO_MEMBERS: Members = { memberCount: 0, assignedTopics: [] };
-/** Of a group with an assignment that cannot be decoded. */
+/** The members of a group with an assignment that cannot be decoded. */
 const SOME_MEMBERS: Members = { memberCount: 1, assignedTopics: [] };
 
 export function listTopicsOf({ offsets, unstableTopics, assignedTopics }: SourceGroup): string[] {

@@ -1,4 +1,4 @@
-/** One client for each link whose groups a coordinator asks about. It is closed when it has not been used for some seconds. */
+/** The Kafka clients with which a group coordinator reaches source clusters, one for each link. Idle ones are closed. */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { Link } from "../../metadata/links/link-maps.ts";

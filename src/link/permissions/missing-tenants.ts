@@ -1,6 +1,7 @@
 /**
- * The tenants of a source that this cluster lacks. A link copies stored names and no tenants. Without its tenant, a member would be an
- * ordinary user here, and its ACLs would prevent the tenant's creation. So they wait until the tenant exists.
+ * Finds the tenants of a link's source cluster that this cluster lacks. A link copies names with their tenant prefixes, but no tenants.
+ * Without its tenant, a member would be an ordinary user here, and its ACLs would prevent the tenant's creation. So they wait until the
+ * tenant exists.
  */
 
 import type { KafkaClient } from "../../client/kafka-client.ts";

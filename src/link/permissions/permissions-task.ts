@@ -1,8 +1,9 @@
 /**
- * Copies the source's ACLs and quotas, before the link's first topic and for as long as it follows them. It copies all of them, also for a
- * link that chooses few topics: groups and transactional ids belong to no topic, and a later choice must not find a topic unprotected.
+ * Copies the ACLs and quotas of a link's source cluster, before the link's first topic and for as long as it follows them. It copies all of
+ * them, also for a link that chooses few topics: groups and transactional ids belong to no topic, and a later choice must not find a topic
+ * unprotected.
  *
- * What this cluster has set itself is never changed. A right and the note that the link has added it are written in one call.
+ * What this cluster has set itself is never changed. A permission and the note that the link has added it are written in one call.
  */
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -27,7 +28,7 @@ export interface PermissionsTaskOptions {
   readonly logger: Logger;
 }
 
-/** An undefined value removes the right. `isNoteOnly`: somebody else has changed the right, so the link only forgets it. */
+/** An undefined value removes the permission. `isNoteOnly`: somebody else has changed it, so the link only forgets it. */
 interface Edit {
   readonly key: RightKey;
   readonly value: string | undefined;
@@ -47,7 +48,7 @@ function tableOf(type: number): MetadataMap<RightKey, string> {
   return new MetadataMap({ type, resource: (key) => key.resource, name: (key) => key.name, codec: TEXT });
 }
 
-/** It allows what was refused before. */
+/** It allows what was rejected before. */
 function isWidening({ key, value }: Edit): boolean {
   return key.type === OwnResourceType.ACL && (parseEntry(key.name).permission === Permission.ALLOW) === (value !== undefined);
 }
@@ -106,7 +107,7 @@ export class PermissionsTask implements LinkTask {
   #planEdits(wanted: readonly Right[], added: readonly Right[]): Edit[] {
     const { image } = this.#options.metadata;
     const getPresent = ({ type, resource, name }: RightKey): string | undefined => image.getConfigs(type, resource)?.get(name);
-    const missing = new Map(wanted.map((right) => [idOf(right), right]));
+    const missing = new Map(wanted.map((each) => [idOf(each), each]));
     const edits: Edit[] = [];
     for (const key of added) {
       const [value, present] = [missing.get(idOf(key))?.value, getPresent(key)];

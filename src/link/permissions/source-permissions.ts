@@ -1,4 +1,4 @@
-/** Reads the ACLs and quotas of a source. What this cluster could not store or obey is set aside here. */
+/** Reads the ACLs and quotas of a link's source cluster. What this cluster could not store or obey is set aside here. */
 import { canonicalAddressOrLocalhost } from "../../base/ip-address.ts";
 import { escapeControls, keepTrouble } from "../../base/trouble.ts";
 import { describe, everythingOf, findAcls } from "../../client/admin/acl-requests.ts";

@@ -1,4 +1,4 @@
-/** The dry run's questions to the source: what the link may do there, and what will not move. Each function rejects with a Trouble. */
+/** The dry run of a cluster link checks its ACLs at the source, and what will not be copied. Each function rejects with a Trouble. */
 
 import { describeConfigs } from "../../client/admin/configs.ts";
 import { expectNone } from "../../client/client-troubles.ts";

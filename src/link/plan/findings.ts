@@ -1,4 +1,4 @@
-/** What the checks of a plan have in common. */
+/** The result of one check in the dry run of a cluster link. */
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 
 /** What one check adds to a plan. */

@@ -1,4 +1,4 @@
-/** How much a link has to copy, and how long that takes. */
+/** Estimates how much a cluster link has to copy, and how long that takes. */
 import { keyOf } from "../../client/admin/groups/group-view.ts";
 import type { Bounds } from "../../client/admin/groups/partition-bounds.ts";
 import { expectNone } from "../../client/client-troubles.ts";

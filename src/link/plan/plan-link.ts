@@ -1,4 +1,4 @@
-/** What `create` and `update` would do, and what stands in their way. It changes nothing on either side. */
+/** The dry run of `weir link create` and `update`: what they would do, and what prevents it. It changes nothing in either cluster. */
 
 import { Trouble } from "../../base/trouble.ts";
 import { readListings } from "../../client/admin/groups/group-listing.ts";

@@ -1,4 +1,4 @@
-/** What the copy of ACLs and quotas would do to this cluster and its users. */
+/** For the dry run of a cluster link: how copying the source's ACLs and quotas would affect this cluster and its users. */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { AuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
@@ -49,7 +49,7 @@ export async function planPermissions(
   return { acls, aclCount: acls.length, quotaCount: itemsOf(quotas).length, warnings, obstacles: obstacle === undefined ? [] : [obstacle] };
 }
 
-/** A DENY takes a right away. So does the first ACL of a resource, if resources without ACLs are open. */
+/** A DENY removes a permission. So does the first ACL of a resource, if resources without ACLs are open. */
 function warnOfLockOut(acls: readonly Acl[], { superUsers, isAllowedWithoutAcl }: AuthorizerSettings): LinkProblem[] {
   const ofCluster = acls.filter(({ resourceType }) => resourceType === AclResource.CLUSTER);
   const governing: readonly number[] = [Operation.ALL, Operation.ALTER, Operation.DESCRIBE];

@@ -1,4 +1,4 @@
-/** Where the tenants of the source and of this cluster differ, for the topics and ACLs that a link would copy. */
+/** For the dry run of a cluster link: where the tenants of the two clusters differ, for the topics and ACLs that it would copy. */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";

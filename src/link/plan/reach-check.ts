@@ -1,4 +1,4 @@
-/** Has each broker of this cluster connect to each broker of a source, with its own file. */
+/** Checks that each broker of this cluster can connect to each broker of a link's source, with its own properties file. */
 
 import { keepTrouble } from "../../base/trouble.ts";
 import { peerCall } from "../../peer/peer-call.ts";

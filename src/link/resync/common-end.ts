@@ -1,6 +1,7 @@
 /**
- * Finds where a partition's log and the source's part. Leader epochs propose an end, as between Kafka's replicas. Two clusters can use one
- * epoch for different records, so the last batch must be equal too. In doubt the end is lower, which only costs a longer copy.
+ * For the resync of a linked topic: finds the offset up to which a partition's log equals that of the source cluster. Leader epochs propose
+ * an end, as between Kafka's replicas. Two clusters can use one epoch for different records, so the last batch must be equal too. If that
+ * is not certain, the end is lower, which only costs a longer copy.
  */
 import { expectNone } from "../../client/client-troubles.ts";
 import { fetchFrom } from "../../client/consumer.ts";
@@ -23,7 +24,7 @@ export interface SourcePartition {
   readonly leaderId: number;
 }
 
-/** The answer is the border of a batch, or 0. The log takes no appends, and all of it is durable. Rejects with a Trouble. */
+/** The result is the border of a batch, or 0. The log takes no appends, and all of it is durable. Rejects with a Trouble. */
 export async function findCommonEnd(log: PartitionLog, source: SourcePartition): Promise<number> {
   const { logStartOffset } = log;
   for (let end = log.logEndOffset; end > logStartOffset; ) {

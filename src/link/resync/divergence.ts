@@ -1,6 +1,7 @@
 /**
- * Describes where a partition's log and the source's part, for the topic's table and for log compaction. The common end must be proved by
- * equal bytes, which retention and log compaction remove. A table still has the rows of those records, so leader epochs decide here.
+ * For the resync of a linked topic: describes where a partition's log diverges from the source's, for its Iceberg table and for log
+ * compaction. The common end must be proved by equal bytes, which retention and log compaction remove. A table still has the rows of those
+ * records, so leader epochs decide here.
  */
 import { LEADER_EPOCH_DISTANCE } from "../../metadata/links/link-maps.ts";
 import { readStoredBatch, type StoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";

@@ -1,7 +1,7 @@
 /**
- * `weir link resync`. One slot stops a topic, the owners upload and compare (`resync-owner.ts`), and a second slot exchanges the topic for
- * a copy (`controller/links/resync-rules.ts`). A resync that fails between them is cancelled: at once, or by the link controller after a
- * crash.
+ * `weir link resync`, which makes a diverged topic a copy of its link's source again. One metadata log entry stops the topic, the leaders
+ * upload and compare (`resync-owner.ts`), and a second entry exchanges the topic for a copy (`controller/links/resync-rules.ts`). A resync
+ * that fails between them is cancelled: at once, or by the link controller after a crash.
  */
 
 import { assert } from "../../base/assert.ts";

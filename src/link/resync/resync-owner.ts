@@ -1,4 +1,4 @@
-/** What the owner of a stopped topic's partitions does for a resync: it uploads their tails, and compares them with the source. */
+/** A partition leader's part in the resync of a linked topic: it uploads the records in its WAL, and compares the log with the source's. */
 
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";

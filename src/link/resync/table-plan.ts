@@ -1,5 +1,5 @@
 /**
- * Decides what a resync does with its topic's table. Pure. The first rule that applies counts.
+ * Decides what the resync of a linked topic does with the topic's Iceberg table. Pure. The first rule that applies counts.
  *
  * 1. The table has no row that the copy contradicts. It continues.
  * 2. The copy will have the records of all other rows. The table is rebuilt.

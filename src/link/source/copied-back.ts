@@ -1,4 +1,4 @@
-/** Asks a source what it copies from this cluster, as it does after a failback. */
+/** Asks a link's source cluster which topics it copies from this cluster, as it does after a failback. */
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askLinks } from "../../client/links/ask-links.ts";

@@ -1,6 +1,6 @@
 /**
- * The files `NAME.properties` in `link.dir`. Only such a file pairs a login with an address. It is read for each new connection, and parsed
- * again when it has changed, or a file that it names.
+ * Reads the client settings of cluster links from the files `NAME.properties` in `link.dir`. Only such a file pairs credentials with an
+ * address. It is read for each new connection, and parsed again when it has changed, or a file that it names.
  */
 import { join } from "node:path";
 import { decodeTextFile } from "../../base/text/text-file.ts";

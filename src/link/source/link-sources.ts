@@ -1,4 +1,4 @@
-/** Makes the clients with which a broker reaches the source of a link. */
+/** Creates the Kafka clients with which a broker reaches the source cluster of a link. */
 
 import { mistake } from "../../base/trouble.ts";
 import type { ConnectionOptions } from "../../client/client-connection.ts";

@@ -1,6 +1,6 @@
 /**
- * A client for the source of a link. Each connection takes the settings of that moment, and is checked before anybody uses it. A login goes
- * only to the addresses beside it in the file, and to the brokers that the cluster there names.
+ * A Kafka client for the source cluster of a link. Each connection takes the settings of that moment, and is checked before anybody uses
+ * it. Credentials go only to the addresses beside them in the file, and to the brokers that the cluster there names.
  */
 import { escapeControls, keepTrouble, messageOf, Trouble } from "../../base/trouble.ts";
 import { ClientConnection, type ConnectionOptions, formatPlace, type Place } from "../../client/client-connection.ts";

@@ -1,4 +1,4 @@
-/** The client's Troubles are worded for the command line. These are worded for a link's status. */
+/** Rewords the errors of the Kafka client for the status of a cluster link. The client words them for the command line. */
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { escapeControls, Trouble } from "../../base/trouble.ts";
 import { hasTimedOut } from "../../client/client-troubles.ts";

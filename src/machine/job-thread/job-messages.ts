@@ -1,6 +1,7 @@
 /**
- * What crosses between the event loop and the job thread. Bytes do not: a lent array crosses as its address, and the job thread works in
- * the event loop's memory. The pools can therefore free that memory at once, which a SharedArrayBuffer would not allow.
+ * The messages between the event loop and the job thread, which does background work such as uploads. Bytes are not copied. An array is
+ * passed as its address, and the job thread works in the event loop's memory. The pools can therefore free that memory at once, which a
+ * SharedArrayBuffer would not allow.
  *
  * Invariant: the event loop refers to each lent array until the step is answered, and the job thread detaches its views before it answers.
  */

@@ -1,6 +1,6 @@
 /**
- * The event loop's end of the job thread. The thread starts with the first step, and lives as long as the process. It is never terminated,
- * because the addon may be working for it.
+ * Sends work from the event loop to the job thread, a background thread for uploads and merges. The thread starts with the first step, and
+ * lives as long as the process. It is never terminated, because the addon may be working for it.
  *
  * Invariant: a step settles only by the thread's report. So a thread that hangs keeps its lent arrays, and its requests count as stalled.
  */
@@ -12,7 +12,7 @@ import { noteWork } from "../../base/work/loop-work.ts";
 import { lendArrays, listAddresses, type Order, type Report, receiveError, resolveArrays, type StepOrder } from "./job-messages.ts";
 
 export interface JobThreadOptions {
-  /** Of the module that calls `serveJobs`. */
+  /** The location of the module that calls `serveJobs`. */
   readonly entry: string;
   /** For `serveJobs`. It is asked for when the thread starts. */
   readonly getSettings: () => unknown;

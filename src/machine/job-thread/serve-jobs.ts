@@ -1,4 +1,4 @@
-/** The job thread's end: runs the steps that `job-thread.ts` orders, and reports each of them once. */
+/** The main loop of the background job thread. It runs the steps that `job-thread.ts` sends, and reports each of them once. */
 import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { JobSteps } from "../../base/jobs.ts";
 import { LocalJob } from "../../base/work/local-job.ts";

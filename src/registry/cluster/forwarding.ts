@@ -1,5 +1,6 @@
 /**
- * Takes a request to the owner of `_schemas`, which may be this broker. It waits while the partition moves or is taken over.
+ * Forwards a schema registry request to the leader of `_schemas`, which may be this broker. It waits while the partition moves or fails
+ * over.
  *
  * A request whose outcome is unknown is sent again, because the second one has no further effect. That is not true of a DELETE of the
  * latest version, or of a request for the next version. These are sent again only if they certainly did nothing.
@@ -29,7 +30,7 @@ const ANSWER_WITHIN_MS = 20_000;
 /** So often a waiting request looks for a new owner. A lost machine sends no reset. */
 const LOOK_EVERY_MS = 500;
 const RETRIES = { firstPauseMs: 5, maxPauseMs: 200 } as const;
-/** A call first has this room for its answer. If that is too small, it is repeated with more. */
+/** A call first has this room for its response. If that is too small, it is repeated with more. */
 const FIRST_ROOM_BYTES = 64 * 1024;
 const ROOM_GROWTH = 16;
 /**
@@ -68,7 +69,7 @@ export class Forwarding {
     const known = found !== undefined && new RegistryPermissions(authorizer, caller, names).may("read", found.subject) ? found : undefined;
     if (known !== undefined && startedMs - known.keptAtMs < TRUSTED_MS) return known.answer;
     const failures: Trouble[] = [];
-    // The answer to a registration repeats its schema.
+    // The response to a registration repeats its schema.
     let roomBytes = Math.max(FIRST_ROOM_BYTES, Math.ceil(1.25 * body.length));
     let queue: Queue = method === "GET" ? "GET" : "other";
     for (;;) {

@@ -1,13 +1,13 @@
 /**
- * The schemas that a broker has received from the owner, by the target of their request. It holds only answers to a look-up by id or GUID,
- * and never a "not found". So consumers are served while the owner moves.
+ * Caches the schemas that a broker has received from the leader of `_schemas`, by request URL. It holds only responses to a look-up by id
+ * or GUID, and never a "not found". So consumers are served while the leader changes.
  */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { RegistryAnswer } from "../../protocol/registry-request.ts";
 
 export interface LastingAnswer {
   readonly answer: RegistryAnswer;
-  /** Whoever may read it may have the answer. */
+  /** Whoever may read it may have the response. */
   readonly subject: string;
   /** By the monotonic clock. */
   readonly keptAtMs: number;

@@ -1,6 +1,6 @@
 /**
- * Answers a request at the owner of `_schemas`. While that topic does not exist, any broker answers from an empty registry. The first
- * change that would succeed creates it.
+ * Handles a schema registry request at the leader of `_schemas`. While that topic does not exist, any broker responds from an empty
+ * registry. The first change that would succeed creates it.
  */
 import { AssertionFailure } from "../../base/assert.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
@@ -90,7 +90,7 @@ export class Owner {
   async #route(call: RegistryCall, openStore: () => Promise<RegistryStore>): ReturnType<typeof answerRequest> {
     const { clock, getDecoder } = this.#options;
     const deadlineMs = clock.monotonicMs() + call.withinMs;
-    // A comparison with many slow versions would hold up all changes, long after its own was refused.
+    // A comparison with many slow versions would hold up all changes, long after its own was rejected.
     const getDecoderInTime = (): SchemaDecoder => {
       if (clock.monotonicMs() > deadlineMs) throw notNow("the checks of the schema have taken too long");
       return getDecoder();

@@ -1,4 +1,4 @@
-/** The peer call that takes a request to the owner of `_schemas`. */
+/** The peer call that forwards a schema registry request to the leader of `_schemas`. */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { RegistryAnswer, RegistryRequest } from "../../protocol/registry-request.ts";
 import type { Who } from "../../security/authorizer.ts";
@@ -15,7 +15,7 @@ export interface RegistryCall extends RegistryRequest {
 }
 
 export interface RegistryReply extends RegistryAnswer {
-  /** The answer holds for all who may read `subject`, as long as the count of purges (`metadata/registry-notes.ts`) is this. */
+  /** The response holds for all who may read `subject`, as long as the count of purges (`metadata/registry-notes.ts`) is this. */
   readonly lasting?: { readonly subject: string; readonly purges: number };
 }
 

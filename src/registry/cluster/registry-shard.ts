@@ -1,5 +1,5 @@
 /**
- * The registry at the owner of `_schemas`. It follows the partition's log, and writes it if the topic is Weir's.
+ * The schema registry at the leader of `_schemas`. It follows the partition's log, and writes it if the topic is Weir's.
  *
  * Invariants
  * - The state is a replay of durable records, also of the shard's own. So one path serves a load, a write and a topic of another registry.

@@ -1,4 +1,4 @@
-/** What a route of the REST API is, and how it reads its request. */
+/** The type of a route of the schema registry's REST API, and helpers that read its request. */
 import type { z } from "zod";
 import { isObject } from "../../base/text/json.ts";
 import { Turns } from "../../base/turns.ts";
@@ -8,7 +8,7 @@ import { isTooDeep, MAX_INT32 } from "../state/stored-records.ts";
 import type { Asked, VersionName } from "../work/asked.ts";
 
 export interface RouteRequest extends Asked {
-  /** Of the path's prefix `/contexts/NAME`, or else the caller's own. */
+  /** The context of the path's prefix `/contexts/NAME`, or else the caller's own. */
   readonly context: string;
   /** The path or its subject names a context, perhaps the default one. */
   readonly namesContext: boolean;
@@ -18,7 +18,7 @@ export interface RouteRequest extends Asked {
   readonly parameter: string;
   readonly query: URLSearchParams;
   readonly body: Uint8Array;
-  /** For the answer. */
+  /** For the response. */
   readonly roomBytes: number;
   readonly clusterId: string;
   /** The version of this program. */
@@ -30,7 +30,7 @@ export function translatesReferences({ names, namesContext }: RouteRequest, subj
   return names.member !== undefined || (!namesContext && names.isInTenantContext(subject));
 }
 
-/** An answer that is text already. Any other result of a route is sent as JSON. */
+/** A response that is text already. Any other result of a route is sent as JSON. */
 export class Written {
   readonly text: string;
   /** For what an id stands for: the subject by whose permissions it was read. */

@@ -1,4 +1,4 @@
-/** Finds the route of a request, and runs it. Each path is also served below `/contexts/NAME`, where it is about that context. */
+/** Finds and runs the route of a schema registry request. Each path is also served below `/contexts/NAME`, for that context. */
 import type { RegistryAnswer } from "../../protocol/registry-request.ts";
 import { DEFAULT_CONTEXT, qualify, toContext } from "../../schema/subject-names.ts";
 import type { RegistryCall } from "../cluster/registry-call.ts";
@@ -24,7 +24,7 @@ const ROOT_ROUTES: Routes = {
   "GET /v1/metadata/version": ({ release }) => release,
 };
 
-/** Of all routes. Python's client writes two of them with an underscore. */
+/** The parameters of all routes. Python's client writes two of them with an underscore. */
 const PARAMETERS = [
   ...["subjectPrefix", "contextPrefix", "subject", "deleted", "deletedOnly", "deleted_only", "latestOnly", "offset", "limit", "permanent"],
   ...["normalize", "verbose", "format", "referenceFormat", "reference_format", "findTags", "fetchMaxId", "ruleType", "aliases"],
@@ -61,7 +61,7 @@ function findRoute(method: string, path: string, home: string) {
   if (route === undefined && fitting.length > 0) {
     throw new RegistryError("METHOD_NOT_ALLOWED", `HTTP 405 Method Not Allowed. Use ${fitting.map((each) => each.method).join(" or ")}.`);
   }
-  // Serializers ask for /associations, and go on after this answer.
+  // Serializers ask for /associations, and go on after this response.
   if (route === undefined) {
     const remedy = all[0] === "registry" ? ". The registry's URL has one /registry too many. Its own listener serves it at the root." : "";
     throw new RegistryError("NO_SUCH_ROUTE", `HTTP 404 Not Found${remedy}`);

@@ -1,4 +1,4 @@
-/** The bodies that carry a schema, or changes of the tags and rules of a stored one. */
+/** Parses the request bodies that carry a schema, or changes to the tags and rules of a stored one. */
 import { z } from "zod";
 import { MAX_REFERENCES } from "../../schema/limits.ts";
 import { ENTITY_TYPES, SCHEMA_TYPES, type TagChange } from "../../schema/schema.ts";
@@ -56,7 +56,7 @@ function toChanges(action: TagChange["action"], tags: z.output<typeof Tags>): Ta
   return (tags ?? []).map(({ schemaEntity, tags }) => ({ action, ...schemaEntity, tags }));
 }
 
-/** The caller must be allowed to read the references, because a refusal may quote them. */
+/** The caller must be allowed to read the references, because a rejection may quote them. */
 async function changeTags(request: RouteRequest, subject: string, content: SchemaContent, changes: readonly TagChange[]) {
   if (changes.length === 0) return content;
   const { given } = await Candidate.open(request, subject, content, false);

@@ -1,4 +1,4 @@
-/** The routes below /schemas, which find a schema by its id or GUID, and /contexts. */
+/** The schema registry's routes below /schemas, which find a schema by its id or GUID, and /contexts. */
 import { SCHEMA_TYPES } from "../../schema/schema.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject, toContext } from "../../schema/subject-names.ts";
 import { quote, RegistryError } from "../registry-error.ts";
@@ -16,7 +16,7 @@ interface Found {
   readonly versions: readonly Version[];
   /** One that the caller may read. */
   readonly first: Version;
-  /** The subject by whose permissions the caller may read it. Undefined: the answer may change without a deletion. */
+  /** The subject by whose permissions the caller may read it. Undefined: the response may change without a deletion. */
   readonly lastingBy: string | undefined;
 }
 
@@ -75,7 +75,7 @@ function expectReadable(request: RouteRequest, all: readonly Version[], isPrefer
   return { versions: all, first, lastingBy: undefined };
 }
 
-/** `where`: further fields of the answer. */
+/** `where`: further fields of the response. */
 async function writeSchema(request: RouteRequest, { first, lastingBy }: Found, where: object): Promise<Written> {
   const shown = { ...where, ...(await showAsAsked(request, first)) };
   if (getFlag(request, "fetchMaxId")) return new Written(JSON.stringify({ ...shown, maxId: findHighestId(request) }));

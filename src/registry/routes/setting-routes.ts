@@ -1,4 +1,4 @@
-/** The routes below /config and /mode. Without a subject they are about the whole registry, or about the context of the path or of a member. */
+/** The registry's routes below /config and /mode. Without a subject they apply to the registry, or the path's or tenant's context. */
 
 import { z } from "zod";
 import { isObject, type JsonObject } from "../../base/text/json.ts";
@@ -16,7 +16,7 @@ const toUpperCase = (value: unknown): unknown => (typeof value === "string" ? va
 const Level = z.preprocess(toUpperCase, z.enum(LEVELS, `it must be one of ${LEVELS.join(", ")}`).nullish());
 const Contract = z.looseObject({}).nullish();
 
-/** Of newer registries. */
+/** Settings of newer registries. */
 const UNSUPPORTED = { validateNewSchemas: z.unknown().optional(), aliasForDeks: z.unknown().optional() };
 
 const ConfigBody = z.object({
@@ -67,7 +67,7 @@ function showOne(request: RouteRequest, kind: SettingKind, inForce: JsonObject):
 }
 
 /**
- * A table shows the schemas of an alias without a question for permissions. So an alias out of a tenant needs the permission to read them.
+ * A table shows the schemas of an alias without a check of permissions. So an alias out of a tenant needs the permission to read them.
  */
 function readAlias(request: RouteRequest, written: string): string {
   const { names, permissions, state, subject } = request;

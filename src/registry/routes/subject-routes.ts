@@ -1,4 +1,4 @@
-/** The routes below /subjects and /compatibility. */
+/** The schema registry's routes below /subjects and /compatibility. */
 import { unescape as unescapeQuery } from "node:querystring";
 import { RegistryError } from "../registry-error.ts";
 import type { Version } from "../state/registry-state.ts";
@@ -71,7 +71,7 @@ async function retag(request: RouteRequest): Promise<unknown> {
   return show(request, await register(request, await readRetagging(request, base)));
 }
 
-/** A serializer that registers nothing looks up its references too, and may have the right only through them. */
+/** A serializer that registers nothing looks up its references too, and may have the permission only through them. */
 async function lookUp(request: RouteRequest): Promise<unknown> {
   const { state, permissions } = request;
   const subjects = listMeantSubjects(request);

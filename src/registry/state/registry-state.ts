@@ -26,11 +26,11 @@ export interface Version extends SchemaValue {
   readonly guid: string;
   /** False: its record has none, and `guid` is the one that Confluent's registry computes. */
   readonly hasStoredGuid: boolean;
-  /** Of the content. It is also the GUID, unless the version comes from another registry. */
+  /** The hash of the content. It is also the GUID, unless the version comes from another registry. */
   readonly digest: string;
   /** Its text comes from another registry, which prints schemas in its own way. */
   readonly isForeign: boolean;
-  /** Of its record, and what its objects take. */
+  /** The size of its record, and what its objects take. */
   readonly sizeBytes: number;
 }
 
@@ -74,10 +74,10 @@ const nameVersion = (subject: string, version: number): string => `${version} ${
 const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 export class RegistryState {
-  /** Of all records that were read, also of deleted ones. */
+  /** The highest id of all records that were read, also of deleted ones. */
   highestId = 0;
   versionCount = 0;
-  /** Of all versions. */
+  /** The size of all versions. */
   sizeBytes = 0;
   /** Sorted by version. No list is empty. */
   readonly #subjects = new Map<string, readonly Version[]>();
@@ -103,7 +103,7 @@ export class RegistryState {
     return this.getVersions(subject).findLast((each) => each.version === version);
   }
 
-  /** Of all contexts. */
+  /** Searches all contexts. */
   findById(id: number): readonly Version[] {
     return this.#byId.get(id);
   }

@@ -1,4 +1,4 @@
-/** The registry as one request sees it. `../cluster/registry-shard.ts` is the body, once `_schemas` exists. */
+/** How one request reads and changes the schema registry. `../cluster/registry-shard.ts` implements it, once `_schemas` exists. */
 import type { RegistryState } from "./registry-state.ts";
 import type { StoredRecord } from "./stored-records.ts";
 

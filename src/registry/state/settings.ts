@@ -1,6 +1,7 @@
 /**
- * The settings in force for a subject. Each is the subject's own, else that of its context, else that of `:.__GLOBAL:`, else that of the
- * whole registry. The default context has no settings but those of the whole registry, so there these come before `:.__GLOBAL:`.
+ * The compatibility level, mode and other settings in force for a registry subject. Each is the subject's own, else that of its context,
+ * else that of `:.__GLOBAL:`, else that of the whole registry. The default context has no settings but those of the whole registry, so
+ * there these come before `:.__GLOBAL:`.
  */
 import type { JsonObject } from "../../base/text/json.ts";
 import { GLOBAL_SCOPE, LEVELS, type Level, MODES, type Mode } from "../../protocol/registry-request.ts";

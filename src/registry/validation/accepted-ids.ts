@@ -1,4 +1,4 @@
-/** The ids that the registry has confirmed for a topic's keys or values. An id that was not found is never kept. */
+/** Caches the schema ids that the registry has confirmed for a topic's keys or values. An id that was not found is never cached. */
 import type { SchemaDemand } from "../../partition/topic-rules.ts";
 import type { SchemaId } from "../../schema/wire-format.ts";
 

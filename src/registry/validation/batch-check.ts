@@ -1,5 +1,5 @@
 /**
- * Checks that each record of a batch names a schema that is registered under its topic's subject. It runs at the owner of the partition.
+ * Checks that each record of a batch names a schema that is registered under its topic's subject. It runs at the partition's leader.
  *
  * A permanent deletion voids all accepted ids at once. A soft deletion, a changed alias and the changes of another registry leave no note in
  * the metadata log, so each id is also confirmed again after a time. It stays accepted if the registry does not answer then.
@@ -42,7 +42,7 @@ export const REFRESH_MS = 30_000;
 /** An older id was not in use, and its batch waits for the confirmation. */
 const TRUSTED_MS = 60_000;
 export const RECONFIRM_WITHIN_MS = 500;
-/** Of one batch. Its retry finds these accepted, and goes on with the next ones. */
+/** The limit for one batch. Its retry finds these accepted, and goes on with the next ones. */
 const MAX_UNVERIFIED = 1_000;
 const MAX_RECORD_ERRORS = 1_000;
 const NO_BODY = new Uint8Array();
@@ -103,7 +103,7 @@ export class BatchCheck {
       if (verdict.kind === "accepted") continue;
       if (verdict.kind === "refused") return refuseRecords(openRecords(batch, decompress), demand, id, () => verdict.message);
       if (!wasAccepted()) return { kind: "unavailable", message: `Schema id ${id} cannot be checked now. ${verdict.message}` };
-      // Later batches do not wait, and the question is repeated in the background.
+      // Later batches do not wait, and the request is repeated in the background.
       this.#accepted.set(demand, id, clock.monotonicMs() - REFRESH_MS);
     }
     if (unverified.length <= MAX_UNVERIFIED) return undefined;
@@ -123,7 +123,7 @@ export class BatchCheck {
 
   async #ask(demand: SchemaDemand, id: SchemaId): Promise<Verdict> {
     const { registry, clock, lookUps } = this.#options;
-    // If a permanent deletion comes in between, the answer goes into a cache that is no longer used.
+    // If a permanent deletion comes in between, the response goes into a cache that is no longer used.
     const accepted = this.#getAccepted();
     const askedMs = clock.monotonicMs();
     if (askedMs - (accepted.getConfirmedMs(demand, id) ?? Number.NEGATIVE_INFINITY) < REFRESH_MS) return ACCEPTED;

@@ -1,4 +1,4 @@
-/** In the checker process: checks the values of whole batches. `schema/decoder/batch-checker.ts` is the parent's side, and has the protocol. */
+/** Validates produced values against their schemas, in a child process. `schema/decoder/batch-checker.ts` has the protocol. */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
@@ -14,13 +14,13 @@ import type { ValueCheck } from "../../schema/value-check.ts";
 import { measureSchemaId, SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 import { openRecords, visitIds } from "./record-ids.ts";
 
-/** Of one batch. */
+/** The limits for one batch. */
 const MAX_IDS = 1_000;
 const MAX_FAULTS = 100;
 const MAX_MESSAGE_CHARACTERS = 1_000;
 const MAX_KNOWN_IDS = 100_000;
 const MAX_CACHED_SCHEMAS = 2_000;
-/** Of their texts. A parsed schema can be 70 times larger. */
+/** Counts their texts. A parsed schema can be 70 times larger. */
 const MAX_CACHED_CHARACTERS = 2 * 1024 ** 2;
 
 export class CheckRunner {

@@ -1,4 +1,4 @@
-/** The checker process. It is confined as the decoder is, but keeps the broker's priority, because producers wait for it. */
+/** The sandboxed child process that validates produced values. It keeps the broker's priority, because producers wait for it. */
 // No code can be loaded after the confinement.
 import "node:zlib";
 import { SystemClock } from "../../base/system/system-clock.ts";

@@ -1,10 +1,10 @@
 /**
- * Asks the registry about the ids of produced records.
+ * Looks up the schema ids of produced records in the schema registry.
  *
  * Invariants
- * - A verdict comes from a question that was sent after it was wanted. So a schema that was just registered is never refused.
- * - A topic has one question under way. All who want the same id meanwhile share the next question about it.
- * - After a question that accepts no id, the topic's next one waits for a turn. All topics together get 200 turns a second.
+ * - A verdict comes from a request that was sent after it was wanted. So a schema that was just registered is never rejected.
+ * - A topic has one request under way. All who want the same id meanwhile share the next request for it.
+ * - After a request that accepts no id, the topic's next one waits for a turn. All topics together get 200 turns a second.
  */
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -17,7 +17,7 @@ export type Verdict =
 
 const TURN_MS = 5;
 const MAX_WAITING_IDS = 256;
-/** While a question is older, the topic's batches do not wait. Each wait holds up all requests of its connection. */
+/** While a request is older, the topic's batches do not wait. Each wait holds up all requests of its connection. */
 export const LOOK_UP_TIMEOUT_MS = 3_000;
 
 const SILENT: Verdict = { kind: "unavailable", message: "The schema registry has not responded in time." };
@@ -32,7 +32,7 @@ interface Question {
 interface TopicQueue {
   /** Not sent yet. */
   readonly waiting: Map<string, Question>;
-  /** Of the question under way, by the monotonic clock. */
+  /** When the pending request was sent, by the monotonic clock. */
   sentMs: number | undefined;
 }
 
@@ -48,7 +48,7 @@ export class IdLookUps {
     this.#ask = ask;
   }
 
-  /** The question goes on after `withinMs`, so that the producer's retry finds its result. */
+  /** The request goes on after `withinMs`, so that the producer's retry finds its result. */
   async lookUp(demand: SchemaDemand, id: SchemaId, withinMs: number): Promise<Verdict> {
     const verdict = this.enqueue(demand, id);
     const nowMs = this.#clock.monotonicMs();

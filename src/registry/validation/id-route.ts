@@ -1,8 +1,8 @@
 /**
- * The route by which brokers ask whether a topic may take an id: `GET /validation/ID?topic=T&part=value&strategy=TopicNameStrategy`.
- * The answer has `refusal`, a text for the producer, if it may not. Clients do not have this route.
+ * The route by which brokers ask whether a topic accepts a schema id: `GET /validation/ID?topic=T&part=value&strategy=TopicNameStrategy`.
+ * The response has `refusal`, a text for the producer, if it does not. Clients do not have this route.
  *
- * Tables ask `GET /validation/ID/source` with the same parameters. The answer has `source`, or is the error 40403. Soft-deleted versions
+ * Tables ask `GET /validation/ID/source` with the same parameters. The response has `source`, or is the error 40403. Soft-deleted versions
  * count, because old records have their ids. Both kinds of subject that begin with the topic's name count with any strategy. The ID
  * "latest" stands for the latest version of TOPIC-PART, if that is a JSON Schema. `weir.schema.check` adds `check=true`. The response then
  * lacks `source` if rules of the schema encrypt the values that name it.
@@ -13,7 +13,7 @@
  * The topic of a tenant has its subjects in the tenant's context, under its short name. Subjects of the default context count too if they
  * begin with its stored name. No topic gets the schema of a tenant that is not its own, not even by an alias.
  *
- * A refusal names only the subject that was expected. The producer may have no permission to learn of others, or of the schema's names.
+ * A rejection names only the subject that was expected. The producer may have no permission to learn of others, or of the schema's names.
  */
 import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { pickMessage } from "../../schema/chosen-schema.ts";
@@ -31,7 +31,7 @@ import { askDecoder, toSource } from "../work/sources.ts";
 interface Question {
   readonly part: string | undefined;
   readonly strategy: string | undefined;
-  /** What comes before the part or the record's name in the topic's subjects. The first one is preferred, and is named in refusals. */
+  /** What comes before the part or the record's name in the topic's subjects. The first one is preferred, and is named in rejections. */
   readonly prefixes: readonly string[];
   /** What comes before the record's name with RecordNameStrategy. */
   readonly scope: string;

@@ -1,5 +1,5 @@
 /**
- * `weir.schema.check`: has the checker process compare the values of a batch with their schemas, and gets those from the registry.
+ * Implements `weir.schema.check`: fetches the schemas of a produced batch from the registry, and has a child process validate the values.
  *
  * - A batch is rejected only by a schema that was read after its arrival, or by one whose id it names. So a new version counts at once.
  * - A permanent deletion voids all cached schemas. For other changes, this cache and the child's each keep a schema for REFRESH_MS.
@@ -29,7 +29,7 @@ export interface ValueVerdict {
   readonly usedMs: number;
 }
 
-/** Of one batch. It holds up all requests of its connection. */
+/** The longest wait of one batch. It holds up all requests of its connection. */
 const MAX_WAIT_MS = 5_000;
 /** Without schemas, with them, with a newer latest one, and once more if the child is replaced in between. */
 const MAX_ROUNDS = 4;

@@ -1,4 +1,4 @@
-/** What the work for one request is given, and the look-ups that all kinds of requests share. */
+/** The context of one schema registry request, and the look-ups that all kinds of requests share. */
 import type { Clock } from "../../base/clock.ts";
 import type { Config } from "../../config/config.ts";
 import type { SchemaDecoder } from "../../schema/schema-decoder.ts";
@@ -15,7 +15,7 @@ export interface Asked extends RegistryStore {
   readonly config: Config;
   readonly clock: Clock;
   readonly getDecoder: () => SchemaDecoder;
-  /** The client compiles Protobuf texts. It counts the entry of `map<K, V>`, and refuses one that is written as a message. */
+  /** The client compiles Protobuf texts. It counts the entry of `map<K, V>`, and rejects one that is written as a message. */
   readonly wantsShortMaps: boolean;
   /** Writes a line of the audit log, which begins with the caller's name. */
   report(done: string): void;
@@ -72,7 +72,7 @@ export function listNamesakes({ state, permissions, names }: Asked, subject: str
   return state.listNamesakes(subject).filter((each) => exists(each) && !names.isInTenantContext(each) && permissions.may("read", each));
 }
 
-/** As `expectVersion`. A caller without the right does not learn what exists. */
+/** As `expectVersion`. A caller without the permission does not learn what exists. */
 export function expectReadable(asked: Asked, subject: string, name: VersionName, withDeleted: boolean): Version {
   const wanted = name === "latest" ? asked.state.getVersions(subject).findLast(isLive) : asked.state.getVersion(subject, name);
   const isShown = wanted !== undefined && (name !== "latest" || !withDeleted) && findReadingRight(asked, [wanted]) !== undefined;

@@ -1,4 +1,4 @@
-/** Compares a new schema with the versions that the subject's level names. The rules of each format are in `../../schema/`. */
+/** Compares a new schema with the versions that the subject's compatibility level names. The rules are in `../../schema/`. */
 import type { Level } from "../../protocol/registry-request.ts";
 import { MAX_INCOMPATIBILITIES } from "../../schema/limits.ts";
 import { type Direction, type Incompatibility, POLICIES } from "../../schema/schema.ts";
@@ -11,7 +11,7 @@ import { getProperty } from "./contracts.ts";
 import { askDecoder, toSource } from "./sources.ts";
 
 export interface Problem extends Incompatibility {
-  /** Of the old schema. 0: there is none. */
+  /** The version of the old schema. 0: there is none. */
   readonly version: number;
   readonly direction: Direction;
 }

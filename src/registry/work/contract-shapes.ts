@@ -1,6 +1,6 @@
 /**
- * What new metadata and rules must look like. Clients read them into typed objects, so one wrong value would make the schema unreadable for
- * them. Fields that Weir does not know are kept for newer clients.
+ * Validates the metadata and rules of a new data contract in the schema registry. Clients read them into typed objects, so one wrong value
+ * would make the schema unreadable for them. Fields that Weir does not know are kept for newer clients.
  */
 import { z } from "zod";
 import type { JsonObject } from "../../base/text/json.ts";
@@ -30,7 +30,7 @@ function choice(values: readonly [string, ...string[]], fallback: string) {
 
 const Texts = optional(z.array(z.string()));
 const Text = optional(z.string());
-/** Java reads a number as its text, and Go refuses it. */
+/** Java reads a number as its text, and Go rejects it. */
 const Pairs = optional(z.record(z.string(), z.union([z.string(), z.number(), z.boolean()], "it must be a string").transform(String)));
 
 function listOfRules(modes: readonly [string, ...string[]]) {

@@ -1,6 +1,6 @@
 /**
- * Deletes versions. A soft deletion hides them from their subject, and their ids still work. A permanent deletion must follow a soft one,
- * and removes their records.
+ * Deletes versions of a subject in the schema registry. A soft deletion hides them from their subject, and their ids still work. A
+ * permanent deletion must follow a soft one, and removes their records.
  */
 import { DEFAULT_CONTEXT, getContext, qualify } from "../../schema/subject-names.ts";
 import { quote, RegistryError } from "../registry-error.ts";

@@ -24,7 +24,7 @@ const MAP_POSITIONS = new WeakMap<SchemaContent, MapPositions>();
 
 const hashText = (text: string): string => createHash("sha256").update(text).digest("base64");
 
-/** Of those that fit best, the newest one. */
+/** The newest of the versions that fit best. */
 export async function findVersion(
   asked: Asked,
   candidate: Candidate,

@@ -1,4 +1,4 @@
-/** Adds a version to a subject: by registration, which assigns the id, or by import, which keeps it. */
+/** Adds a schema version to a subject, either by registration, which assigns the id, or by import, which keeps it. */
 import { getContext, qualify } from "../../schema/subject-names.ts";
 import { checkSubject, quote, RegistryError } from "../registry-error.ts";
 import { digestContent } from "../state/guids.ts";
@@ -26,7 +26,7 @@ export interface Registration {
 
 const notPermitted = (message: string): RegistryError => new RegistryError("OPERATION_NOT_PERMITTED", message);
 
-/** The caller must have the right. Answers with the existing version if the subject has the schema already. */
+/** The caller must have the permission. Answers with the existing version if the subject has the schema already. */
 export async function register(asked: Asked, registration: Registration): Promise<Version> {
   const { subject, content, normalize, id, version } = registration;
   checkSubject(subject);

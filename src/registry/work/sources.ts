@@ -1,4 +1,4 @@
-/** From what the registry stores to what the decoder parses, and from the decoder's refusals to Confluent's error codes. */
+/** Prepares stored schemas and their references for the schema parser, and maps its errors to Confluent's error codes. */
 import { Trouble } from "../../base/trouble.ts";
 import { MAX_REFERENCED_BYTES, MAX_REFERENCES } from "../../schema/limits.ts";
 import { walkReferences } from "../../schema/references.ts";
@@ -33,7 +33,7 @@ export function missingReference({ name, subject, version }: Reference): Registr
   return invalidSchema(`the reference ${quote(name)} names version ${version} of subject ${quote(subject)}, which does not exist`);
 }
 
-/** Rejects with a RegistryError if the decoder refuses the schema. */
+/** Rejects with a RegistryError if the decoder rejects the schema. */
 export async function askDecoder<Result>(work: Promise<Result>): Promise<Result> {
   try {
     return await work;

@@ -6,7 +6,7 @@ import { invalidValue, type Step } from "./value-path.ts";
 
 /** Avro has no limit, and a linked list is as deep as it is long. */
 const MAX_NESTING = 1_000;
-/** Of one value. Such items take no bytes, but a consumer allocates each. */
+/** The limit for one value. Such items take no bytes, but a consumer allocates each. */
 const MAX_EMPTY_ITEMS = 1_000_000;
 const ANY_KEY: Step = { key: "*" };
 const NO_BYTES = Buffer.alloc(0);

@@ -1,6 +1,7 @@
 /**
- * Turns the failed checks of resolution.ts into paths, reasons and remedies. The rules have the names that Avro's Java library gives them.
- * Only the new schema can change, and it is the reader in one direction and the writer in the other. So each rule has two wordings.
+ * Explains why two Avro schemas are incompatible: turns the failed checks of resolution.ts into paths, reasons and remedies. The rules have
+ * the names that Avro's Java library gives them. Only the new schema can change, and it is the reader in one direction and the writer in
+ * the other. So each rule has two wordings.
  */
 import { MAX_INCOMPATIBILITIES } from "../limits.ts";
 import type { Direction, Incompatibility } from "../schema.ts";

@@ -40,7 +40,7 @@ class Decoder {
   readonly #input: BinaryReader;
   readonly #maxOutputBytes: number;
   #outputBytes = 0;
-  /** Of the record or map that was read last, if it has exactly one member. */
+  /** The key of the record or map that was read last, if it has exactly one member. */
   #onlyKey: string | undefined;
 
   constructor(payload: Uint8Array) {

@@ -1,6 +1,6 @@
 /**
- * Whether a default fits its type, by the rules of Avro's Java library. The parser does not ask, because other registries hold schemas
- * with defaults that do not fit. Such a default counts as none wherever one is needed.
+ * Whether the default of an Avro field fits its type, by the rules of Avro's Java library. The parser does not check this, because other
+ * registries hold schemas with defaults that do not fit. Such a default counts as none wherever one is needed.
  */
 
 import type { Budget } from "../budget.ts";

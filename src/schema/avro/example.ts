@@ -1,4 +1,4 @@
-/** A record for a person to start from. It shows every field, so a union takes a branch other than null where it can. */
+/** Makes an example record of an Avro schema. It shows every field, so a union takes a branch other than null where it can. */
 import { type ExactJson, ExactNumber } from "../exact-json.ts";
 import { MAX_EXAMPLE_VALUES } from "../limits.ts";
 import { tryGetBytesNotation, tryGetTimeNotation } from "./logical-types.ts";

@@ -1,6 +1,6 @@
 /**
- * Which logical type a type has, and the JSON of those that are stored as bytes. The specification says to ignore a logical type that is
- * unknown or invalid.
+ * Finds the logical type of an Avro type, and converts those that are stored as bytes to and from JSON. The specification says to ignore a
+ * logical type that is unknown or invalid.
  */
 import { type ExactJson, ExactNumber } from "../exact-json.ts";
 import { fitsBits, isIntegerOf, tryScale, trySplitDecimal } from "../numbers.ts";

@@ -1,4 +1,4 @@
-/** The rules for names, and the table of the named types of a schema and its references. */
+/** Avro's rules for names, and the named types of a schema and its references. */
 import { type ExactJson, printExactJson, sortKeys } from "../exact-json.ts";
 import { SchemaError } from "../schema.ts";
 import { type AvroType, isNamed, type Name, type NamedType } from "./model.ts";

@@ -1,7 +1,7 @@
 /**
- * From text to the model. It accepts what Avro's Java library 1.12 accepts when that does not validate defaults.
- * It also accepts two things that only older releases do: almost any namespace, and {"type": "NAME"}.
- * A name may be used before its definition, so the parser must not look into a named type that it has only referred to.
+ * Parses the text of an Avro schema. It accepts what Avro's Java library 1.12 accepts when that does not validate defaults. It also accepts
+ * two things that only older releases do: almost any namespace, and {"type": "NAME"}. A name may be used before its definition, so the
+ * parser must not look into a named type that it has only referred to.
  */
 import { type ExactJson, ExactNumber, type ExactObject, parseExactJson } from "../exact-json.ts";
 import { MAX_DEPTH, MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES } from "../limits.ts";

@@ -1,4 +1,4 @@
-/** From the model to text, in the layout of Java's `Schema.toString()`. A named type is defined where it is first used. */
+/** Prints a parsed Avro schema, in the layout of Java's `Schema.toString()`. A named type is defined where it is first used. */
 import { type ExactJson, ExactNumber, type ExactObject, printExactJson, sortKeys } from "../exact-json.ts";
 import { MAX_DEPTH } from "../limits.ts";
 import { toCanonicalNumber } from "../numbers.ts";

@@ -1,4 +1,4 @@
-/** The logical types of dates and times, as ISO 8601 text. A value outside of the years 0000 to 9999, or of a day, has no such text. */
+/** Avro's logical types of dates and times, as ISO 8601 text. A value outside of the years 0000 to 9999, or of a day, has no such text. */
 
 export interface TimeNotation {
   readonly base: "int" | "long";

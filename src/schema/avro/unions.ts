@@ -1,5 +1,5 @@
 /**
- * How JSON names the branch of a union. The decoder and the encoder must agree on it.
+ * How JSON names the branch of an Avro union. The decoder and the encoder must agree on it.
  *
  * An object whose only key is the name of a branch is a wrapper, as in Avro's JSON encoding. Any other value belongs to a branch that is
  * shown as its kind of JSON. The decoder leaves the wrapper out if there is only one such branch.
@@ -25,7 +25,7 @@ export function getLayout(union: UnionType): UnionLayout {
   }));
 }
 
-/** Of the usual values. NaN, for example, is a string although a double is a number. */
+/** The JSON kind of the usual values. NaN, for example, is a string although a double is a number. */
 export function getShownKind(branch: Branch): JsonKind {
   switch (branch.kind) {
     case "null":

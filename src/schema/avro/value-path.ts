@@ -1,4 +1,4 @@
-/** Where in a record the decoder or the encoder is, for its errors. */
+/** The path to a value within an Avro record, for the errors of the decoder and the encoder. */
 import { MAX_DEPTH } from "../limits.ts";
 import { SchemaError } from "../schema.ts";
 import { type AvroType, isNamed } from "./model.ts";

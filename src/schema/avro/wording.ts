@@ -1,4 +1,4 @@
-/** Short forms of types, values and paths for messages. None grows with its input. */
+/** Short forms of Avro types, values and paths for error messages. None grows with its input. */
 import { type ExactJson, ExactNumber, printExactJson } from "../exact-json.ts";
 import { type AvroType, isNamed } from "./model.ts";
 

@@ -1,4 +1,4 @@
-/** Checks a schema that a worker wants. The broker runs it on JSON that it does not trust. */
+/** Validates the new Iceberg table schema that a worker process proposes. The broker runs it on JSON that it does not trust. */
 import { foldName, isColumnName, isMetadataColumn, MAX_NAME_LENGTH } from "./column-names.ts";
 import { findHighestId, holdsType, isPrimitiveType, MAX_FIELDS, MAX_NESTING } from "./column-types.ts";
 import { type ColumnType, type Field, type ListType, MAX_COLUMNS, type MapType, type TableSchema } from "./table-schema.ts";

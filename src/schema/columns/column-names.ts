@@ -1,9 +1,9 @@
 /**
- * Which names a column may have. One bad name makes a whole table unreadable: Iceberg's libraries join nested names with dots, Spark and
- * DuckDB ignore case, and Spark and PyIceberg refuse the names of their own metadata columns.
+ * Which names a column of an Iceberg table may have. One bad name makes a whole table unreadable: Iceberg's libraries join nested names
+ * with dots, Spark and DuckDB ignore case, and Spark and PyIceberg reject the names of their own metadata columns.
  */
 
-/** Of the part that comes from a schema. */
+/** The limit for the part that comes from a schema. */
 const MAX_SOURCE_NAME_LENGTH = 128;
 /** With the suffixes that evolution adds. */
 export const MAX_NAME_LENGTH = 512;

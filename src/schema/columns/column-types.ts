@@ -1,10 +1,10 @@
-/** What evolution and its check share: which types exist, and which widen to which. */
+/** The column types of Iceberg tables, and which of them widen to which. */
 import { type ColumnType, type DecimalType, MAX_COLUMNS, type PrimitiveType } from "./table-schema.ts";
 
 export const MAX_PRECISION = 38;
-/** Of structs, lists and maps within each other, without the table itself. */
+/** The limit for structs, lists and maps within each other, without the table itself. */
 export const MAX_NESTING = 16;
-/** Of any type, with elements, keys and values. */
+/** Counts fields of any type, with elements, keys and values. */
 export const MAX_FIELDS = 4 * MAX_COLUMNS;
 
 const PLAIN_TYPES: readonly string[] = [

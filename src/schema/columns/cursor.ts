@@ -1,4 +1,4 @@
-/** A position in the bytes of a record, and the binary values that Avro and Protobuf share. One object serves all records. */
+/** A read position in the bytes of a record, with the binary values that Avro and Protobuf share. One object serves all records. */
 import { BadRecord } from "./buffers/column.ts";
 
 export class Cursor {

@@ -1,4 +1,4 @@
-/** Decimals as columns hold them. One that exceeds its declared digits becomes null, and the row keeps the raw record. */
+/** Converts decimals for Iceberg columns. One that exceeds its declared digits becomes null, and the row keeps the raw record. */
 import { MAX_DECIMAL_BYTES, MAX_DECIMAL_DIGITS, tryShowDecimal } from "../avro/logical-types.ts";
 import { tryScale } from "../numbers.ts";
 import type { Column } from "./buffers/column.ts";

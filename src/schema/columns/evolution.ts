@@ -1,5 +1,5 @@
 /**
- * Finds the columns for the shapes of a record's schema, and the table schema that has them all.
+ * Schema evolution of Iceberg tables: finds the column for each field of a record's schema, and adds or widens columns.
  *
  * The result depends only on names and types. Types that widen to each other are one *family*. A field takes the first of the columns
  * `name`, `name__family`, `name__family_` and so on that is absent or of its family. No column leaves its family or is removed. So once a

@@ -1,4 +1,4 @@
-/** The type of a column on one line, for people. */
+/** Prints the type of an Iceberg column on one line, for people. */
 import type { ColumnType } from "./table-schema.ts";
 
 /** Such as `list<struct<key: string, value: binary>>`. */

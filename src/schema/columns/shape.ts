@@ -1,6 +1,6 @@
 /**
- * A *shape* is a part of a record's schema in the terms of a table: the type that its column needs, and the function that reads its value
- * into that column. Each format makes a tree of shapes. `evolution.ts` finds their columns.
+ * A *shape* is a part of a record's schema in the terms of an Iceberg table: the type that its column needs, and the function that reads
+ * its value into that column. Each format makes a tree of shapes. `evolution.ts` finds their columns.
  */
 import { SchemaError } from "../schema.ts";
 import { BadRecord, type Column, type RowState } from "./buffers/column.ts";
@@ -21,7 +21,7 @@ export interface Shape {
   readonly read: Read;
   /** A struct whose fields are the branches of a union. */
   readonly isUnion: boolean;
-  /** Of a root: the full name of its record or message, if it has one. */
+  /** For a root: the full name of its record or message, if it has one. */
   readonly typeName?: string | undefined;
   /** As the record's schema spells it. Empty outside a struct. */
   name: string;

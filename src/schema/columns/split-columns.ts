@@ -1,4 +1,4 @@
-/** Finds the fields that have several columns, because their type has changed (`evolution.ts`). Brokers import this file. */
+/** Finds the fields that have several Iceberg columns, because their type has changed (`evolution.ts`). Brokers import this file. */
 import type { ColumnType } from "./table-schema.ts";
 
 /** A column's name, and the family that evolution has appended. */

@@ -50,5 +50,5 @@ export interface TableSchema extends StructType {
   readonly "schema-id": number;
 }
 
-/** Of primitive type, at any depth. */
+/** Counts columns of primitive type, at any depth. */
 export const MAX_COLUMNS = 1_000;

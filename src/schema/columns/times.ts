@@ -1,6 +1,6 @@
 /**
- * Dates and times as columns hold them. Python and several SQL engines fail on a year outside 1 to 9999. Such a value becomes null, and
- * the row keeps the raw record. It also keeps it when digits below a microsecond are cut off.
+ * Converts dates and times for the columns of an Iceberg table. Python and several SQL engines fail on a year outside 1 to 9999. Such a
+ * value becomes null, and the row keeps the raw record. It also keeps it when digits below a microsecond are cut off.
  */
 import type { FixedColumn } from "./buffers/leaves.ts";
 import { TWO_TO_32, toNumber } from "./longs.ts";

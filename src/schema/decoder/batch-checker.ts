@@ -1,5 +1,5 @@
 /**
- * The parent's side of the checker, a second decoder process that takes a whole record batch and responds once.
+ * The broker's end of the checker, a sandboxed child process that validates a whole record batch against its schemas and responds once.
  *
  * The parent does not open the batch, so it does not know its schema ids. The child remembers schemas by scope and id. If it lacks one, it
  * lists all ids of the batch, and the parent sends the batch again with their schemas. `registry/validation/check-runner.ts` is the child's side.

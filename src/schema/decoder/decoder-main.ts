@@ -1,4 +1,4 @@
-/** The decoder process. It has no event loop. It waits for a request on stdin, and answers on stdout. */
+/** The sandboxed child process that parses schemas and records. It has no event loop, blocks on stdin, and responds on stdout. */
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { stackOf } from "../../base/trouble.ts";
 import { becomeSubordinate, confine, endAfterProcessorTime } from "../../machine/confinement.ts";

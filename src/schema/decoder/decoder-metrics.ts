@@ -1,4 +1,4 @@
-/** The metrics of the decoder. They appear at its first use. The checker shares the counters. */
+/** The metrics of the child process that parses schemas. They appear at its first use. The value checker shares the counters. */
 import type { Metrics } from "../../telemetry/telemetry.ts";
 
 export type DecoderMetrics = ReturnType<typeof declareDecoderMetrics>;

@@ -1,5 +1,6 @@
 /**
- * Runs jobs in the decoder process, one request at a time. It starts that process, watches its limits, and replaces it.
+ * Runs jobs in the decoder, the sandboxed child process that parses schemas and records, one request at a time. It starts that process,
+ * watches its limits, and replaces it.
  *
  * - The time limit counts processor time, so a busy machine makes no schema too costly.
  * - Memory counts only against the first step of a new process. Earlier jobs may have left the memory behind.
@@ -18,7 +19,7 @@ import { JobQueue } from "./job-queue.ts";
 export interface DecoderLimits {
   readonly timeoutMs: number;
   readonly memoryBytes: number;
-  /** Whether refusals name the broker's settings. */
+  /** Whether rejections name the broker's settings. */
   readonly areSettings: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** In the decoder process: runs requests on the formats, and keeps the schemas that it has parsed last. */
+/** In the schema decoder's process: runs requests with the Avro, Protobuf or JSON Schema code, and caches parsed schemas. */
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { messageOf, stackOf } from "../../base/trouble.ts";
@@ -25,7 +25,7 @@ interface Parsed {
 /** After this time the records of a request wait for other jobs. */
 const TURN_MS = 50;
 const MAX_CACHED_SCHEMAS = 256;
-/** Of their texts. A parsed schema can be 70 times larger. */
+/** Counts their texts. A parsed schema can be 70 times larger. */
 const MAX_CACHED_CHARACTERS = 2 * 1024 ** 2;
 /** A larger schema counts as this large, so that both sides of a comparison stay. */
 const MAX_COUNTED_CHARACTERS = MAX_CACHED_CHARACTERS / 2;
@@ -60,7 +60,7 @@ export class FormatRunner {
     }
   }
 
-  /** Writes one answer. False: it is a failure. */
+  /** Writes one response. False: it is a failure. */
   #step(kind: AnswerKind, work: () => Uint8Array | undefined): boolean {
     let answer: Buffer;
     try {

@@ -1,4 +1,4 @@
-/** The formats. Only child processes import this file. */
+/** The three schema formats: Avro, Protobuf and JSON Schema. Only child processes import this file. */
 import { avroFormat } from "../avro/avro-format.ts";
 import { makeAvroCheck } from "../avro/check.ts";
 import { makeJsonCheck } from "../json/check-value.ts";

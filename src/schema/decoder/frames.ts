@@ -1,5 +1,5 @@
 /**
- * What the decoder process and its parent say to each other. `machine/child-frames.ts` has the frames.
+ * The requests and responses between a broker and its schema decoder process. `machine/child-frames.ts` has the frames.
  *
  * | To the child | Holds |
  * |---|---|
@@ -56,7 +56,7 @@ export type AnswerKind = (typeof ANSWER_KINDS)[number];
 export type Answer = Message<AnswerKind>;
 
 export const MAX_VALUE_BYTES = MAX_DECODED_BYTES;
-/** Of names and of incompatibilities. The parent parses these on its event loop. */
+/** The limit for lists of names and of incompatibilities. The parent parses these on its event loop. */
 export const MAX_LIST_BYTES = 2 * 1024 ** 2;
 export const MAX_MESSAGE_BYTES = 4096;
 

@@ -1,6 +1,6 @@
 /**
- * One call of the decoder, from its first request to its result. A job consists of steps: one for each schema, and then one for the task
- * or one for each record. The limits apply to each step. A job with records can take several requests.
+ * One call of the schema decoder process, from its first request to its result. A job consists of steps: one for each schema, and then one
+ * for the task or one for each record. The limits apply to each step. A job with records can take several requests.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { MAX_DECODED_BYTES } from "../limits.ts";

@@ -1,4 +1,4 @@
-/** The body of `SchemaDecoder`. It turns calls into jobs, and checks the shape of each result, because the child is not trusted. */
+/** Implements `SchemaDecoder` with a sandboxed child process. The child is not trusted, so the shape of each result is checked. */
 import { tryParseJson } from "../../base/text/json.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";

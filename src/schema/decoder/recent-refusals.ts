@@ -1,4 +1,4 @@
-/** What was too costly a moment ago. A client that retries then costs no second process. */
+/** Remembers the schemas and records that have just exceeded a time or memory limit, so that a retry costs no second process. */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 

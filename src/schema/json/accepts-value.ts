@@ -1,4 +1,4 @@
-/** Decides without compiling anything whether a schema accepts one value. Comparisons need that for an `enum`, and ajv for what it gets wrong. */
+/** Whether a JSON Schema accepts one value, without compiling. Comparisons need that for an `enum`, and ajv for what it gets wrong. */
 
 import type { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber, type ExactObject } from "../exact-json.ts";
@@ -6,7 +6,7 @@ import { isInteger, isMultiple, parseDecimal } from "./decimal.ts";
 import { type Bound, isWithin, listParts, type SchemaNode } from "./schema-node.ts";
 import { clip, FRACTION, getType, INTEGER, NUMBER, show, toValueKey } from "./values.ts";
 
-/** Undefined if the answer depends on a pattern that RE2 cannot run. */
+/** Undefined if the result depends on a pattern that RE2 cannot run. */
 export type Verdict = boolean | undefined;
 
 export function acceptsValue(node: SchemaNode, value: ExactJson, budget: Budget): Verdict {

@@ -1,4 +1,4 @@
-/** Turns the JSON of any draft into `SchemaNode`s. */
+/** Turns a JSON Schema of any draft into `SchemaNode`s. */
 import { type ExactJson, ExactNumber, type ExactObject } from "../exact-json.ts";
 import { MAX_DEPTH } from "../limits.ts";
 import { SchemaError } from "../schema.ts";
@@ -200,7 +200,7 @@ function readBound(json: ExactObject, keyword: string, exclusiveKeyword: string,
 
 const BEING_MEASURED = -1;
 
-/** Refuses endless and long chains of schemas that apply to the same value. All other files rely on that when they recurse. */
+/** Rejects endless and long chains of schemas that apply to the same value. All other files rely on that when they recurse. */
 function measureHeight(node: SchemaNode, heights: Map<SchemaNode, number>, depth: number): number {
   let height = heights.get(node);
   if (height === BEING_MEASURED) {

@@ -1,4 +1,4 @@
-/** Checks a produced value. `JSON.parse` reads it, and the slow exact parser only if a double could change the result. */
+/** Validates a produced value against its JSON Schema. The slow exact parser is used only if a double could change the result. */
 import { isUtf8 } from "node:buffer";
 import { parseExactJson } from "../exact-json.ts";
 import { SchemaError } from "../schema.ts";

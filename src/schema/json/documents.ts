@@ -1,4 +1,4 @@
-/** The texts of a schema and of its references, and what a `$ref` in them points to. A URL is only a name here. Nothing is fetched. */
+/** The texts of a JSON Schema and of its references, and what a `$ref` in them points to. A URL is only a name here. Nothing is fetched. */
 import { type ExactJson, type ExactObject, parseExactJson } from "../exact-json.ts";
 import { MAX_DEPTH } from "../limits.ts";
 import { type ReferencedSchema, SchemaError } from "../schema.ts";

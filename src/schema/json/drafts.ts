@@ -1,4 +1,4 @@
-/** Which draft a schema uses, and whether it follows that draft's meta-schema. */
+/** Which draft a JSON Schema uses, and whether it follows that draft's meta-schema. */
 import Ajv, { type Options, type ValidateFunction } from "ajv";
 import Ajv2019 from "ajv/dist/2019.js";
 import Ajv2020 from "ajv/dist/2020.js";

@@ -1,4 +1,4 @@
-/** A record for a person to start from. It has the declared properties and types. It may not meet a pattern or a condition. */
+/** Makes an example record of a JSON Schema, with the declared properties and types. It may not meet a pattern or a condition. */
 import { type ExactJson, ExactNumber } from "../exact-json.ts";
 import { MAX_EXAMPLE_VALUES } from "../limits.ts";
 import { listParts, type SchemaNode } from "./schema-node.ts";

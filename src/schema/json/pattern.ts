@@ -1,4 +1,4 @@
-/** A regular expression of a schema. Only RE2 runs it, because RE2 takes linear time. It is compiled on first use. */
+/** A regular expression in a JSON Schema. Only RE2 runs it, because RE2 takes linear time. It is compiled on first use. */
 import { RE2JS, RE2JSException } from "re2js";
 
 export class Pattern {

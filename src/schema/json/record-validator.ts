@@ -1,6 +1,6 @@
 /**
- * Validates records with ajv. ajv gets the graph written as one schema of draft 2020-12, not the user's text. So it resolves no URL,
- * applies none of its own extensions (`nullable`, `$async`), and agrees with the comparison on what a schema means.
+ * Validates records against a JSON Schema with ajv. ajv gets the graph written as one schema of draft 2020-12, not the user's text. So it
+ * resolves no URL, applies none of its own extensions (`nullable`, `$async`), and agrees with the comparison on what a schema means.
  */
 import Ajv2020, { type AnySchema, type ErrorObject, type SchemaObject, type ValidateFunction } from "ajv/dist/2020.js";
 import type { DataValidationCxt } from "ajv/dist/types/index.js";
@@ -76,7 +76,7 @@ export class RecordValidator {
     const budget = makeBudget(sizeBytes);
     const originals = new Map<unknown, ExactJson>();
     if (this.#validate.call({ record, originals, budget } satisfies Run, toPlain(record, originals))) return undefined;
-    // A skipped pattern matches everything. Below "not" or "oneOf", that refuses valid records.
+    // A skipped pattern matches everything. Below "not" or "oneOf", that rejects valid records.
     if (this.#skipsPatterns && acceptsValue(this.#graph.root, record, budget) === undefined) return undefined;
     return this.#validate.errors!;
   }
@@ -226,7 +226,7 @@ function findOriginal(run: Run, data: unknown, { parentData, parentDataProperty 
   return parent instanceof Map ? parent.get(String(parentDataProperty))! : run.record;
 }
 
-/** Of the errors in the branches of a union, the deepest ones are most likely those of the branch which the author meant. */
+/** Among the errors in the branches of a union, the deepest ones are most likely those of the branch which the author meant. */
 function describe(errors: readonly ErrorObject[]): string {
   const last = errors.at(-1)!;
   if (last.params.passingSchemas) return `#${clip(last.instancePath, 300)} matches more than one branch of "oneOf"`;

@@ -1,4 +1,4 @@
-/** A schema as a graph that is the same for all drafts. References are resolved, and annotations are left out. */
+/** A JSON Schema as a graph that is the same for all drafts. References are resolved, and annotations are left out. */
 import type { ExactJson } from "../exact-json.ts";
 import { compareDecimals, type Decimal } from "./decimal.ts";
 import type { Pattern } from "./pattern.ts";
@@ -31,7 +31,7 @@ export interface SchemaNode extends Partial<Record<CountKeyword, number>> {
   readonly path: string;
   /** 0 for the schema `false`. */
   types: number;
-  /** Of `enum` and `const`, by `toValueKey`. */
+  /** The values of `enum` and `const`, by `toValueKey`. */
   values?: ReadonlyMap<string, ExactJson>;
   /** The only annotation that a compatibility rule reads. */
   hasDefault?: true;
@@ -58,7 +58,7 @@ export interface SchemaNode extends Partial<Record<CountKeyword, number>> {
   dependentRequired?: ReadonlyMap<string, ReadonlySet<string>>;
   dependentSchemas?: ReadonlyMap<string, SchemaNode>;
 
-  /** Of `$ref`, `$dynamicRef` and `$recursiveRef`. */
+  /** The targets of `$ref`, `$dynamicRef` and `$recursiveRef`. */
   references?: readonly SchemaNode[];
   allOf?: readonly SchemaNode[];
   anyOf?: readonly SchemaNode[];
@@ -91,7 +91,7 @@ export function listBranches(node: SchemaNode): SchemaNode[] {
   return [...(node.anyOf ?? []), ...(node.oneOf ?? []), ...conditional, ...(node.dependentSchemas?.values() ?? [])];
 }
 
-/** Whether `bound` allows no number that `limit` refuses. `side` is 1 for minimums and -1 for maximums. */
+/** Whether `bound` allows no number that `limit` rejects. `side` is 1 for minimums and -1 for maximums. */
 export function isWithin(bound: Bound, limit: Bound, side: 1 | -1): boolean {
   const order = side * compareDecimals(bound.value, limit.value);
   return order > 0 || (order === 0 && (bound.isExclusive || !limit.isExclusive));

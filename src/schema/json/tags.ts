@@ -1,6 +1,7 @@
 /**
- * A path has a step for each level: `object.NAME` for a property, `array` for the items, `definitions.NAME` or `$defs.NAME`, `allof.N`,
- * `anyof.N`, `oneof.N`, `not`, and `conditional.if`, `conditional.then` or `conditional.else`. The path of a record ends with `object`.
+ * Finds the parts of a JSON Schema that can have tags. A path has a step for each level: `object.NAME` for a property, `array` for the
+ * items, `definitions.NAME` or `$defs.NAME`, `allof.N`, `anyof.N`, `oneof.N`, `not`, and `conditional.if`, `conditional.then` or
+ * `conditional.else`. The path of a record ends with `object`.
  */
 import type { ExactJson, ExactObject } from "../exact-json.ts";
 import type { Taggable, TaggedSchema } from "../schema.ts";

@@ -1,6 +1,6 @@
 /**
- * The order in which the fields, extensions and messages of a scope are printed. Records name a message by its position in the descriptor.
- * A map or a group declares a message too, so it must stay between the same nested messages.
+ * The order in which the fields, extensions and messages of a Protobuf scope are printed. Records name a message by its position in the
+ * descriptor. A map or a group declares a message too, so it must stay between the same nested messages.
  */
 import { type Field, isMapEntry, listGroups, type MessageType, type Scope, Type } from "./model.ts";
 

@@ -1,4 +1,4 @@
-/** A linked .proto file. Each declaration wraps its part of the descriptor, and points to the declarations that it names. */
+/** A compiled .proto file. Each declaration wraps its part of the descriptor, and points to the declarations that it names. */
 import {
   type DescriptorProto,
   type DescriptorProto_ExtensionRange,
@@ -83,7 +83,7 @@ export interface Oneof extends Declared<"oneof", OneofDescriptorProto, MessageTy
 export interface EnumType extends Declared<"enum", EnumDescriptorProto, Scope> {
   readonly values: EnumValue[];
   readonly valuesByName: Map<string, EnumValue>;
-  /** Of aliases, the first. */
+  /** Among aliases, the first. */
   readonly valuesByNumber: Map<number, EnumValue>;
 }
 

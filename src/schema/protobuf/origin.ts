@@ -1,4 +1,4 @@
-/** Errors about a file, with their positions. */
+/** Errors in a .proto file, with their positions. */
 import { SchemaError } from "../schema.ts";
 
 /** Where a file comes from. Errors name it, and the line and the column if it was sent as text. */

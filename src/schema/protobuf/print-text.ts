@@ -1,4 +1,4 @@
-/** The text of a linked file. Stored schemas are found by this text, so a change of the layout changes their identity. */
+/** Prints a compiled .proto file. Stored schemas are found by this text, so a change of the layout changes their identity. */
 import { Edition, FieldOptions_OptionRetention as Retention, SymbolVisibility } from "@bufbuild/protobuf/wkt";
 import { arrangeMembers, listComparableMembers, type Member } from "./arrange.ts";
 import type { LinkedSchema } from "./link/link.ts";

@@ -1,4 +1,4 @@
-/** The entrance to this folder. README.md has its map. */
+/** Protobuf as a `SchemaFormat`. README.md lists the files of this folder. */
 import { toBinary } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 import { SchemaError, type SchemaForm, type SchemaFormat } from "../schema.ts";

@@ -1,8 +1,8 @@
-/** How each type of field is written. */
+/** The wire type of each type of Protobuf field. */
 import { WireType } from "@bufbuild/protobuf/wire";
 import { Type } from "./model.ts";
 
-/** Of one value that is not packed. */
+/** The wire type of one value that is not packed. */
 export function getWireType(type: Type): WireType {
   switch (type) {
     case Type.STRING:

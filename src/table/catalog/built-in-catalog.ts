@@ -1,6 +1,7 @@
 /**
- * The catalog in the metadata log. A commit writes a metadata file with a random name, and then swaps the table's pointer. The file of a
- * commit that has lost, or whose outcome is unknown, is left to the sweep.
+ * Weir's own Iceberg catalog, which stores a pointer for each table in the metadata log. A commit writes a metadata file with a random
+ * name, and then swaps the table's pointer. The file of a commit that has lost, or whose outcome is unknown, is left to the periodic
+ * deletion of unused files.
  *
  * A pointer whose topic is deleted counts as absent. The controller removes it (`folder-sweep.ts`) when the topic cannot be undeleted.
  */

@@ -1,4 +1,4 @@
-/** What the built-in catalog needs of the metadata log. */
+/** What the built-in Iceberg catalog needs from the metadata log. */
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { MetadataMap } from "../../metadata/maps/metadata-map.ts";

@@ -1,6 +1,6 @@
 /**
- * The port to the catalog that holds the truth about tables. All tables are in one namespace. Each method rejects with a Trouble. After a
- * rejected `create` or `commit`, the change may have happened or may still happen.
+ * The interface of an Iceberg catalog, which knows the current version of each table. All tables are in one namespace. Each method rejects
+ * with a Trouble. After a rejected `create` or `commit`, the change may have happened or may still happen.
  */
 import { type Random, randomUuidBytes } from "../../base/random.ts";
 import type { StorageAccess } from "../files/table-files.ts";

@@ -1,6 +1,7 @@
 /**
- * The folders that the controller empties after a day (`folder-sweep.ts`). A folder is noted before its pointer is removed, and before its
- * first file is written. So a crash leaves no folder that has neither. While a pointer names the folder, its note has no effect.
+ * Records the folders of dropped Iceberg tables, which the controller empties after a day (`folder-sweep.ts`). A folder is recorded before
+ * its pointer is removed, and before its first file is written. So a crash leaves no folder that has neither. While a pointer names the
+ * folder, its record has no effect.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { MetadataMap } from "../../metadata/maps/metadata-map.ts";

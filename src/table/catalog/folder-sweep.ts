@@ -1,5 +1,6 @@
 /**
- * The controller's work for the built-in catalog. It drops the tables of topics that cannot be undeleted, and empties the folders of `dropped-tables.ts`.
+ * The controller's cleanup for the built-in Iceberg catalog. It drops the tables of topics that cannot be undeleted, and empties the
+ * folders of `dropped-tables.ts`.
  *
  * No table returns to a folder, so the clock decides only how long the files stay. A broker whose clock is ahead stamps a time in the
  * future, so a folder is also due when this process has known its note for the whole time.

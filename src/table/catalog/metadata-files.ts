@@ -1,4 +1,4 @@
-/** The metadata files of the built-in catalog. A file never changes, so the newest one of each table is cached. */
+/** The metadata files of the built-in Iceberg catalog. A file never changes, so the newest one of each table is cached. */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Random } from "../../base/random.ts";
 import type { TablePointer } from "../../metadata/maps/table-pointers.ts";
@@ -17,7 +17,7 @@ export interface MetadataFile {
 
 type FilePointer = Pick<TablePointer, "location" | "metadataFile">;
 
-/** Of their text. Parsed, they need about twice as much again. */
+/** Counts their text. Parsed, they need about twice as much again. */
 const CACHE_BYTES = 16 * 1024 ** 2;
 
 export const toMetadataLocation = ({ location, metadataFile }: FilePointer): string => `${location}/${metadataFile}`;

@@ -1,4 +1,4 @@
-/** What readers of the built-in catalog receive for reaching a table's files. It never has the broker's own credentials. */
+/** The storage settings and credentials that the built-in Iceberg catalog gives to readers. They are never the broker's credentials. */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { keepTrouble } from "../../base/trouble.ts";

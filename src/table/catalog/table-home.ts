@@ -1,6 +1,6 @@
 /**
- * Which tables of the built-in catalog are this cluster's own. A copy of a cluster has the pointers of its original. It must not commit to
- * the original's folders, sweep them or empty them.
+ * Decides which tables of the built-in Iceberg catalog belong to this cluster. A cluster in a copied bucket has the pointers of its
+ * original. It must not commit to the original's folders, delete files in them or empty them.
  *
  * A table must be in `table.store`. That is enough while `table.store` is a part of `object.store`, because a copy then reaches only its
  * own files, even under the same bucket name. Otherwise a copy may have the original's `table.store`, so the cluster's place is recorded too.
@@ -9,7 +9,7 @@ import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import { toFolderName } from "./catalog.ts";
 
-/** Of a pointer, or of a dropped table. */
+/** The folder of a pointer, or of a dropped table. */
 export interface HomedFolder {
   readonly location: string;
   readonly home?: string | undefined;

@@ -1,4 +1,4 @@
-/** What the committers of one broker are given, and the few rules that all their parts share. */
+/** The dependencies of the code that commits to Iceberg tables, and the few rules that all its parts share. */
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";

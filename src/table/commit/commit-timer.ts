@@ -1,5 +1,5 @@
 /**
- * When a table converts and commits. Times are by the monotonic clock.
+ * Decides when new records are converted and committed to an Iceberg table. Times are by the monotonic clock.
  *
  * A *round* converts all partitions with new offsets. It begins an interval after the former one, or with the first upload after that. Its
  * results are committed when all jobs have ended. They wait only a few seconds for a slow owner. The results of a backlog are committed once

@@ -1,4 +1,4 @@
-/** The committers of one broker. It follows the metadata log, and has one for each table whose lowest online partition it owns. */
+/** Starts and stops committing to Iceberg tables. A broker commits a table if it leads the topic's lowest online partition. */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { readTopicTable } from "../../config/tables/topic-table.ts";
@@ -92,7 +92,7 @@ export class Committers {
     for (const committer of this.#retired) committer.close();
   }
 
-  /** Of those among `topics` that have a table, also if it is off. */
+  /** Lists those among `topics` that have a table, also if it is off. */
   list(topics: readonly TopicView[], hasDetail: boolean): Promise<TableFields[]> {
     return this.#listing.list(topics, hasDetail);
   }
@@ -102,7 +102,7 @@ export class Committers {
     return loadOwnTable(this.#options, topicId);
   }
 
-  /** The answer to `TABLE_STATUS`. */
+  /** The response to `TABLE_STATUS`. */
   report({ topicIds, hasDetail }: StatusRequest): TableFields[] {
     return topicIds.flatMap((topicId) => {
       const committer = this.#entries.get(topicId)?.committer;

@@ -1,6 +1,6 @@
 /**
- * Decides which partitions of one table are converted when, and in which jobs. A partition has one job at a time. It *waits* from the moment
- * that it is wanted until a job has taken it to its end.
+ * Decides which partitions are converted to Parquet for one Iceberg table, when, and in which jobs. A partition has one job at a time. It
+ * *waits* from the moment that it is wanted until a job has taken it to its end.
  */
 import { assert } from "../../base/assert.ts";
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
@@ -21,12 +21,12 @@ const REST_FACTOR = 10;
 
 interface Pause {
   readonly untilMs: number;
-  /** Of a partition that could not advance: its end when the job began, and how often in a row that has happened. */
+  /** For a partition that could not advance: its end when the job began, and how often in a row that has happened. */
   readonly stalledEnd?: number;
   readonly stalls?: number;
 }
 
-/** Of the jobs at one broker. */
+/** The retry state of the jobs at one broker. */
 interface Retry {
   readonly failures: number;
   readonly atMs: number;

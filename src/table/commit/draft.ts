@@ -1,6 +1,6 @@
 /**
- * The results of jobs that are not committed yet, on top of one version of a table. A record is in the table exactly once because a draft is
- * committed by compare-and-swap on that version, and takes a result only by these rules:
+ * A draft is the next commit to an Iceberg table: the uncommitted results of jobs, on top of one version of the table. A record is in the
+ * table exactly once because a draft is committed by compare-and-swap on that version, and takes a result only by these rules:
  *
  * - A1. The result is for this table, and each of its partitions begins at the draft's offset.
  * - A2. The files that it replaces are live. Unless the table only appends, its partition has exactly the files that the job has read.

@@ -1,4 +1,4 @@
-/** Finds the table of a topic or creates it, and keeps the topic's binding true. Here a table stops if it is not the one that the topic began. */
+/** Finds or creates the Iceberg table of a topic, and records which one it is. It stops a table that is not the topic's original one. */
 import { toShellWord } from "../../base/text/shell-word.ts";
 import { escapeControls, Trouble } from "../../base/trouble.ts";
 import type { TopicTable } from "../../config/tables/table-config.ts";

@@ -1,5 +1,6 @@
 /**
- * Starts the merges of one table. They read only committed files. Those of an append table go to the brokers that have the fewest of its jobs.
+ * Starts the merges of small Parquet files in one Iceberg table. They read only committed files. Those of an append table go to the brokers
+ * that have the fewest of its jobs.
  *
  * In an upsert table, a merge and a conversion of one partition would drop each other's result (rule A2), so they take turns. Both go to the
  * partition's owner, so that a slow broker delays only its own partitions.
@@ -79,7 +80,7 @@ export class Merges {
     }
   }
 
-  /** Of a job of either kind. */
+  /** Takes a job of either kind. */
   noteDeadRows({ job, result }: EndedJob): void {
     if (job.table.mode === "append" || (job.kind === "convert" && result.deadRows === undefined)) return;
     const files = [...job.files.filter(({ path }) => !result.removed.includes(path)), ...result.added];

@@ -1,4 +1,7 @@
-/** One version of a table with its open files and its two drafts. Merges have a draft of their own, because they are committed as a `replace`. */
+/**
+ * One version of an Iceberg table, with the files that jobs may still replace and its two drafts (pending commits). Merges have a draft of
+ * their own, because they are committed as a `replace`.
+ */
 
 import type { TableBinding } from "../../metadata/maps/table-bindings.ts";
 import type { OpenFile, TableVersion } from "../iceberg/tables.ts";

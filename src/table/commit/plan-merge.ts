@@ -1,5 +1,5 @@
 /**
- * Chooses the next files to merge in one partition of a table.
+ * Chooses the next Parquet files to merge in one partition of an Iceberg table.
  *
  * Small files fall into four tiers, a factor of ten apart, and ten neighbours of a tier become one file. So a row is rewritten about once for
  * each tier, and at most 36 files wait. Only files of one schema are merged. With a retention, their newest rows also lie in one fixed window

@@ -1,5 +1,6 @@
 /**
- * Where a committer is with its requests to the catalog. Pure. `table-committer.ts` makes the requests, and reports what happens as events.
+ * The state machine of the catalog requests that load and commit an Iceberg table. Pure. `table-committer.ts` makes the requests, and
+ * reports what happens as events.
  *
  * - One series of requests runs at a time: idle, requesting, perhaps loading and requesting again, idle.
  * - After a conflict or a failure the version is stale, so the next series begins with a load.

@@ -1,4 +1,4 @@
-/** The jobs of one table that have not ended. */
+/** The running conversions and merges of one Iceberg table. */
 import { assert } from "../../base/assert.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";

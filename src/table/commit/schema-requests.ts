@@ -1,4 +1,4 @@
-/** The schema that a job has asked for and that is committed next. A partition whose schemas never help stops the table, so this cannot spin. */
+/** The new Iceberg schema that a conversion needs, to be committed next. If new schemas never help a partition, the table stops. */
 import { Trouble } from "../../base/trouble.ts";
 import { findEvolutionError } from "../../schema/columns/check-evolution.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";

@@ -1,4 +1,4 @@
-/** Limits what all tables of one broker do at once. Conversions have no limit here, because the `JobRunner` lets their tables take turns. */
+/** Limits what all Iceberg tables of one broker do at once. Conversions have no limit here, because tables take turns in `JobRunner`. */
 import { Semaphore } from "../../objectstore/semaphore.ts";
 import type { TableJob } from "../jobs/table-job.ts";
 

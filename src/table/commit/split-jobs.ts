@@ -1,6 +1,6 @@
-/** Divides the waiting partitions of one owner among the jobs of an append table. Fewer jobs write larger files, and more use more workers. */
+/** Divides a leader's partitions among the jobs that append to an Iceberg table. Fewer jobs write larger files, more use more workers. */
 
-/** Of record batches. Less is not worth a job of its own. */
+/** Counts record batches. Less is not worth a job of its own. */
 export const JOB_BYTES = 64 * 1024 ** 2;
 /** So much is converted at once, without waiting for the next round. */
 export const BACKLOG_BYTES = 4 * JOB_BYTES;

@@ -1,4 +1,4 @@
-/** Asks a broker about the tables that it commits. `broker/tables/wire-tables.ts` registers the handler, which calls `Committers.report`. */
+/** The peer call that asks a broker for the status of the Iceberg tables that it commits (`Committers.report`). */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { TableFields } from "../../protocol/tables/table-report.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Commits one table. Each event leads to `step`, which looks for new offsets, starts jobs, and begins the requests to the catalog that are due.
- * Those run one after the other, while jobs go on. `request-state.ts` says when the table must be loaded again.
+ * Commits the records of one topic to its Iceberg table. Each event leads to `step`, which looks for new offsets, starts jobs, and begins
+ * the requests to the catalog that are due. Those run one after the other, while jobs go on. `request-state.ts` says when the table must be
+ * loaded again.
  */
 import { assert } from "../../base/assert.ts";
 import type { TimerHandle } from "../../base/clock.ts";
@@ -347,7 +348,7 @@ export class TableCommitter {
     return "done";
   }
 
-  /** The gaps and error rows of a commit must be counted, also if its answer was lost. */
+  /** The gaps and error rows of a commit must be counted, also if its response was lost. */
   #settle({ offsets }: TableVersion): void {
     const change = this.#requests.unsettled;
     if (!change?.offsets?.entries().every(([partition, to]) => (offsets.get(partition) ?? -1) >= to)) return;

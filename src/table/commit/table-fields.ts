@@ -1,4 +1,4 @@
-/** Turns what is known of a table into the fields that clients get. */
+/** Builds the description of an Iceberg table that clients receive. */
 import type { Trouble } from "../../base/trouble.ts";
 import type { TableDetail, TableFields, TableState } from "../../protocol/tables/table-report.ts";
 import { printType } from "../../schema/columns/print-type.ts";

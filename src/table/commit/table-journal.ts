@@ -1,4 +1,4 @@
-/** What a committer logs and counts about its table. */
+/** The log events and counters of the commits to one Iceberg table. */
 import type { Trouble } from "../../base/trouble.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { TableChange } from "../iceberg/tables.ts";
@@ -7,10 +7,10 @@ import type { CommitPorts } from "./commit-ports.ts";
 import type { DropCause } from "./draft.ts";
 
 const PROGRESS_PAUSE_MS = 60_000;
-/** Of one commit. `weir table describe` shows more. */
+/** The limit for one commit. `weir table describe` shows more. */
 const MAX_GAP_LINES = 10;
 
-/** Of what this broker has committed. */
+/** The counters of what this broker has committed. */
 export class TableCounts {
   commits = 0;
   conflicts = 0;

@@ -1,5 +1,6 @@
 /**
- * How many uploaded offsets a table lacks, and since when. A committer notes when it first sees an offset, so no clock of a producer counts.
+ * The lag of an Iceberg table: how many uploaded offsets it lacks, and since when. A committer notes when it first sees an offset, so no
+ * clock of a producer counts.
  *
  * It has not seen the offsets arrive that it inherits. They have waited since their timestamps, but not since before the time up to which the
  * table is known to be complete. A time in the future is wrong, and is ignored.
@@ -13,7 +14,7 @@ const MAX_ARRIVALS = 32;
 interface Arrival {
   /** By the monotonic clock. */
   readonly atMs: number;
-  /** Of the partitions that have grown. */
+  /** The ends of the partitions that have grown. */
   readonly ends: Map<number, number>;
   readonly isInherited: boolean;
 }

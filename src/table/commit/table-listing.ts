@@ -1,4 +1,4 @@
-/** Lists tables for a client. Their committers are asked about those that are on. One that is off has no committer, so it is loaded here. */
+/** Lists Iceberg tables for a client. An enabled table is reported by the broker that commits it. A disabled one is loaded here. */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -14,7 +14,7 @@ import type { StatusRequest } from "./status-call.ts";
 import { toFields } from "./table-fields.ts";
 
 export const STATUS_DEADLINE_MS = 3_000;
-/** Of one call. The detail has a line for each partition and column. */
+/** The limit for one call. The detail has a line for each partition and column. */
 const TABLES_PER_CALL = { plain: 500, detailed: 10 };
 const LOADS_AT_ONCE = 4;
 /** The console asks every few seconds. */

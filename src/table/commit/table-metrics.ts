@@ -1,4 +1,4 @@
-/** The metrics of tables, by topic. A table's gauges are at its committer. A counter stays at each broker that has been the committer. */
+/** The metrics of Iceberg tables, by topic. Gauges are at the broker that commits a table. Counters stay at each one that has done so. */
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { CommitterState } from "./table-committer.ts";
 import type { TableCounts } from "./table-journal.ts";

@@ -1,6 +1,7 @@
 /**
- * The work on one table, from the moment that it is found until it is dropped or its committer ends. It starts jobs and takes their results
- * into the drafts. `table-committer.ts` makes the requests to the catalog, and gives it each new version.
+ * The work on one Iceberg table, from the moment that it is found until it is dropped or this broker stops committing it. It starts jobs
+ * and takes their results into the pending commits (drafts). `table-committer.ts` makes the requests to the catalog, and gives it each new
+ * version.
  */
 import { assert } from "../../base/assert.ts";
 import type { Trouble } from "../../base/trouble.ts";
@@ -44,7 +45,7 @@ export class TableRun {
   readonly requests = new SchemaRequests();
   readonly #merges: Merges;
   #table: OpenTable;
-  /** Of the newest error row. */
+  /** The message of the newest error row. */
   lastError: string | undefined;
   /** An owner has found the table ahead of its log. That must be stored, because the log grows. */
   aheadOfLog: string | undefined;

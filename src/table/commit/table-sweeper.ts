@@ -1,6 +1,6 @@
 /**
- * Calls `Tables.maintain` for one table once an hour. The minute follows from the topic's id, so tables are spread over the hour, and a new
- * committer keeps the time of the former one without any note.
+ * Expires the snapshots and deletes the unused files of one Iceberg table once an hour (`Tables.maintain`). The minute follows from the
+ * topic's id, so tables are spread over the hour, and a new committer keeps the time of the former one without storing it.
  */
 import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";

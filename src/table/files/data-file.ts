@@ -1,4 +1,4 @@
-/** A Parquet file as a manifest describes it. It crosses between brokers as JSON. */
+/** A Parquet file as an Iceberg manifest describes it. It crosses between brokers as JSON. */
 
 export interface ColumnStats {
   readonly fieldId: number;

@@ -1,5 +1,5 @@
 /**
- * The names of the files that Weir writes into a table's folder. This is a stored format.
+ * The names of the files that Weir writes into the folder of an Iceberg table. This is a stored format.
  *
  * | File | Name |
  * |---|---|

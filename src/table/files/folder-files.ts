@@ -1,6 +1,7 @@
 /**
- * `TableFiles` on an object store. Paths come from catalogs and manifests, so each is checked here. Nothing outside the table's folder is
- * read, and only Weir's own names are written and deleted. No object of a cluster has such a name.
+ * Reads and writes the files of an Iceberg table in an object store (`TableFiles`). Paths come from catalogs and manifests, so each is
+ * checked here. Nothing outside the table's folder is read, and only Weir's own names are written and deleted. No object of a cluster has
+ * such a name.
  */
 import { mistake, Trouble } from "../../base/trouble.ts";
 import { isKey, isListPrefix, MAX_LIST_PAGE } from "../../objectstore/keys.ts";

@@ -1,6 +1,6 @@
 /**
- * Limits the requests of all tables together, to stores and to an outside catalog. The runtime allows a process 256 at once, and the
- * cluster's store and a WAL's side take 248 (`objectstore/kinds/s3-kind.ts`).
+ * Limits the concurrent requests of all Iceberg tables, to object stores and to an external catalog. The runtime allows a process 256 at
+ * once, and the cluster's store and a WAL replica in a bucket take 248 (`objectstore/kinds/s3-kind.ts`).
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";

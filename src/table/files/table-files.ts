@@ -1,6 +1,6 @@
 /**
- * The files of one table. Iceberg names a file by its URI. Each method rejects with a Trouble, also for a URI that it may not touch. Only
- * the table's folder is read, and only the names of `file-names.ts` are written and deleted.
+ * The interface to the files of one Iceberg table. Iceberg names a file by its URI. Each method rejects with a Trouble, also for a URI that
+ * it may not touch. Only the table's folder is read, and only the names of `file-names.ts` are written and deleted.
  */
 import type { StorageAccess } from "../../objectstore/kinds/store-kind.ts";
 

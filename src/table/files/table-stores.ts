@@ -1,5 +1,6 @@
 /**
- * The open stores of all tables: `table.store`, and those that an outside catalog has chosen. A store opens at its first request.
+ * The open object stores of all Iceberg tables: `table.store`, and those that an external catalog has chosen. A store opens at its first
+ * request.
  *
  * Neighbours: `folder-files.ts` decides which keys are used.
  */

@@ -1,6 +1,6 @@
 /**
- * How long the records of one partition have been held. Their timestamps cannot tell, because a producer may send old records. So the owner
- * marks when each part of the log became due. Pure.
+ * Tracks how long the deletion of a partition's records has been delayed for its Iceberg table. Their timestamps cannot tell, because a
+ * producer may send old records. So the leader records when each part of the log became due for deletion. Pure.
  */
 import type { HoldMark } from "../../metadata/maps/table-holds.ts";
 

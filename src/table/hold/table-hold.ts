@@ -1,6 +1,6 @@
 /**
- * Keeps retention and log compaction below the offsets of tables, for at most `table.hold.ms`. A table that does not exist yet, or cannot be
- * loaded, has the offset 0.
+ * Keeps retention and log compaction from removing records that an Iceberg table lacks, for at most `table.hold.ms`. A table that does not
+ * exist yet, or cannot be loaded, has the offset 0.
  *
  * A table is always a little behind, so most waits are short, and leave no trace. A longer one is logged, and its marks go to the metadata log.
  */

@@ -1,6 +1,6 @@
 /**
- * How far the tables of topics are, for the owners of their partitions. A table is loaded only if what is known of it does not suffice. Its
- * offsets never fall, so known ones stay true until it is dropped.
+ * Tells partition leaders up to which offsets the Iceberg tables have their records. A table is loaded only if what is known of it does not
+ * suffice. Its offsets never fall, so known ones stay true until it is dropped.
  */
 import type { Clock } from "../../base/clock.ts";
 import { keepTrouble } from "../../base/trouble.ts";

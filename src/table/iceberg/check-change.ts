@@ -1,4 +1,4 @@
-/** Refuses a change that would damage a table. The committer checks the same when it accepts a job's result, and these are the pairs. */
+/** Rejects a commit that would damage an Iceberg table. The same rules were already checked when the job's result was accepted. */
 import type { DataFile } from "../files/data-file.ts";
 import { parseFileName } from "../files/file-names.ts";
 import { isCount, MAX_PARTITIONS } from "./table-properties.ts";
@@ -7,7 +7,7 @@ import type { TableChange } from "./tables.ts";
 import { refusedChange } from "./troubles.ts";
 
 const MAX_FIELD_ID = 2 ** 31 - 1;
-/** Of all bounds of a file, in base64. */
+/** The limit for all bounds of a file, in base64. */
 const MAX_BOUNDS_LENGTH = 2 * 1024 ** 2;
 const MAX_COLUMNS_AND_GROUPS = 10_000;
 

@@ -1,6 +1,6 @@
 /**
- * Finds the changes by other engines after which Weir must not go on. Each is the Trouble "table-changed-outside". Merges, expiry, new
- * optional columns, added rows and deleted rows are fine.
+ * Finds the changes by other engines after which Weir must stop writing an Iceberg table. Each is the Trouble "table-changed-outside".
+ * Merges, expiry, new optional columns, added rows and deleted rows are fine.
  */
 import { isObject } from "../../base/text/json.ts";
 import type { TableMode } from "../../config/tables/table-config.ts";

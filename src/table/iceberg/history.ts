@@ -1,5 +1,6 @@
 /**
- * Which snapshots a commit expires, and how far it raises the floor.
+ * Decides which Iceberg snapshots a commit expires, and how far it raises the floor, the sequence number below which unused files may be
+ * deleted.
  *
  * The floor is the sequence number of the oldest snapshot of the main branch whose files are still needed. It changes only together with the
  * main snapshot. So every commit that succeeds has checked its files against the floor that is current, and a sweep may use any earlier one.
@@ -17,9 +18,9 @@ import { type KeptSnapshot, MAX_KEPT, type Progress } from "./table-properties.t
 export const MAX_SNAPSHOTS = 1_000;
 /** Where the catalog expires snapshots itself. S3 Tables keeps 120 hours, which are 7,200 commits at the default interval. */
 export const MAX_MAINTAINED_SNAPSHOTS = 10_000;
-/** Of one commit in such a catalog, where each is an update of its own. */
+/** The limit for one commit in such a catalog, where each is an update of its own. */
 const MAX_MAINTAINED_EXPIRIES = 100;
-/** The files of a replaced snapshot stay at least this long. A job that is older may be refused. */
+/** The files of a replaced snapshot stay at least this long. A job that is older may be rejected. */
 export const MIN_KEPT_MS = 5 * 60_000;
 /** One snapshot is kept for each such part of the history. */
 const KEPT_PARTS = 8;
@@ -54,7 +55,7 @@ const getCommitMs = (snapshot: Snapshot): number => findStat(snapshot, LATEST_MS
 
 export const keepAll = ({ floor, kept }: Progress): Expiry => ({ expired: [], floor, kept, freesFiles: false });
 
-/** For a catalog that deletes files itself, so the floor stays. Its history would otherwise outgrow what Weir reads in one answer. */
+/** For a catalog that deletes files itself, so the floor stays. Its history would otherwise outgrow what Weir reads in one response. */
 export function planMaintainedExpiry({ metadata, progress, ancestors }: History, historyMs: number, earliestMs: number): Expiry {
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
   const expired: bigint[] = [];

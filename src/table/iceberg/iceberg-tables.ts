@@ -1,4 +1,4 @@
-/** `Tables` on a catalog and a store. It keeps only caches, so any number of brokers may use one table at once. */
+/** Loads, commits and maintains Iceberg tables. It keeps only caches, so any number of brokers may use one table at once. */
 
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -37,9 +37,9 @@ export interface IcebergTablesOptions {
 const LIST_CACHE_BYTES = 32 * 1024 ** 2;
 const DIGEST_CACHE_BYTES = 96 * 1024 ** 2;
 const MAX_REMEMBERED_SWEEPS = 100_000;
-/** Of one call of `maintain`, with those that conflict. */
+/** The limit for one call of `maintain`, with those that conflict. */
 const MAX_MAINTENANCE_COMMITS = 8;
-/** Of the manifests that retention rewrites in one commit. */
+/** The limit for the manifests that retention rewrites in one commit. */
 const MAX_RETENTION_BYTES = 8 * 1024 ** 2;
 const FIRST_PARTITION_FIELD_ID = 1_000;
 const NO_CHANGE: TableChange = { added: [], removed: [] };
@@ -183,7 +183,7 @@ export class IcebergTables implements Tables {
     return manifests.length === 0 ? undefined : { manifests, beforeMs };
   }
 
-  /** ClickHouse refuses the name that earlier releases gave the metadata file. An idle table gets no other commit that would replace it. */
+  /** ClickHouse rejects the name that earlier releases gave the metadata file. An idle table gets no other commit that would replace it. */
   async #renameMetadata(version: TableVersion): Promise<TableVersion> {
     const { loaded } = getState(version);
     if (loaded.metadataLocation?.startsWith(getNamePrefix(version.location, "metadata")) !== true) return version;

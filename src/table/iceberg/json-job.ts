@@ -1,4 +1,4 @@
-/** Parses a long answer of a catalog in a job. The event loop receives the value in pieces, because a whole one would hold it as long. */
+/** Parses a long response of an Iceberg catalog on a background thread. The event loop receives it in pieces, so that it never stalls. */
 import type { JobKind, JobSteps, Jobs } from "../../base/jobs.ts";
 import { isObject } from "../../base/text/json.ts";
 import { parseLongJson } from "./long-json.ts";
@@ -13,7 +13,7 @@ interface Piece {
 const JOB_FROM_BYTES = 64 * 1024;
 /** A snapshot has about 600 bytes. */
 const PIECE_ITEMS = 100;
-/** The long arrays are members of the answer's `metadata`. */
+/** The long arrays are members of the response's `metadata`. */
 const MAX_DEPTH = 2;
 
 class JsonJob implements JobSteps {

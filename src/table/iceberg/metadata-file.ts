@@ -1,6 +1,6 @@
 /**
- * Reads, writes and changes a table's metadata, for both kinds of catalog. Fields that Weir does not know are kept. The types of columns are
- * not checked here, because a table with other types must still load so that it can be reported (`foreign-changes.ts`).
+ * Reads, writes and changes the metadata of an Iceberg table, for both kinds of catalog. Fields that Weir does not know are kept. The types
+ * of columns are not checked here, because a table with other types must still load so that it can be reported (`foreign-changes.ts`).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -12,7 +12,9 @@ import { damaged } from "./troubles.ts";
 
 export { parseLongJson, printLongJson };
 
-/** Of a metadata file, and of a REST body that holds one. Weir's own have about 600 bytes for each snapshot, and their schemas. */
+/**
+ * The limit for a metadata file, and for a REST body that holds one. Weir's own have about 600 bytes for each snapshot, and their schemas.
+ */
 export const MAX_METADATA_BYTES = 32 * 1024 ** 2;
 export const MAX_METADATA_LOG_ENTRIES = 10;
 /** Partition field ids begin above it. */

@@ -1,4 +1,4 @@
-/** Walks over the fields of a schema. Iceberg gives an id also to the element of a list, and to the key and the value of a map. */
+/** Walks over the fields of an Iceberg schema. Iceberg gives an id also to the element of a list, and to the key and the value of a map. */
 import type { ColumnType, Field, TableSchema } from "../../schema/columns/table-schema.ts";
 
 export function listChildren(type: ColumnType): readonly Field[] {

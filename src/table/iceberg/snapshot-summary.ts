@@ -1,4 +1,4 @@
-/** The summary of a snapshot. Other engines rely on its operation: they validate their commits by it, and streams skip a `replace`. */
+/** The summary of an Iceberg snapshot. Other engines validate their commits by its operation, and streaming readers skip a `replace`. */
 import { Content, countLiveFiles, countLiveRows, type Manifest, type ManifestFile } from "./manifests/manifest-format.ts";
 import type { Snapshot } from "./table-metadata.ts";
 
@@ -12,7 +12,7 @@ export function removesFiles(snapshot: Snapshot): boolean {
   return (findStat(snapshot, "deleted-data-files") ?? 0) + (findStat(snapshot, "removed-delete-files") ?? 0) > 0;
 }
 
-/** Of the files that a snapshot adds, or of those that it removes. */
+/** The totals of the files that a snapshot adds, or of those that it removes. */
 export class FileTally {
   dataFiles = 0;
   rows = 0;

@@ -1,6 +1,6 @@
 /**
- * Writes the manifests and the manifest list of one new snapshot, and returns the updates that commit it. Nothing is deleted if that fails,
- * because the outcome of a commit can be unknown. The sweep finds the files by their sequence number.
+ * Writes the manifests and the manifest list of one new Iceberg snapshot, and returns the updates that commit it. Nothing is deleted if
+ * that fails, because the outcome of a commit can be unknown. `sweep.ts` finds the files by their sequence number.
  */
 import type { Clock } from "../../base/clock.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";

@@ -1,6 +1,7 @@
 /**
- * Deletes Weir's files that are below the floor and that no snapshot has. Nothing else deletes a table's files. Any version of the table is
- * safe to sweep by, because no later commit adds a file below its floor (`history.ts`).
+ * Deletes the files of an Iceberg table that no snapshot uses, if Weir wrote them with a sequence number below the table's floor. Nothing
+ * else deletes a table's files. Any version of the table is safe to sweep by, because no later commit adds a file below its floor
+ * (`history.ts`).
  *
  * In a small table it looks at all files. In a large one its work follows the changes since the last sweep. It looks at these files in `data/`:
  *
@@ -25,7 +26,7 @@ import { damaged } from "./troubles.ts";
 
 /** The names of one round. A table with fewer files is small. */
 export const ROUND_FILES = 10_000;
-/** Of all snapshots together. */
+/** The limit for all snapshots together. */
 const MAX_MANIFESTS = 500_000;
 
 interface OwnFile {

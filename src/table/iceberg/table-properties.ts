@@ -1,6 +1,6 @@
 /**
- * Weir's properties of a table. Those from `weir.offsets` on change only together with a snapshot. All survive the commits of other engines.
- * This is a stored format.
+ * The properties in which Weir stores its progress in an Iceberg table. Those from `weir.offsets` on change only together with a snapshot.
+ * All survive the commits of other engines. This is a stored format.
  *
  * | Property | Value |
  * |---|---|

@@ -1,4 +1,4 @@
-/** A `TableVersion` together with what this folder needs to change it. */
+/** A loaded version of an Iceberg table, with what is needed to commit the next one. */
 import { assert } from "../../base/assert.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { LoadedTable } from "../catalog/catalog.ts";
@@ -14,7 +14,7 @@ import { AHEAD_PROPERTY, NO_PROGRESS, parseOrigin, parseProgress } from "./table
 import type { TableVersion } from "./tables.ts";
 import { changedOutside } from "./troubles.ts";
 
-/** Of a table that Weir has created. */
+/** The state of a table that Weir has created. */
 export interface TableState extends History, TableLayout {
   readonly loaded: LoadedTable;
   /** The main snapshot. */

@@ -1,5 +1,5 @@
 /**
- * Tables as the committer sees them: offsets and files. Snapshots, manifests, expiry and the floor are behind this port.
+ * The interface by which a broker commits to Iceberg tables, in terms of offsets and files. It hides snapshots, manifests and their expiry.
  *
  * Each method rejects with a Trouble. If it is not retryable, the table must stop, and the Trouble has the remedy. After a rejected change
  * the outcome is unknown, so the caller loads the table again.
@@ -47,7 +47,7 @@ export interface TableVersion extends TablePlace {
   readonly marks?: ReadonlyMap<number, CompactionMark> | undefined;
   readonly completeAtMs?: number | undefined;
   readonly keys?: KeyHistory | undefined;
-  /** Of all rows that were ever written. */
+  /** The values that became null, in all rows that were ever written. */
   readonly unfitValues?: number | undefined;
   /** `errorRows` counts all that were ever written. */
   readonly totals: Readonly<Record<"rows" | "deletedRows" | "files" | "bytes" | "errorRows", number>>;
@@ -64,7 +64,7 @@ export interface TableChange {
   readonly errorRows?: number | undefined;
   readonly unfitValues?: number | undefined;
   readonly keys?: KeyHistory | undefined;
-  /** Of partitions in `offsets`. One of them that has no entry loses its mark. */
+  /** The compaction marks of partitions in `offsets`. One of them that has no entry loses its mark. */
   readonly marks?: ReadonlyMap<number, CompactionMark> | undefined;
   /** With this change, the table has all offsets that were uploaded before this wall time. */
   readonly completeAtMs?: number | undefined;

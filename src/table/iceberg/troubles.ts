@@ -1,4 +1,4 @@
-/** The troubles of this folder. Their messages repeat what other programs have written, so they are escaped and cut. */
+/** The errors about damaged or externally changed Iceberg tables. They quote other programs, so they are escaped and truncated. */
 import { escapeControls, Trouble } from "../../base/trouble.ts";
 
 const MAX_MESSAGE_LENGTH = 600;

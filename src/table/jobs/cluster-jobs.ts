@@ -1,4 +1,4 @@
-/** The body of `JobRunner`, with both ends of the peer call. A job ends at once when its caller gives up or this broker stops. */
+/** Runs Iceberg conversions and merges on this broker or another. A job ends at once when its caller gives up or this broker stops. */
 import { Trouble } from "../../base/trouble.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { JobCall, JobReply } from "./job-call.ts";

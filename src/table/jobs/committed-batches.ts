@@ -1,4 +1,4 @@
-/** Copies what a `read_committed` consumer takes of a slice: no markers, and no aborted or empty batches. It works in short turns. */
+/** Selects batches for an Iceberg table as `read_committed` does: no markers, and no aborted or empty batches. It yields often. */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Turns } from "../../base/turns.ts";
 import { readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";

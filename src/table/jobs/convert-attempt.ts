@@ -1,4 +1,7 @@
-/** One attempt at a `ConvertJob`: the partitions take turns, one worker converts their batches, and its counts are compared with the log's. */
+/**
+ * One attempt to convert records to Parquet for an Iceberg table. The partitions take turns, one worker process converts their batches, and
+ * its counts are compared with the log's.
+ */
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import { readSchemaChoice, TABLE_PARTS } from "../../config/tables/topic-table.ts";
@@ -32,7 +35,7 @@ export class ConvertAttempt {
   readonly sentEnds = new Map<number, number>();
   /** What the worker is converting. */
   chunk: Chunk | undefined;
-  /** Of the chunks before that one. */
+  /** The records of the chunks before that one. */
   recordCount = 0;
   readonly #job: ConvertJob;
   readonly #context: JobContext;

@@ -1,4 +1,7 @@
-/** Runs a `ConvertJob` at the owner. If its worker is exhausted, it finds the cause and tries again, but only as far as it had come. */
+/**
+ * Converts records to Parquet for an Iceberg table, at the leader of their partitions. If the worker process exceeds a limit, it finds the
+ * cause and tries again, but only as far as it had come.
+ */
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { WorkerExhausted } from "../worker/worker-process.ts";
 import { ConvertAttempt } from "./convert-attempt.ts";

@@ -1,4 +1,4 @@
-/** A number of places that tables share. A free place goes to the waiting table that has fewest, and among equals to the one whose turn is oldest. */
+/** A semaphore for Iceberg tables. A free permit goes to the waiting table that has fewest, and among equals to the oldest turn. */
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 
 export class FairSemaphore {

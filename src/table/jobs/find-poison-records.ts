@@ -1,5 +1,6 @@
 /**
- * After a worker was exhausted, new workers run the same batches record by record, and their rows are discarded.
+ * Finds the records that made an Iceberg worker process exceed its time or memory limit. New workers run the same batches record by record,
+ * and their rows are discarded.
  *
  * A record is guilty if it exceeds the time limit, or ends a process in which it is the first. So each poison record has ended two
  * processes, and no memory of earlier records counts against it.
@@ -12,7 +13,7 @@ import { expectThat } from "./job-files.ts";
 import type { Chunk } from "./partition-reader.ts";
 import type { FindSchema } from "./table-schemas.ts";
 
-/** Of one search. What it has found is remembered, and the next search goes on from there. */
+/** The limit for one search. What it has found is remembered, and the next search goes on from there. */
 const MAX_PROCESSES = 32;
 const SEARCH_MS = 60_000;
 

@@ -1,4 +1,4 @@
-/** The peer call that takes a job to another broker. Each broker registers it, so this file imports none of the code of tables. */
+/** The peer call that runs an Iceberg conversion or merge on another broker. Each broker registers it, so it imports no table code. */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 

@@ -1,4 +1,4 @@
-/** The committer's end of `job-call.ts`. */
+/** Sends a conversion or merge for an Iceberg table to another broker, and polls for its result (`job-call.ts`). */
 import type { Random } from "../../base/random.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";

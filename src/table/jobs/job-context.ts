@@ -1,4 +1,4 @@
-/** What a job is given at the broker that runs it. */
+/** The dependencies of a conversion or merge for an Iceberg table, at the broker that runs it. */
 import type { Random } from "../../base/random.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { TableFiles } from "../files/table-files.ts";

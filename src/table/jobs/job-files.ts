@@ -1,4 +1,4 @@
-/** The files of one job at the broker: it reads ranges for the worker, checks the worker's outcome, and uploads what it has written. */
+/** The broker's file access for an Iceberg job: it reads ranges for the worker process, checks the outcome, and uploads the new files. */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";
@@ -24,7 +24,7 @@ export function expectThat(isTrue: boolean, otherwise: string): void {
 }
 
 export class JobFiles {
-  /** Of the new file with rows. */
+  /** The path of the new file with rows. */
   readonly path: string;
   readonly #context: JobContext;
   readonly #table: JobTable;

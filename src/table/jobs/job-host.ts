@@ -1,4 +1,4 @@
-/** Runs jobs at this broker, at most `table.workers` at once. Tables take turns. */
+/** Runs the conversions and merges of Iceberg tables on this broker, at most `table.workers` at once. Tables take turns. */
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";

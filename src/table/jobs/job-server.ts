@@ -1,4 +1,4 @@
-/** The other broker's end of `job-call.ts`. A job lives as long as its caller keeps asking for it. */
+/** Runs an Iceberg conversion or merge for another broker (`job-call.ts`). A job lives as long as its caller keeps polling it. */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";

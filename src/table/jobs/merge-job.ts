@@ -1,4 +1,4 @@
-/** Runs a `MergeJob` at this broker. */
+/** Merges Parquet files of an Iceberg table on this broker. */
 import { assert } from "../../base/assert.ts";
 import { parseFileName } from "../files/file-names.ts";
 import { OUTCOME } from "../worker/answers.ts";

@@ -1,5 +1,6 @@
 /**
- * Reads one partition for a job: what is uploaded, and decided by uploaded markers. So a lost WAL takes nothing back that a table has.
+ * Reads one partition for its Iceberg table: only records that are in the object store, and whose transaction markers are there too. So a
+ * lost WAL takes nothing back that a table has.
  *
  * The reader ends where the partition moves or its log start passes. What it has returned until then stays valid, and the next job goes on.
  */
@@ -42,7 +43,7 @@ export interface ReaderParts {
 export interface Chunk extends CommittedBatches {
   readonly reader: PartitionReader;
   readonly from: number;
-  /** Of `ReaderParts.buffers`. */
+  /** Taken from `ReaderParts.buffers`. */
   readonly memory: Uint8Array;
 }
 

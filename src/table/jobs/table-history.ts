@@ -1,5 +1,5 @@
 /**
- * What a broker remembers of one table's jobs. None of it is stored, and a new owner learns it again.
+ * What a broker remembers of the jobs of one Iceberg table, such as poison records. None of it is stored, and a new leader learns it again.
  *
  * Each costly record takes seconds to find. Where several lie close together, the records behind them that have the same schema are not
  * decoded either. That stretch doubles while costly records follow it, so the time grows only with the logarithm of their number.
@@ -36,7 +36,7 @@ export class TableHistory {
   #scale = 1;
   #shrunkUntilMs = 0;
 
-  /** Of the usual sizes of row groups, files and keys. */
+  /** The factor for the usual sizes of row groups, files and keys. */
   getScale(nowMs: number): number {
     if (nowMs >= this.#shrunkUntilMs) this.#scale = 1;
     return this.#scale;

@@ -1,4 +1,4 @@
-/** What a committer asks of another broker, and the answer. Both cross between brokers as JSON, so a new field must be optional. */
+/** The conversion and merge jobs of Iceberg tables, and their results. Brokers exchange them as JSON, so a new field must be optional. */
 import type { OffsetGap } from "../../protocol/tables/table-report.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { DataFile } from "../files/data-file.ts";

@@ -1,4 +1,4 @@
-/** Asks the registry for the schemas of a table's records. Its answers reach the worker unparsed, because a schema may have megabytes. */
+/** Fetches the schemas of an Iceberg table's records from the registry. The worker gets them unparsed, because one may have megabytes. */
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { isObject, tryParseJson } from "../../base/text/json.ts";
@@ -51,7 +51,7 @@ function readError(body: Uint8Array): { readonly code?: unknown; readonly messag
 
 export class TableSchemas {
   readonly #parts: TableSchemasParts;
-  /** Only what ids stand for. The latest version and a refusal may change at any time. */
+  /** Only what ids stand for. The latest version and a rejection may change at any time. */
   readonly #cache = new LruCache<{ readonly found: Uint8Array; readonly askedMs: number }>(MAX_CACHED_BYTES);
   readonly #condemned: RecentRefusals;
 
@@ -75,7 +75,7 @@ export class TableSchemas {
     };
   }
 
-  /** This answer is replaced by the refusal for an hour. */
+  /** This answer is replaced by the rejection for an hour. */
   condemn(found: Uint8Array, refusal: string): void {
     this.#condemned.add(hash(found), refusal);
   }

@@ -1,6 +1,6 @@
 /**
- * What stops a table in a job. An upsert table stops where it would otherwise keep rows that were changed or deleted. `weir table resume`
- * lets it pass all such places that the topic has by then.
+ * The errors with which a conversion stops an Iceberg table. An upsert table stops where it would otherwise keep rows that were changed or
+ * deleted. `weir table resume` lets it pass all such places that the topic has by then.
  */
 import { toShellWord } from "../../base/text/shell-word.ts";
 import { Trouble } from "../../base/trouble.ts";

@@ -1,4 +1,4 @@
-/** What a manifest says about a file, from the footer that the addon has just written. */
+/** The column statistics of a Parquet file for its Iceberg manifest, from the footer that the native addon has just written. */
 import type { Footer, ParquetColumn } from "../../native/parquet-addon.ts";
 import type { ColumnStats, DataFile, FileStats } from "../files/data-file.ts";
 import { BOUND_LENGTH, joinBounds, type PlainRange } from "./bounds.ts";

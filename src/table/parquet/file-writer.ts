@@ -1,4 +1,4 @@
-/** Collects the bytes of a new file, and describes it at its end. */
+/** Collects the bytes of a new Parquet file, and describes it at its end. */
 import { assert } from "../../base/assert.ts";
 import type { ParquetAddon, Writer } from "../../native/parquet-addon.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";

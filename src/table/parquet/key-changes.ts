@@ -1,4 +1,4 @@
-/** The keys of a job, one after another in one array. The addon builds a hash set over them when they are first searched. */
+/** The keys that one job writes to an Iceberg upsert table, in one array. The addon builds a hash set at their first search. */
 import { assert } from "../../base/assert.ts";
 import { type KeySet, type ParquetAddon, viewNumbers } from "../../native/parquet-addon.ts";
 import { decode, OpenedFile } from "./opened-file.ts";

@@ -1,4 +1,4 @@
-/** `ParquetFiles` on the Parquet addon. */
+/** Implements `ParquetFiles` with the native Parquet addon. */
 import { loadParquetAddon } from "../../native/parquet-addon.ts";
 import { createFileWriter } from "./file-writer.ts";
 import { NotedKeys } from "./key-changes.ts";

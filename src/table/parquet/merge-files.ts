@@ -1,6 +1,6 @@
 /**
- * Joins files without their dead rows. Neighbouring row groups become one, until their decoded size reaches a limit. That limit also bounds
- * the memory, however well the rows compress.
+ * Merges Parquet files, and leaves out their deleted rows. Neighbouring row groups become one, until their decoded size reaches a limit.
+ * That limit also bounds the memory, however well the rows compress.
  */
 import { assert } from "../../base/assert.ts";
 import type { ChunkPlace, ParquetAddon, ParquetColumn } from "../../native/parquet-addon.ts";
@@ -35,7 +35,7 @@ export function mergeFiles(addon: ParquetAddon, files: readonly ReadableFile[], 
 
 class Merger {
   readonly #file: NewFile;
-  /** Of the open row group. */
+  /** The source files of the open row group. */
   readonly #paths = new Set<string>();
   #rowCount = 0;
   #rawBytes = 0;

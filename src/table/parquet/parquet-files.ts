@@ -1,4 +1,4 @@
-/** What the worker does with Parquet files. All calls block. A damaged file is the Trouble "table-file-damaged". */
+/** The interface for writing, merging and scanning Parquet files. All calls block. A damaged file is the Trouble "table-file-damaged". */
 import type { RowGroup } from "../../schema/columns/row-group.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { FileStats } from "../files/data-file.ts";
@@ -17,7 +17,7 @@ export interface ReadableFile {
 }
 
 export interface FileWriter {
-  /** Of the row groups so far, encoded and compressed. */
+  /** The size of the row groups so far, encoded and compressed. */
   readonly sizeBytes: number;
   /** It keeps no reference to the group's arrays. */
   add(group: RowGroup): void;

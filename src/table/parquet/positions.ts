@@ -1,4 +1,4 @@
-/** Lists of the positions of rows. */
+/** Lists of row positions in a Parquet file, for Iceberg's position deletes. */
 
 export function isRising(positions: Uint32Array): boolean {
   for (let at = 1; at < positions.length; at++) if (positions[at]! <= positions[at - 1]!) return false;

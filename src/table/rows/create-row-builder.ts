@@ -1,4 +1,4 @@
-/** Decides what each record becomes: a row, an error row or a deletion. */
+/** Decides what each record becomes in an Iceberg table: a row, an error row or a deletion. */
 import { evolveSchema } from "../../schema/columns/evolution.ts";
 import type { RowGroup } from "../../schema/columns/row-group.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";

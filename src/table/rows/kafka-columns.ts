@@ -1,4 +1,4 @@
-/** The columns that come from Kafka's record and not from a schema. Brokers import this file, so it imports no code. */
+/** The columns of an Iceberg table that come from Kafka's record and not from a schema. Brokers import this file, so it imports no code. */
 import type { ColumnType, Field, TableSchema } from "../../schema/columns/table-schema.ts";
 
 export const KAFKA_PREFIX = "_kafka_";
@@ -21,7 +21,7 @@ function optional(id: number, name: string, type: ColumnType): Field {
   return { id, name, required: false, type };
 }
 
-/** Of a new table. It is numbered as Iceberg's libraries would number it. */
+/** The schema of a new table. It is numbered as Iceberg's libraries would number it. */
 export const FIRST_SCHEMA: TableSchema = {
   type: "struct",
   "schema-id": 0,

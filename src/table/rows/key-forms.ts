@@ -1,4 +1,4 @@
-/** In the worker: finds the form of each key of an upsert table, and the bytes that its other forms have for the same key. */
+/** For Iceberg upsert tables: finds how each key is serialized (its form), and the bytes of the same key in the other known forms. */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { Cursor } from "../../schema/columns/cursor.ts";
 import { ConnectRecords, isConnectSchema } from "../../schema/columns/json/connect-json.ts";
@@ -11,7 +11,7 @@ import type { FoundSchema, RecordView } from "./row-builder.ts";
 
 export interface NewKeyForm {
   readonly form: KeyForm;
-  /** Of its first record. */
+  /** The offset of its first record. */
   readonly offset: number;
 }
 

@@ -1,17 +1,17 @@
 /**
- * What an upsert table remembers of its keys. A row belongs to a key's bytes in one partition, and both change with the key's schema. This
- * is the table property `weir.keys`, as JSON. Brokers import this file.
+ * What an Iceberg upsert table remembers of the schemas of its keys. A row belongs to a key's bytes in one partition, and both change with
+ * the key's schema. This is the table property `weir.keys`, as JSON. Brokers import this file.
  */
 import { z } from "zod";
 
 export const MAX_KEY_FORMS = 16;
-/** Of `before` and `after` together. */
+/** The limit for `before` and `after` together. */
 export const MAX_WRAPPER_BYTES = 2_048;
 export const MAX_KEY_NAME_LENGTH = 200;
 
 /** How one schema writes keys. */
 export interface KeyForm {
-  /** Of its record. It may be empty. */
+  /** The name of its record. It may be empty. */
   readonly name: string;
   /** A hash. Two forms with the same one write a key's fields with the same bytes. */
   readonly layout: string;

@@ -1,4 +1,4 @@
-/** One schema of keys or of values, with its columns in the table. */
+/** One schema of keys or of values, with its columns in the Iceberg table. */
 
 import { BadRecord, type Column } from "../../schema/columns/buffers/column.ts";
 import { type BytesColumn, type FixedColumn, type Source, toSource } from "../../schema/columns/buffers/leaves.ts";

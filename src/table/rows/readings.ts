@@ -1,4 +1,4 @@
-/** Finds the schema of a key or of a value, and keeps what it has prepared for each. */
+/** Finds the schema of a record's key or value for an Iceberg table, and caches the reader of each schema. */
 import { decodeRecord } from "../../schema/avro/decode.ts";
 import { parseSchema } from "../../schema/avro/parse.ts";
 import { describeAmbiguity, isLikelyId } from "../../schema/chosen-schema.ts";

@@ -1,4 +1,4 @@
-/** From records to the rows of one table schema. It runs in the worker. */
+/** The interface that turns records into rows of an Iceberg table. It runs in the worker process. */
 import type { TableMode } from "../../config/tables/table-config.ts";
 import type { RowGroup } from "../../schema/columns/row-group.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
@@ -26,7 +26,7 @@ export interface Choice {
   readonly message?: string;
 }
 
-/** With a refusal, a value becomes an error row, and a key stays untyped. Undefined: there is no schema, and the part stays raw. */
+/** With a rejection, a value becomes an error row, and a key stays untyped. Undefined: there is no schema, and the part stays raw. */
 export type FoundSchema = { readonly source: SchemaSource; readonly chosen?: Choice } | { readonly refusal: string } | undefined;
 
 export interface RowOptions {

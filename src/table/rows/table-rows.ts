@@ -1,4 +1,4 @@
-/** The rows of one row group, and the `_kafka_*` columns of each. */
+/** The rows of one Parquet row group of an Iceberg table, and the `_kafka_*` columns of each. */
 import { assert } from "../../base/assert.ts";
 import { type Column, RowState } from "../../schema/columns/buffers/column.ts";
 import type { BytesColumn, FixedColumn, Source } from "../../schema/columns/buffers/leaves.ts";

@@ -1,4 +1,4 @@
-/** Recognizes a deletion without any schema. Connect's JsonConverter writes a tombstone that has a schema as JSON's null, bare or as its payload. */
+/** Recognizes a tombstone without parsing a schema. Connect's JsonConverter may write one as JSON's null, bare or as its payload. */
 import { Cursor } from "../../schema/columns/cursor.ts";
 import { ConnectRecords, isConnectSchema } from "../../schema/columns/json/connect-json.ts";
 import { END, peek, tryTakeNull } from "../../schema/columns/json/json-text.ts";

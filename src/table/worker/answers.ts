@@ -1,4 +1,4 @@
-/** In the parent: the shapes of what a worker says. The worker is not trusted. */
+/** Validates the messages that a broker receives from the worker process of Iceberg tables. The worker is not trusted. */
 import { z } from "zod";
 import { tryParseJson } from "../../base/text/json.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";

@@ -1,4 +1,4 @@
-/** In the worker: the records of one batch as `RecordView`s. A batch that a link has copied may be malformed in spite of its CRC. */
+/** Reads the records of one batch for an Iceberg table. A batch that a cluster link has copied may be malformed in spite of its CRC. */
 import { CODEC_NONE, type StoredBatch } from "../../partition/batch/batch-layout.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../partition/batch/record-content.ts";
 import { getWalkPosition, nextRecord, startWalk, walkHeaders } from "../../partition/batch/record-walk.ts";

@@ -1,4 +1,4 @@
-/** In the worker: batches become one file of rows. In an upsert table, the rows that they replace become files of deletes. */
+/** Converts record batches to one Parquet file of an Iceberg table. In an upsert table, the replaced rows become delete files. */
 import { readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
@@ -147,7 +147,7 @@ export class Conversion {
     this.#line.report(step);
   }
 
-  /** Adds the record without its data. So a schema that is too costly ends the worker here, and is told from a record that is. */
+  /** Adds the record without its data. So a schema that is too costly ends the worker here, and is distinguished from a record that is. */
   #prepareSchemas(record: RecordView): void {
     const { bytes, keyStart, keyEnd, valueStart, valueEnd } = record;
     this.#isPreparing = true;

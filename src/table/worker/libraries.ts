@@ -1,4 +1,4 @@
-/** The formats and the addons of a worker. A broker never imports this file. */
+/** Loads the schema formats and native addons for the worker process of Iceberg tables. A broker never imports this file. */
 import { loadAddon } from "../../native/load-addon.ts";
 import { Codec, compress } from "../../protocol/compression.ts";
 import { loadParquetFiles } from "../parquet/load-parquet.ts";

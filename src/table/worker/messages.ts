@@ -1,6 +1,7 @@
 /**
- * What a worker and its parent say to each other, in the frames of `machine/child-frames.ts`. The parent gives one order at a time. Before
- * its answer, the worker may ask questions and report steps. All bodies are JSON, except those of "bytes" and "piece".
+ * The messages between a broker and the worker process of Iceberg tables, in the frames of `machine/child-frames.ts`. The parent sends one
+ * request (an order) at a time. Before it responds, the worker may request schemas or file ranges, and report steps. All bodies are JSON,
+ * except those of "bytes" and "piece".
  *
  * | Order | Body | Answer |
  * |---|---|---|
@@ -33,10 +34,10 @@ export type ParentKind = (typeof PARENT_KINDS)[number];
 export const WORKER_KINDS = ["answer", "piece", "schema", "ranges", "step", "damaged", "exhausted", "bug"] as const;
 export type WorkerKind = (typeof WORKER_KINDS)[number];
 
-/** Of one message of a worker. The parent parses it on its event loop. */
+/** The limit for one message of a worker. The parent parses it on its event loop. */
 export const MAX_WORKER_MESSAGE_BYTES = 2 * 1024 ** 2;
 export const MAX_PROBLEM_LENGTH = 1_000;
-/** Of one question. */
+/** The limit for one request. */
 export const MAX_RANGES = 16;
 export const MAX_RANGES_BYTES = 8 * 1024 ** 2;
 
@@ -52,7 +53,7 @@ export interface ConvertTask {
   readonly rowGroupBytes: number;
   readonly fileBytes: number;
   readonly keyBytes: number;
-  /** Of the new file, for its position deletes. */
+  /** The path of the new file, for its position deletes. */
   readonly path: string;
   readonly files: readonly JobFile[];
   /** Those that an upsert table has. */
@@ -103,7 +104,7 @@ export interface Deletes<File> {
   readonly added: readonly File[];
 }
 
-/** Of one job. Their descriptions must fit into one message. */
+/** The limit for one job. Their descriptions must fit into one message. */
 export const MAX_DELETE_FILES = 256;
 
 export interface Outcome {

@@ -1,4 +1,4 @@
-/** In the worker: follows the orders of `messages.ts`, and holds the task between them. */
+/** In the worker process of Iceberg tables: handles the requests of `messages.ts`, and holds the current task between them. */
 import { assert } from "../../base/assert.ts";
 import { messageOf, stackOf, Trouble } from "../../base/trouble.ts";
 import type { Message } from "../../machine/child-frames.ts";

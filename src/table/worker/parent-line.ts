@@ -1,4 +1,4 @@
-/** In the worker: its talk with the parent, over any pair of pipes. All calls block. */
+/** How the worker process of Iceberg tables talks to its parent, over any pair of pipes. All calls block. */
 import { assert } from "../../base/assert.ts";
 import type { Message } from "../../machine/child-frames.ts";
 import type { FoundSchema } from "../rows/row-builder.ts";

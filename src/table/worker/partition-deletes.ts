@@ -1,6 +1,6 @@
 /**
- * In the worker: the dead rows of one partition, from its earlier files of deletes to those that replace them. Each file of rows has at most
- * one file of deletes, which names no other file. Polars 1 reads nothing else.
+ * For Iceberg upsert tables: collects the deleted rows of one partition from its delete files, and writes the files that replace those.
+ * Each file of rows has at most one file of deletes, which names no other file. Polars 1 reads nothing else.
  */
 import type { JobFile } from "../jobs/table-job.ts";
 import type { DeadRows, ParquetFiles, WrittenFile } from "../parquet/parquet-files.ts";
@@ -17,7 +17,7 @@ export class PartitionDeletes {
   readonly #parquet: ParquetFiles;
   /** By the URI of a file of rows: an earlier file of deletes that names only its rows, and each once. */
   readonly #earlier = new Map<string, { readonly index: number; readonly rowCount: number }>();
-  /** Of the files with rows, by URI. */
+  /** The row counts of the files with rows, by URI. */
   readonly #rowCounts: Map<string, number>;
   readonly #dead = new Map<string, Uint32Array>();
 

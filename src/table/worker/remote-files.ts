@@ -1,4 +1,4 @@
-/** In the worker: the files of a task, read through the parent. The ends of neighbouring files come together, because each question waits for the store. */
+/** The Iceberg worker reads Parquet files through its parent. Neighbouring footers come together, as each read waits for the store. */
 import type { JobFile } from "../jobs/table-job.ts";
 import type { ReadableFile } from "../parquet/parquet-files.ts";
 import { type FileRange, MAX_RANGES, MAX_RANGES_BYTES } from "./messages.ts";

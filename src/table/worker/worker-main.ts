@@ -1,4 +1,4 @@
-/** The worker process. It waits for an order on stdin, and answers on stdout. */
+/** The sandboxed worker process that writes the Parquet files of Iceberg tables. It reads requests on stdin, and responds on stdout. */
 import { SystemClock } from "../../base/system/system-clock.ts";
 import type { Message } from "../../machine/child-frames.ts";
 import { becomeSubordinate, confine, endAfterProcessorTime } from "../../machine/confinement.ts";

@@ -1,4 +1,4 @@
-/** In the parent: the worker processes. One starts when a job needs it, serves later jobs, and ends when it has been idle for a while. */
+/** A broker's worker processes for Iceberg tables. One starts when a job needs it, serves later jobs, and ends after an idle time. */
 import type { TimerHandle } from "../../base/clock.ts";
 import type { Counter, Logger } from "../../telemetry/telemetry.ts";
 import { GREETING, NOTHING } from "./answers.ts";
@@ -7,7 +7,7 @@ import { WorkerExhausted, type WorkerParts, WorkerProcess, workerFailed } from "
 
 /** Longer than the default time between commits. */
 export const IDLE_MS = 90_000;
-/** Of its limit. A worker that holds more after a job is replaced. */
+/** A share of its limit. A worker that holds more after a job is replaced. */
 const KEPT_MEMORY_SHARE = 0.7;
 const LONG_WORK_BYTES = 8 * 1024 ** 2;
 /** After a worker was starved, the others keep their nice value for so long. */

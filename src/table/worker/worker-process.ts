@@ -1,5 +1,5 @@
 /**
- * In the parent: one worker. It sends orders, answers the worker's questions, and watches its limits.
+ * A broker's handle on one worker process for Iceberg tables. It sends requests, serves those of the worker, and watches its limits.
  *
  * - The time limit counts processor time, so a busy machine makes no record too costly.
  * - Only a limit, a crash or a bug is `WorkerExhausted`. A kill from outside and a starved worker are other Troubles.
@@ -49,7 +49,7 @@ export interface Replies {
 const CHECK_EVERY_MS = 100;
 /** Processor time for a row group, for the scan of one file, or for a merge. */
 const FILES_LIMIT_MS = 120_000;
-/** For so long a worker that owes an answer may get no processor time. */
+/** For so long a worker that owes a response may get no processor time. */
 const STALL_TIMEOUT_MS = 60_000;
 /** A worker on idle cores is starved if it gets less than this share of a core, while it owes answers for this time. */
 const STARVED = { share: 0.05, ms: 5_000 };
@@ -86,7 +86,7 @@ export class WorkerProcess {
   readonly #process: StreamingProcess;
   readonly #reader = new MessageReader(WORKER_KINDS, MAX_WORKER_MESSAGE_BYTES);
   #failure: Error | undefined;
-  /** Of the order under way. */
+  /** The handlers of the order under way. */
   #replies: Replies | undefined;
   #inbox: Message<WorkerKind> | undefined;
   #wake = (): void => {};
@@ -97,7 +97,7 @@ export class WorkerProcess {
   #processorMs = 0;
   /** Undefined: the worker waits for its parent. */
   #aliveMs: number | undefined;
-  /** Of the current look at its share. Undefined: it is not confined to idle cores. */
+  /** The current measurement of its CPU share. Undefined: it is not confined to idle cores. */
   #share: { waitedMs: number; readonly startMs: number } | undefined;
   #isStarved = false;
 

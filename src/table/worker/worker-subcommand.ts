@@ -1,2 +1,2 @@
-/** The argument that makes the executable a worker of tables. No help lists it. */
+/** The argument that starts the executable as a worker process for Iceberg tables. No help lists it. */
 export const WORKER_SUBCOMMAND = "table-worker-process";

@@ -1,4 +1,4 @@
-/** What the tasks of a worker work with, and what they leave. */
+/** The libraries that the tasks of an Iceberg worker process use, and the types of their results. */
 import type { Clock } from "../../base/clock.ts";
 import type { BlockCodecs } from "../../protocol/compression.ts";
 import type { ParquetFiles, WrittenFile } from "../parquet/parquet-files.ts";

@@ -1,4 +1,4 @@
-/** The parts of Avro's binary encoding that a cursor does not know. */
+/** Reads and skips values in Avro's binary encoding, for the columns of an Iceberg table. */
 import type { AvroType } from "../../avro/model.ts";
 import { MAX_DEPTH } from "../../limits.ts";
 import { BadRecord, type RowState } from "../buffers/column.ts";
@@ -25,7 +25,7 @@ export function readIndex(cursor: Cursor, count: number, lack: string): number {
   return index;
 }
 
-/** Of an array or a map. 0 is its end. */
+/** The item count of the next block of an array or a map. 0 is its end. */
 export function readBlockCount(cursor: Cursor): number {
   const low = cursor.readZigzag();
   if (cursor.high === 0 && low >= 0) return low;

@@ -1,4 +1,4 @@
-/** From an Avro type to its shape, which reads Avro's binary encoding. */
+/** Maps an Avro type to its shape: an Iceberg column type, and a function that reads binary values into that column. */
 import { decodePart } from "../../avro/decode.ts";
 import { tryGetBytesNotation, tryGetTimeNotation } from "../../avro/logical-types.ts";
 import {

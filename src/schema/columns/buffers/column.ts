@@ -1,5 +1,5 @@
 /**
- * The values of one field while rows are built.
+ * A column buffer: the values of one field while the rows of an Iceberg table are built.
  *
  * A *position* is a place for a value: the number of a row, or within a list the number of an element. A column notes only the positions
  * that have a value, in rising order. So a null costs nothing, the fields of a struct may arrive in any order, and a value is undone by its

@@ -1,4 +1,4 @@
-/** The columns of primitive type. `../row-group.ts` has the form of their values. The machine is little-endian. */
+/** Buffers for the Parquet columns of primitive type. `../row-group.ts` has the form of their values. The machine is little-endian. */
 import { isUtf8 } from "node:buffer";
 import { multiply, toNumber } from "../longs.ts";
 import { BadRecord, Column, FIRST_CAPACITY, isOversized, type RowState, resized } from "./column.ts";
@@ -40,7 +40,7 @@ export class FixedColumn extends Column {
     return this.#bytes.subarray(0, this.count * this.width);
   }
 
-  /** Of an int or a long. It is exact up to 2^53, and NaN without a value. */
+  /** The first value of an int or a long. It is exact up to 2^53, and NaN without a value. */
   getFirstInteger(): number {
     if (this.count === 0) return Number.NaN;
     return this.width === 8 ? toNumber(this.#words[0]!, this.#words[1]!) : this.#words[0]!;

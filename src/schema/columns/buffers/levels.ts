@@ -1,6 +1,6 @@
 /**
- * From the positions of columns to Parquet's definition and repetition levels. A column begins with the levels of its parent, and raises
- * them where it has a value. A column without values shares its parent's arrays.
+ * Derives Parquet's definition and repetition levels from the positions at which column buffers have values. A column begins with the
+ * levels of its parent, and raises them where it has a value. A column without values shares its parent's arrays.
  */
 import type { LeafColumn, RowGroup } from "../row-group.ts";
 import type { Column } from "./column.ts";

@@ -1,4 +1,4 @@
-/** The columns of structs, lists and maps, and the columns for a type. A parent gets its value before its children do. */
+/** Buffers for the Parquet columns of structs, lists and maps. A parent gets its value before its children do. */
 import type { ColumnType, StructType } from "../table-schema.ts";
 import { Column, FIRST_CAPACITY, type RowState, resized } from "./column.ts";
 import { BytesColumn, FixedColumn } from "./leaves.ts";
@@ -135,7 +135,7 @@ export class MapColumn extends ListColumn {
     super.open(position);
   }
 
-  /** Readers refuse a map that has a key twice. In all three formats the last entry counts. */
+  /** Readers reject a map that has a key twice. In all three formats the last entry counts. */
   dropRepeatedKeys(): void {
     const keys = this.children[0] as FixedColumn | BytesColumn;
     let dropped: Set<number> | undefined;

@@ -1,4 +1,4 @@
-/** The shapes that read objects and arrays of JSON, and whole records. */
+/** Reads JSON objects, arrays and whole records into the columns of an Iceberg table. */
 import { BadRecord } from "../buffers/column.ts";
 import type { BytesColumn } from "../buffers/leaves.ts";
 import type { ListColumn, StructColumn } from "../buffers/nested.ts";

@@ -1,4 +1,4 @@
-/** The shapes that read one primitive value of JSON. The cursor is at its first byte, and it is not null. */
+/** Reads one primitive JSON value into a column of an Iceberg table. The cursor is at its first byte, and it is not null. */
 
 import type { ExactJson } from "../../exact-json.ts";
 import { compareDecimals, isInteger, parseDecimal } from "../../json/decimal.ts";

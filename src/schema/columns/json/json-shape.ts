@@ -1,5 +1,6 @@
 /**
- * From a JSON Schema to its shape. Only types and annotations matter. Constraints such as `required` and `minimum` are not checked.
+ * Maps a JSON Schema to its shape: an Iceberg column type, and a function that reads values into that column. Only types and annotations
+ * matter. Constraints such as `required` and `minimum` are not checked.
  *
  * A value's kind tells the branches of `oneOf` and `anyOf` apart. Branches of one kind share a column, so several objects become one
  * struct with the properties of all.

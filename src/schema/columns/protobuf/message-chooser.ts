@@ -1,4 +1,4 @@
-/** Finds the message that a record names with its first bytes. `../../protobuf/records/message-indexes.ts` has their format. */
+/** Finds the Protobuf message type that a record names with its first bytes (`../../protobuf/records/message-indexes.ts`). */
 import type { LinkedSchema } from "../../protobuf/link/link.ts";
 import type { MessageType } from "../../protobuf/model.ts";
 import { readMessageIndexes } from "../../protobuf/records/message-indexes.ts";

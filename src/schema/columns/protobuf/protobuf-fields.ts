@@ -1,5 +1,5 @@
 /**
- * Reads the fields of one message into their shapes' columns, by Protobuf's rules. Fields come in any order. A later value replaces an
+ * Reads the fields of one Protobuf message into the columns of an Iceberg table. Fields come in any order. A later value replaces an
  * earlier one, except that messages merge and lists grow. A member of a oneof clears the other members.
  */
 import { WireType } from "@bufbuild/protobuf/wire";
@@ -16,7 +16,7 @@ export type Framing = "root" | "length" | number;
 
 interface Handler {
   readonly shape: Shape;
-  /** Of a repeated field, the shape that reads one element. */
+  /** For a repeated field, the shape that reads one element. */
   readonly element: Shape | undefined;
   readonly isPacked: boolean;
   readonly merges: boolean;

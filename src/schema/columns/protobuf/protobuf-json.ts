@@ -1,4 +1,4 @@
-/** The shape of a message whose column holds JSON, because it is recursive, empty or untyped. */
+/** Reads a Protobuf message that is recursive, empty or untyped into an Iceberg column that holds JSON. */
 import type { LinkedSchema } from "../../protobuf/link/link.ts";
 import type { MessageType } from "../../protobuf/model.ts";
 import { countUnknownFields, decodeMessage } from "../../protobuf/records/records.ts";

@@ -1,4 +1,7 @@
-/** From a Protobuf message to its shape. The members of a oneof are ordinary fields, so a field can move into one and keep its column. */
+/**
+ * Maps a Protobuf message to its shape: an Iceberg column type, and a function that reads values into that column. The members of a oneof
+ * are ordinary fields, so a field can move into one and keep its column.
+ */
 import { WireType } from "@bufbuild/protobuf/wire";
 import type { LinkedSchema } from "../../protobuf/link/link.ts";
 import { type Field, isDelimited, isMapEntry, isRepeated, type MessageType } from "../../protobuf/model.ts";

@@ -1,4 +1,4 @@
-/** The parts of Protobuf's wire format that a cursor does not know. A tag is a field's number times 8, plus its wire type. */
+/** Reads and skips fields in Protobuf's wire format, for Iceberg columns. A tag is a field's number times 8, plus its wire type. */
 import { WireType } from "@bufbuild/protobuf/wire";
 import { MAX_DEPTH } from "../../limits.ts";
 import { BadRecord } from "../buffers/column.ts";

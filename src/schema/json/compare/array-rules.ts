@@ -1,4 +1,4 @@
-/** The rules for lists and tuples. */
+/** The compatibility rules of JSON Schema for lists and tuples. */
 import type { SchemaNode } from "../schema-node.ts";
 import type { Checker } from "./checker.ts";
 import { type Finding, getKeyword, report, reportKeyword } from "./finding.ts";

@@ -1,4 +1,4 @@
-/** How the rules of one kind of value compare subschemas. */
+/** The interface by which the compatibility rules of JSON Schema compare subschemas. */
 import type { Budget } from "../../budget.ts";
 import type { SchemaNode } from "../schema-node.ts";
 import type { Finding } from "./finding.ts";
@@ -7,8 +7,8 @@ import type { Writer } from "./writer.ts";
 export interface Checker {
   readonly budget: Budget;
   /**
-   * Two of Confluent's rules accept a reader that refuses some of the writer's values: a required property with a default, and a `oneOf`
-   * whose branches overlap. The strict checker applies neither. It is for places where the answer is negated, such as `not`.
+   * Two of Confluent's rules accept a reader that rejects some of the writer's values: a required property with a default, and a `oneOf`
+   * whose branches overlap. The strict checker applies neither. It is for places where the result is negated, such as `not`.
    */
   readonly strict: Checker;
   /** Under the policy LENIENT, the writer's records are taken to lack a property that only the reader declares. */

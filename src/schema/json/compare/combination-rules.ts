@@ -1,4 +1,4 @@
-/** The rules for `anyOf`, `oneOf`, `not` and `if` in the reader. */
+/** The compatibility rules of JSON Schema for `anyOf`, `oneOf`, `not` and `if` in the reader's schema. */
 import { type Condition, followReferences, type SchemaNode } from "../schema-node.ts";
 import { ALL_TYPES, nameTypes, TYPES_BY_NAME } from "../values.ts";
 import type { Checker } from "./checker.ts";

@@ -1,6 +1,6 @@
 /**
- * Decides whether a reader accepts every value of a writer. What cannot be shown is refused. This file has the order of the checks,
- * the splitting of the writer's unions, and the memory that ends recursion. The files beside it have the rules.
+ * Decides whether a reader's JSON Schema accepts every value of a writer's. What is not proved is rejected. This file has the order of the
+ * checks, the splitting of the writer's unions, and the memory that ends recursion. The files beside it have the rules.
  */
 
 import { Budget } from "../../budget.ts";
@@ -82,7 +82,7 @@ class Comparison implements Checker {
     if (reader.types === ALL_TYPES && countKeywords(reader) === 0) return [];
     if (writer.nodes.some((node) => this.isSame(node, reader)) || this.isEmpty(writer)) return [];
     if (writer.nodes.length === 0 && writer.path !== "") {
-      // All places without a schema share one answer. Otherwise a recursive reader would lead to ever new ones.
+      // All places without a schema share one result. Otherwise a recursive reader would lead to ever new ones.
       return this.check(this.createWriter([], ""), reader).map((finding) => prefixWriterPath(finding, writer.path));
     }
     const key = `${shared.context.getId(reader)}:${writer.key}`;
@@ -104,7 +104,7 @@ class Comparison implements Checker {
     return answer.findings;
   }
 
-  /** Tries each value of a writer that has few. Undefined if that does not decide, or if the keywords explain a refusal better. */
+  /** Tries each value of a writer that has few. Undefined if that does not decide, or if the keywords explain a rejection better. */
   #checkValues(writer: Writer, reader: SchemaNode): Finding[] | undefined {
     const { values } = writer;
     if (!values) return undefined;

@@ -1,4 +1,4 @@
-/** The checks know only a writer and a reader. A finding becomes an `Incompatibility` once it is known which of them is the new schema. */
+/** A mismatch between a writer's and a reader's JSON Schema. It becomes an `Incompatibility` once it is known which one is new. */
 import type { Direction, Incompatibility } from "../../schema.ts";
 import type { SchemaNode } from "../schema-node.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The rules for objects. The *content model* says what an object does with a property that "properties" does not declare. An open one
- * allows any value, a closed one allows none, and a partially open one has a schema for it.
+ * The compatibility rules of JSON Schema for objects. The *content model* says what an object does with a property that "properties" does
+ * not declare. An open one allows any value, a closed one allows none, and a partially open one has a schema for it.
  */
 import { acceptsValue, findPropertySchemas } from "../accepts-value.ts";
 import type { Pattern } from "../pattern.ts";

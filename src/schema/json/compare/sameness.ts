@@ -1,4 +1,4 @@
-/** Recognizes a part that has not changed, apart from annotations, the order of keys and the names of definitions. */
+/** Recognizes a part of a JSON Schema that has not changed, apart from annotations, the order of keys and the names of definitions. */
 import type { Budget } from "../../budget.ts";
 import type { Decimal } from "../decimal.ts";
 import { COUNT_KEYWORDS, followReferences, type SchemaNode } from "../schema-node.ts";

@@ -1,4 +1,4 @@
-/** The rules for types, enums, strings and numbers. */
+/** The compatibility rules of JSON Schema for types, enums, strings and numbers. */
 import type { ExactJson } from "../../exact-json.ts";
 import { findNextInteger, isMultiple, parseDecimal } from "../decimal.ts";
 import { type Bound, type CountKeyword, isWithin, pickTighter, type SchemaNode } from "../schema-node.ts";
@@ -46,7 +46,7 @@ function reportEnum(writer: Writer, reader: SchemaNode): Finding {
   }));
 }
 
-/** For values that the writer lists and that the reader refuses. */
+/** For values that the writer lists and that the reader rejects. */
 export function reportValues(writer: Writer, reader: SchemaNode, refused: readonly ExactJson[]): Finding {
   return report(writer, reader, (w, r) => {
     const values = showValues(refused);

@@ -1,6 +1,7 @@
 /**
- * Expresses `unevaluatedProperties` as `additionalProperties`, and `unevaluatedItems` as `items`. What the branches of a union evaluate
- * depends on the value. For a writer all branches count, and for a reader none does. Both err towards a refusal.
+ * For compatibility checks of JSON Schema: expresses `unevaluatedProperties` as `additionalProperties`, and `unevaluatedItems` as `items`.
+ * What the branches of a union evaluate depends on the value. For a writer all branches count, and for a reader none does. Both err towards
+ * a rejection.
  */
 import type { Budget } from "../../budget.ts";
 import { ANYTHING, listBranches, listParts, type PatternProperty, type SchemaNode } from "../schema-node.ts";

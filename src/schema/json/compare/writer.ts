@@ -1,6 +1,6 @@
 /**
- * The values that may have been written at one place: those that match all of several schemas. Every answer may overestimate them.
- * That can refuse a harmless change, but never accepts a harmful one.
+ * For compatibility checks of JSON Schema: the values that a writer may have written at one place, which match all of several schemas.
+ * Every result may overestimate them. That can reject a harmless change, but never accepts a harmful one.
  */
 
 import type { Budget } from "../../budget.ts";

@@ -1,4 +1,4 @@
-/** The files that clients import without registering them. Those outside google/protobuf/ are declared here without their options. */
+/** The .proto files that clients import without registering them. Those outside google/protobuf/ lack their options here. */
 import type { FileDescriptorProto } from "@bufbuild/protobuf/wkt";
 import * as wkt from "@bufbuild/protobuf/wkt";
 

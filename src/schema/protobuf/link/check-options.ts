@@ -1,4 +1,4 @@
-/** protoc's rules for where an option may stand. */
+/** protoc's rules for where an option is allowed. */
 import { FieldOptions_JSType, FileOptions_OptimizeMode, FieldOptions_OptionTargetType as Target } from "@bufbuild/protobuf/wkt";
 import {
   type Declaration,

@@ -140,7 +140,7 @@ function checkField(field: Field): void {
   }
 }
 
-/** Other registries print a map as a message with `option map_entry = true`. protoc refuses such a text, but it is accepted here. */
+/** Other registries print a map as a message with `option map_entry = true`. protoc rejects such a text, but it is accepted here. */
 function checkMapEntries(scope: Scope): void {
   const entries = scope.messages.filter(isMapEntry);
   if (entries.length === 0) return;

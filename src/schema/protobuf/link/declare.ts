@@ -1,4 +1,4 @@
-/** Wraps each part of a descriptor in a declaration, and enters its name in the symbols. */
+/** Wraps each part of a Protobuf descriptor in a declaration, and enters its name in the symbol table. */
 import { type DescriptorProto, Edition, type EnumDescriptorProto, type FileDescriptorProto } from "@bufbuild/protobuf/wkt";
 import {
   type Declaration,

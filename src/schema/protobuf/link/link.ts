@@ -1,4 +1,4 @@
-/** Compiles a schema and the files that it imports. An import is a reference or a built-in file, and nothing else. */
+/** Compiles a .proto file and the files that it imports. An import is a reference or a built-in file, and nothing else. */
 import { type DescriptorProto, Edition, type FileDescriptorProto } from "@bufbuild/protobuf/wkt";
 import { MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES } from "../../limits.ts";
 import { type ReferencedSchema, SchemaError } from "../../schema.ts";

@@ -1,4 +1,4 @@
-/** Ranges of numbers. A search takes logarithmic time, because a schema can have 100,000 of them. */
+/** Ranges of Protobuf field numbers. A search takes logarithmic time, because a schema can have 100,000 of them. */
 
 export interface Span<Part> {
   readonly first: number;

@@ -1,4 +1,4 @@
-/** Resolves the names of types. Afterwards the descriptor has full names, JSON names and defaults in protoc's form. */
+/** Resolves the type names in a .proto file. Afterwards the descriptor has full names, JSON names and defaults in protoc's form. */
 import { SymbolVisibility, FeatureSet_VisibilityFeature_DefaultSymbolVisibility as Visibility } from "@bufbuild/protobuf/wkt";
 import {
   type Declaration,

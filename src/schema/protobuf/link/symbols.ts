@@ -56,7 +56,7 @@ export class Symbols {
     this.#extensions.set(extendee.fullName, byNumber.set(number, [...others, extension]));
   }
 
-  /** Of any file, imported or not. */
+  /** Finds a name in any file, imported or not. */
   get(fullName: string): Named | undefined {
     return this.#named.get(fullName);
   }

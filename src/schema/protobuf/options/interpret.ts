@@ -1,4 +1,4 @@
-/** Gives the options of a text their values. A value in braces is in Protobuf's text format, which has more spellings than a plain one. */
+/** Evaluates the options of a .proto text. A value in braces is in Protobuf's text format, which allows more spellings. */
 import { tryDecodeUtf8 } from "../../../base/text/text-file.ts";
 import { SchemaError } from "../../schema.ts";
 import { translateErrors } from "../library-errors.ts";
@@ -25,7 +25,7 @@ import { enterMessage, isZero, setValue, type Value, type Values, writeValues } 
 const BOOLEANS = new Map(Object.entries({ true: 1n, false: 0n }));
 const BOOLEANS_IN_BRACES = new Map([...BOOLEANS, ...Object.entries({ True: 1n, t: 1n, False: 0n, f: 0n })]);
 
-/** @param flawed Takes the options that are undefined or wrong, which are refused without it. */
+/** @param flawed Takes the options that are undefined or wrong, which are rejected without it. */
 export function interpretOptions(
   file: ProtoFile,
   written: ReadonlyMap<object, readonly WrittenOption[]>,

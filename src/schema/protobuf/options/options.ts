@@ -1,4 +1,4 @@
-/** The options of a declaration. The descriptor is their only store. Custom ones are unknown fields there. */
+/** The options of a Protobuf declaration. The descriptor is their only store. Custom ones are unknown fields there. */
 
 import { type DescMessage, fromBinary, type Message, toBinary } from "@bufbuild/protobuf";
 import * as wkt from "@bufbuild/protobuf/wkt";

@@ -1,4 +1,4 @@
-/** Options as text, sorted by their numbers. A descriptor does not keep the order in which they were written. */
+/** Prints Protobuf options, sorted by their numbers. A descriptor does not keep the order in which they were written. */
 import { tryDecodeUtf8 } from "../../../base/text/text-file.ts";
 import { MAX_SCHEMA_BYTES } from "../../limits.ts";
 import { SchemaError } from "../../schema.ts";

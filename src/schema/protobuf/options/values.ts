@@ -1,4 +1,4 @@
-/** The values of options, and their bytes in a descriptor. */
+/** The values of Protobuf options, and their bytes in a descriptor. */
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { MAX_DEPTH } from "../../limits.ts";
 import {

@@ -1,6 +1,6 @@
 /**
- * Checks a produced value without building it. It rejects what Protobuf's parsers reject, and a field with the wrong wire type, which they
- * would drop. Unlike `check-wire.ts`, it has no limits for JSON, and does not open an Any.
+ * Validates a produced Protobuf value without building it. It rejects what Protobuf's parsers reject, and a field with the wrong wire type,
+ * which they would drop. Unlike `check-wire.ts`, it has no limits for JSON, and does not open an Any.
  */
 import type { DescMessage, Registry } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";

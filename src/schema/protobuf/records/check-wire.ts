@@ -1,6 +1,6 @@
 /**
- * Walks over a message before the library reads it. The library trusts wire types and lengths, so it would show the bytes of another
- * schema as plausible values. It also has no limit for the size of the result, or for Any within Any.
+ * Validates the bytes of a Protobuf message before the library decodes it. The library trusts wire types and lengths, so it would show the
+ * bytes of another schema as plausible values. It also has no limit for the size of the result, or for Any within Any.
  */
 import type { DescEnum, DescExtension, DescField, DescMessage, Registry } from "@bufbuild/protobuf";
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";

@@ -1,4 +1,4 @@
-/** A record for a person to start from. It shows every field, and the first one of each oneof. */
+/** Makes an example record of a Protobuf message, for a person to start from. It shows every field, and the first one of each oneof. */
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { hasCustomJsonRepresentation, isWrapperDesc } from "@bufbuild/protobuf/wkt";
 import { type ExactJson, ExactNumber } from "../../exact-json.ts";

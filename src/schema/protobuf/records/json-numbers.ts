@@ -1,4 +1,4 @@
-/** The library's JSON has doubles for all numbers. These functions stand between it and exact JSON, and are guided by the schema. */
+/** Converts between exact JSON and the Protobuf library's JSON, which has doubles for all numbers. The schema guides the conversion. */
 import { type DescExtension, type DescField, type DescMessage, type JsonValue, type Registry, ScalarType } from "@bufbuild/protobuf";
 import { hasCustomJsonRepresentation, isWrapperDesc } from "@bufbuild/protobuf/wkt";
 import { type ExactJson, ExactNumber } from "../../exact-json.ts";
@@ -33,7 +33,7 @@ class Walk {
     this.#convertScalar = convertScalar;
   }
 
-  /** A value of the wrong shape is left to the library, which refuses it. */
+  /** A value of the wrong shape is left to the library, which rejects it. */
   convertMessage(message: DescMessage, json: ExactJson, path: string): ExactJson {
     if (isWrapperDesc(message)) return this.#convertScalar(message.fields[0].scalar, json, path);
     if (!(json instanceof Map)) return json;

@@ -1,5 +1,5 @@
 /**
- * A payload begins with the position of its message in the file.
+ * The message indexes at the start of a Protobuf payload, which give the position of its message type in the .proto file.
  *
  * | Zigzag varints | Meaning                                                       |
  * |----------------|---------------------------------------------------------------|

@@ -1,4 +1,4 @@
-/** The syntax of an option. Its meaning depends on types that may be declared later, so `../options/interpret.ts` finds it. */
+/** Parses a Protobuf option. Its meaning depends on types that may be declared later, so `../options/interpret.ts` finds it. */
 import { MAX_DEPTH } from "../../limits.ts";
 import type { Tokens } from "./tokens.ts";
 

@@ -184,7 +184,7 @@ class Parser {
     const taken = new Set([...message.field, ...message.oneofDecl].map(({ name }) => name));
     for (const field of message.field.filter(({ proto3Optional }) => proto3Optional)) {
       let name = field.name.startsWith("_") ? field.name : `_${field.name}`;
-      // Fields with equal names are refused later. Until then, they must not make these names grow without bound.
+      // Fields with equal names are rejected later. Until then, they must not make these names grow without bound.
       while (taken.has(name) && name.length < field.name.length + 100) name = `X${name}`;
       taken.add(name);
       field.oneofIndex = message.oneofDecl.length;

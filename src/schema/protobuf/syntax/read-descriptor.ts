@@ -1,4 +1,4 @@
-/** Reads a FileDescriptorProto in base64, and refuses shapes that no text could have. The checks in `../link/` do the rest. */
+/** Reads a FileDescriptorProto in base64, and rejects shapes that no text could have. The checks in `../link/` do the rest. */
 
 import { clearField, fromBinary } from "@bufbuild/protobuf";
 import {

@@ -1,4 +1,4 @@
-/** The lexer. It accepts the tokens that protoc accepts. */
+/** The lexer of .proto files. It accepts the tokens that protoc accepts. */
 import { tryDecodeUtf8 } from "../../../base/text/text-file.ts";
 import type { SchemaError } from "../../schema.ts";
 import { type Origin, show } from "../origin.ts";

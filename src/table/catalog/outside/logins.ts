@@ -1,4 +1,7 @@
-/** The values of `table.catalog.auth`. Credentials go only to the URLs that the operator has set, never to one that the catalog names. */
+/**
+ * How a broker authenticates to an external Iceberg REST catalog (`table.catalog.auth`). Credentials go only to the URLs that the operator
+ * has set, never to one that the catalog names.
+ */
 import type { Clock } from "../../../base/clock.ts";
 import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
 import { keepTrouble, messageOf, Trouble } from "../../../base/trouble.ts";
@@ -27,11 +30,11 @@ export interface LoginParts extends WebParts {
 }
 
 export interface Login {
-  /** For a refused login. */
+  /** For a rejected login. */
   readonly remedy: string;
   /** Rejects with a Trouble. */
   sign(request: RestRequest): Promise<SignedRequest>;
-  /** True: the request was refused, and may succeed if it is signed again. */
+  /** True: the request was rejected, and may succeed if it is signed again. */
   noteAnswer?(request: SignedRequest, status: number): boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
- * A catalog of others, through Iceberg's REST API. It holds the truth, chooses where tables are, and may hand out credentials for their
- * store. Weir never drops a table there. A change is sent once, and only the status 409 or a missing table proves that it was not applied.
+ * The client of an external Iceberg REST catalog. The catalog is the source of truth, chooses where tables are, and may vend credentials
+ * for their store. Weir never drops a table there. A change is sent once, and only the status 409 or a missing table proves that it was not
+ * applied.
  */
 import type { Random } from "../../../base/random.ts";
 import { isObject } from "../../../base/text/json.ts";
@@ -88,7 +89,7 @@ export class OutsideCatalog implements Catalog {
     if (table.metadata["table-uuid"] !== metadata["table-uuid"]) {
       throw catalogTrouble("refused", `${answer.description}, and with another table`, "Check that the catalog enforces requirements.");
     }
-    // The answer has no credentials, and those of `base` may cover only its folder.
+    // The response has no credentials, and those of `base` may cover only its folder.
     const hasMoved = table.metadata.location !== metadata.location;
     return { ...table, access: base.access, renewAtMs: hasMoved ? 0 : base.renewAtMs };
   }
@@ -165,7 +166,7 @@ function listRequirements(metadata: TableMetadata, updates: readonly TableUpdate
   ];
 }
 
-/** Of the entry with the longest prefix that covers the folder. */
+/** The credentials of the entry with the longest prefix that covers the folder. */
 function chooseCredentials(entries: unknown, location: string): StorageAccess {
   const folder = `${normalizeUri(location)}/`;
   const covering = (Array.isArray(entries) ? entries : [])

@@ -1,4 +1,4 @@
-/** Requests below `/v1/PREFIX` of an outside catalog, with the login and with what `/v1/config` says. It repeats only a refused login. */
+/** Sends requests to an external Iceberg REST catalog, as its `/v1/config` directs. It retries only after a failed authentication. */
 import { isObject } from "../../../base/text/json.ts";
 import type { Trouble } from "../../../base/trouble.ts";
 import { MAX_METADATA_BYTES, printLongJson } from "../../iceberg/metadata-file.ts";
@@ -46,17 +46,17 @@ export class RestClient {
     this.#login = makeLogin(parts);
   }
 
-  /** Any status is an answer. Rejects with a Trouble. */
+  /** Any status is a response. Rejects with a Trouble. */
   async call({ path, body, wantsAccess = false }: RestCall): Promise<RestAnswer & Pick<Session, "properties">> {
     const { url, properties } = await this.#open();
     let answer = await this.#send(`${url}/${path}`, body, wantsAccess);
-    // A catalog may refuse the whole request because it cannot or must not hand out credentials. The broker may have its own.
+    // A catalog may reject the whole request because it cannot or must not hand out credentials. The broker may have its own.
     if (wantsAccess && (answer.status === 403 || (answer.status === 400 && /credential|delegation|vend/i.test(answer.errorMessage))))
       answer = await this.#send(`${url}/${path}`, body, false);
     return { ...answer, properties };
   }
 
-  /** For an answer that the caller cannot use. `permission` is what the request needs, such as "create tables". */
+  /** For a response that the caller cannot use. `permission` is what the request needs, such as "create tables". */
   toTrouble({ status, body, description }: RestAnswer, permission: string): Trouble {
     const fail = (code: Parameters<typeof catalogTrouble>[0], remedy: string) => catalogTrouble(code, description, remedy);
     if (isLoginRefused(status)) return fail("login-refused", this.#login.remedy);

@@ -1,6 +1,7 @@
 /**
- * One HTTP request to an outside catalog or to its issuer of tokens, and the troubles about it. All are retryable, because a table must
- * continue when an operator has corrected a login or a permission. Answers may repeat the request, so messages are cleared of its secrets.
+ * One HTTP request to an external Iceberg catalog or to its token endpoint, and its errors. All are retryable, because a table must
+ * continue when an operator has corrected the credentials or a permission. Responses may repeat the request, so messages are cleared of its
+ * secrets.
  */
 import type { Jobs } from "../../../base/jobs.ts";
 import { isObject, type JsonObject } from "../../../base/text/json.ts";
@@ -28,10 +29,10 @@ export interface RestAnswer {
   readonly status: number;
   /** Undefined: it is no JSON object, such as the page of a proxy. */
   readonly body: JsonObject | undefined;
-  /** Of an error. They are "" if the answer has none. */
+  /** The type and message of an error. They are "" if the response has none. */
   readonly errorType: string;
   readonly errorMessage: string;
-  /** The request and the answer in one line. */
+  /** The request and the response in one line. */
   readonly description: string;
 }
 
@@ -42,7 +43,7 @@ export function catalogTrouble(code: "unavailable" | "login-refused" | "refused"
   return new Trouble({ code: `table-catalog-${code}`, message, remedy, retryable: true });
 }
 
-/** `setting` has the URL. Any status is an answer. */
+/** `setting` has the URL. Any status is a response. */
 export async function sendRest(web: WebParts, request: SignedRequest, setting: string, maxAnswerBytes: number): Promise<RestAnswer> {
   const { secrets, ca, ...sent } = request;
   const subject = `${sent.method} ${sent.url}`;

@@ -1,6 +1,6 @@
 /**
- * The part of Avro that manifests use. A shape is what Weir knows of a record. Iceberg matches fields by id, so a file may have other names,
- * another order and more fields. Wrong input is a thrown `BadValue`.
+ * The part of Avro that Iceberg's manifests use. A shape is what Weir knows of a record. Iceberg matches fields by id, so a file may have
+ * other names, another order and more fields. Wrong input is a thrown `BadValue`.
  */
 import { isObject, type JsonObject } from "../../../base/text/json.ts";
 import { BadValue, type BinaryReader, type BinaryWriter } from "../../../schema/avro/binary.ts";
@@ -30,7 +30,7 @@ export type Shape = "boolean" | "int" | "long" | "id" | "string" | "bytes" | Rec
 export const required = (id: number, name: string, shape: Shape): FieldShape => ({ id, name, shape, isOptional: false });
 export const optional = (id: number, name: string, shape: Shape): FieldShape => ({ id, name, shape, isOptional: true });
 
-/** Of a file's schema. Java's has about 90 and 7. */
+/** The limits for a file's schema. Java's has about 90 and 7. */
 const MAX_TYPES = 1_000;
 const MAX_DEPTH = 12;
 /** The fields and items of one record. A file with stats for 1,000 columns has 18,000. */

@@ -1,6 +1,7 @@
 /**
- * How old a file is. An entry names the snapshot that added it, also after that snapshot has expired and another engine has rewritten the
- * manifest. So Weir's snapshot ids are times: the milliseconds of the commit, and two more digits. They stay below 2^53.
+ * Finds the age of a data file in an Iceberg table. An entry names the snapshot that added it, also after that snapshot has expired and
+ * another engine has rewritten the manifest. So Weir's snapshot ids are times: the milliseconds of the commit, and two more digits. They
+ * stay below 2^53.
  */
 import type { Random } from "../../../base/random.ts";
 import { parseFileName } from "../../files/file-names.ts";

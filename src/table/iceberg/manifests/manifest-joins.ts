@@ -1,13 +1,13 @@
 /**
- * Chooses the manifests that a commit rewrites to keep their number low. A manifest that is half full is never chosen. Of the others, each
- * kind may have a few, and the smallest are joined. So an entry is rewritten a few times in its life, and a commit does bounded work.
+ * Chooses the Iceberg manifests that a commit merges to keep their number low. A manifest that is half full is never chosen. Of the others,
+ * each kind may have a few, and the smallest are joined. So an entry is rewritten a few times in its life, and a commit does bounded work.
  */
 import type { TableFolderId } from "../../files/file-names.ts";
 import { countLiveFiles, type Manifest } from "./manifest-format.ts";
 import { findLabel } from "./manifest-names.ts";
 import { getFill } from "./manifest-writer.ts";
 
-/** Of one kind and content. */
+/** The limit for one kind and content. */
 const MAX_SMALL_MANIFESTS = 8;
 const SETTLED_FILL = 0.5;
 /** One commit's limits for the manifests of other engines. It rewrites them because they have no label. */

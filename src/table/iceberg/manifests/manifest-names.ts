@@ -1,6 +1,6 @@
 /**
- * The endings of Weir's manifest lists and manifests (see `files/file-names.ts`). A manifest's name tells who needs to read it, and it survives
- * the commits of other engines. This is a stored format.
+ * The name suffixes of the Iceberg manifest lists and manifests that Weir writes (see `files/file-names.ts`). A manifest's name tells who
+ * needs to read it, and it survives the commits of other engines. This is a stored format.
  *
  * | File | Ending |
  * |---|---|

@@ -1,4 +1,4 @@
-/** Reads the manifest lists and manifests of one table. What is wrong with one is the Trouble "table-metadata-damaged". */
+/** Reads the manifest lists and manifests of one Iceberg table. What is wrong with one is the Trouble "table-metadata-damaged". */
 import type { Clock } from "../../../base/clock.ts";
 import type { LruCache } from "../../../base/collections/lru-cache.ts";
 import { BadValue } from "../../../schema/avro/binary.ts";
@@ -31,7 +31,7 @@ export interface ManifestDigest {
   readonly oldestMs: number;
 }
 
-/** Of all tables, by URI. A file never changes. */
+/** The caches of all tables, by URI. A file never changes. */
 export interface ManifestCaches {
   readonly lists: LruCache<readonly Manifest[]>;
   readonly digests: LruCache<ManifestDigest>;

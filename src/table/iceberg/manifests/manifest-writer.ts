@@ -1,4 +1,4 @@
-/** Builds the manifests and the manifest list of one new snapshot, in memory. Entries are compressed as they arrive. */
+/** Builds the manifests and the manifest list of one new Iceberg snapshot, in memory. Entries are compressed as they arrive. */
 import type { Clock } from "../../../base/clock.ts";
 import type { Random } from "../../../base/random.ts";
 import { Turns } from "../../../base/turns.ts";

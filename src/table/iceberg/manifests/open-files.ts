@@ -1,4 +1,4 @@
-/** Finds the files that jobs may replace. It reads none of Weir's manifests with full files. */
+/** Finds the files of an Iceberg table that merges and upserts may still replace. It reads none of Weir's manifests with full files. */
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { Content, type Manifest } from "./manifest-format.ts";
 import { findLabel } from "./manifest-names.ts";

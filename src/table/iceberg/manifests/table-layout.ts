@@ -1,4 +1,4 @@
-/** What the manifests of a table depend on. */
+/** The properties of an Iceberg table that its manifests depend on. */
 import type { TableSchema } from "../../../schema/columns/table-schema.ts";
 import { FULL_FILE_BYTES } from "../../files/data-file.ts";
 import { parseFileName, type TableFolderId } from "../../files/file-names.ts";
