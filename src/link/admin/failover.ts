@@ -44,10 +44,7 @@ export async function moveGroups(
     .afterSwitch(LINKS.get(metadata.image, link.name) ?? link, source, promoted)
     .catch((error: unknown) => {
       const { code, message } = keepTrouble(error);
-      logger.warn("link.problem", `a cluster link has not moved the consumer groups after a failover or promotion:  ${message}`, {
-        link: link.name,
-        code,
-      });
+      logger.warn("link.problem", `a link failover has not moved the consumer groups: ${message}`, { link: link.name, code });
     });
   await withDeadline(clock, GROUPS_WAIT_MS, moving);
 }

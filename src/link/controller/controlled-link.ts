@@ -108,12 +108,8 @@ export class ControlledLink {
     const notable = [...problems.filter((problem) => problem !== STARTING), ...warnings.filter(({ code }) => code === SOURCE_IN_USE)];
     const byCode = new Map(notable.map((problem) => [problem.code, problem]));
     for (const { code, message, remedy } of byCode.values()) {
-      if (!this.#logged.has(code))
-        logger.warn(code === SOURCE_IN_USE ? "link.source-in-use" : "link.problem", `a cluster link has a problem: ${message}`, {
-          link,
-          code,
-          remedy,
-        });
+      const event = code === SOURCE_IN_USE ? "link.source-in-use" : "link.problem";
+      if (!this.#logged.has(code)) logger.warn(event, `a cluster link has a problem: ${message}`, { link, code, remedy });
     }
     for (const code of this.#logged)
       if (!byCode.has(code)) logger.info("link.problem-ended", "a problem of a cluster link is resolved", { link, code });

@@ -38,11 +38,8 @@ export class LinkController {
     const { metadata, peers, metrics } = options;
     metadata.onChange(() => this.#follow());
     peers.handle(LINK_CONTROLLER_CALL, (_, question) => this.#answer(question));
-    metrics.observedSeries(
-      "weir_link_topics",
-      "Topics of a cluster link in each state. The controller reports it.",
-      ["link", "state"],
-      () => this.#countTopics(),
+    metrics.observedSeries("weir_link_topics", "Topics of a link in each state. The controller reports it.", ["link", "state"], () =>
+      this.#countTopics(),
     );
     metrics.observedSeries(
       "weir_link_problems",

@@ -51,16 +51,9 @@ export class StateWatch {
   #log(topic: string | undefined, { link, state, stop, resync }: LinkedTopic): void {
     const { logger } = this.#options;
     const what = resync === undefined ? state : "stopped for a resync";
-    if (stop === undefined || resync !== undefined)
-      logger.info("link.topic-state", `a topic of a cluster link is ${what}`, { link, topic, state });
-    else
-      logger.warn("link.topic-state", `a topic of a cluster link is stopped: ${stop.message}`, {
-        link,
-        topic,
-        state,
-        code: stop.code,
-        remedy: stop.remedy,
-      });
+    const fields = { link, topic, state };
+    if (stop === undefined || resync !== undefined) logger.info("link.topic-state", `a topic of a cluster link is ${what}`, fields);
+    else logger.warn("link.topic-state", `a linked topic is stopped: ${stop.message}`, { ...fields, code: stop.code, remedy: stop.remedy });
   }
 
   #endLater(topicId: string, revision: number, delayMs: number): void {

@@ -121,11 +121,8 @@ export class LinkCopier implements FetcherOwner {
       this.counts.fetchErrors += 1;
       if (copy.failures > LASTING_FAILURES && clock.monotonicMs() - this.#warnedAtMs >= WARNING_PAUSE_MS) {
         this.#warnedAtMs = clock.monotonicMs();
-        logger.warn("link.copy-failing", `a cluster link cannot copy a topic: ${problem.message}`, {
-          link: this.#link.name,
-          topic: copy.topic,
-          code: problem.code,
-        });
+        const fields = { link: this.#link.name, topic: copy.topic, code: problem.code };
+        logger.warn("link.copy-failing", `a cluster link cannot copy a topic: ${problem.message}`, fields);
       }
     }
     this.#schedule(copy, drawPauseMs(BACKOFF, copy.failures, random));
@@ -364,12 +361,8 @@ export class LinkCopier implements FetcherOwner {
         const edits = [{ topicId, revision: entry.revision, set: { state: "stopped", stop: stop! } } as const];
         const writing = metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, STOP_DEADLINE_MS);
         if ((await writing.catch(toProblem)) !== undefined) continue;
-        logger.error("link.topic-stopped", `a cluster link has stopped copying a topic: ${stop!.message}`, {
-          link: this.#link.name,
-          topic,
-          code: stop!.code,
-          remedy: stop!.remedy,
-        });
+        const fields = { link: this.#link.name, topic, code: stop!.code, remedy: stop!.remedy };
+        logger.error("link.topic-stopped", `a cluster link has stopped copying a topic: ${stop!.message}`, fields);
       }
       this.#stops.delete(topicId);
     }

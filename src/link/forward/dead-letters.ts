@@ -24,8 +24,7 @@ export function forwardLetters(forwarder: Forwarder, metadata: { readonly image:
     if (forwarder.isFull) return "too many batches wait for the source";
     const forward = { link, entry, topicName, log, batch, isWanted: () => true, onFailure: () => {} };
     const outcome = await forwarder.forward([forward], NEVER_CLOSED, FORWARD_MS)[0]!;
-    if (outcome.kind === "refused")
-      return `the source responds with ${errorInfo(outcome.answer.errorCode)?.name ?? outcome.answer.errorCode}`;
+    if (outcome.kind === "refused") return `the source returns ${errorInfo(outcome.answer.errorCode)?.name ?? outcome.answer.errorCode}`;
     return isFailure(outcome) ? outcome.message : undefined;
   };
 }

@@ -85,11 +85,8 @@ export class PermissionsTask implements LinkTask {
     }
     if (edits.length > 0) {
       const removed = edits.filter(({ value }) => value === undefined).length;
-      logger.info("link.rights-copied", "a cluster link has copied ACLs and quotas from its source", {
-        link: link.name,
-        set: edits.length - removed,
-        removed,
-      });
+      const fields = { link: link.name, set: edits.length - removed, removed };
+      logger.info("link.rights-copied", "a cluster link has copied ACLs and quotas from its source", fields);
     }
     const warnings = warnOfLeftPermissions(acls, quotas);
     if (link.hasCopiedRights || !this.#isDue(link)) return { warnings, ...(problems.length > 0 && { problems }) };

@@ -153,11 +153,7 @@ export class Resync implements LinkTask {
       (_, partition) => metadata.committedRanges.getForkedEnd({ topicId: copyId, partition }) ?? 0,
     );
     const fields = { link: link.name, topic: name, keptAs };
-    logger.info(
-      "link.resynced",
-      `a resync has made topic ${name} a copy of its link's source again, and ${keptAs} keeps its former records`,
-      fields,
-    );
+    logger.info("link.resynced", `topic ${name} follows its link's source again, and ${keptAs} keeps its former records`, fields);
     return { topic: name, outcome: "done", keptAs, commonEnds, ...ofTable };
   }
 

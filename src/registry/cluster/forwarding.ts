@@ -161,10 +161,7 @@ export class Forwarding {
     const look = (): void => {
       const leftMs = deadlineMs - clock.monotonicMs();
       if (leftMs > 0 && !isReplaced()) timer = clock.schedule(Math.min(leftMs, LOOK_EVERY_MS), look);
-      else
-        givenUp.reject(
-          new Trouble({ code: "registry-timeout", message: `the leader of ${SCHEMAS_TOPIC} has not responded`, retryable: true }),
-        );
+      else givenUp.reject(new Trouble({ code: "registry-timeout", message: `the leader of ${SCHEMAS_TOPIC} timed out`, retryable: true }));
     };
     let timer = clock.schedule(Math.min(Math.max(1, withinMs), LOOK_EVERY_MS), look);
     try {

@@ -13,11 +13,7 @@ export function declareDecoderMetrics(
       "Jobs that wait for the process that parses schemas and records",
       () => queue.length,
     );
-    metrics.observedGauge(
-      "weir_decoder_waiting_bytes",
-      "Bytes of the schemas and records that wait for the schema decoder",
-      () => queue.bytes,
-    );
+    metrics.observedGauge("weir_decoder_waiting_bytes", "Bytes of the jobs that wait for the schema decoder", () => queue.bytes);
   }
   return {
     jobSeconds: metrics.histogram(
@@ -26,13 +22,7 @@ export function declareDecoderMetrics(
       [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10, 60],
     ),
     starts: metrics.counter("weir_decoder_starts_total", "Starts of the child processes that parse schemas and check produced values"),
-    tooCostly: metrics.counter(
-      "weir_decoder_limits_exceeded_total",
-      "Schemas and records that have exceeded the schema decoder's time or memory limit",
-    ),
-    unavailable: metrics.counter(
-      "weir_decoder_unavailable_total",
-      "Jobs that failed because the schema decoder was overloaded or did not run",
-    ),
+    tooCostly: metrics.counter("weir_decoder_limits_exceeded_total", "Schemas and records over the decoder's time or memory limit"),
+    unavailable: metrics.counter("weir_decoder_unavailable_total", "Jobs that failed because the schema decoder was overloaded or down"),
   };
 }

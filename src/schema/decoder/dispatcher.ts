@@ -198,10 +198,7 @@ export class Dispatcher {
   }
 
   #reportBug(job: Job, stack: string): void {
-    this.#parts.logger.error("decoder.bug", "The schema decoder has hit a bug while it processed a schema or a record.", {
-      task: job.task.verb,
-      stack,
-    });
+    this.#parts.logger.error("decoder.bug", "The schema decoder has hit a bug in Weir.", { task: job.task.verb, stack });
     job.refuseStep("schema-invalid", "Weir cannot process this input because of a bug. The log has the event decoder.bug.");
   }
 
@@ -251,10 +248,7 @@ export class Dispatcher {
   #refuse(job: Job, limit: string, setting: string, cause: string): void {
     const excess = `needs more than ${limit}${this.#parts.limits.areSettings ? ` (${setting})` : ""}`;
     this.metrics.tooCostly.add(1);
-    this.#parts.logger.warn("decoder.limit-exceeded", `The schema decoder rejects a schema or a record that ${excess}.`, {
-      task: job.task.verb,
-      cause,
-    });
+    this.#parts.logger.warn("decoder.limit-exceeded", `Decoding a schema or a record ${excess}.`, { task: job.task.verb, cause });
     job.refuseCostlyStep(excess);
     this.#continueLater(job);
   }

@@ -43,8 +43,7 @@ export class TableJournal {
     this.#reported = state;
     const fields = { topic, code: trouble?.code, remedy: trouble?.remedy };
     if (trouble === undefined) logger.info("table.resumed", `the Iceberg table of topic ${topic} continues`, { topic });
-    else if (!trouble.retryable)
-      logger.error("table.stopped", `the Iceberg table of topic ${topic} has stopped: ${trouble.message}`, fields);
+    else if (!trouble.retryable) logger.error("table.stopped", `the Iceberg table of ${topic} has stopped: ${trouble.message}`, fields);
     else logger.warn("table.waiting", `the Iceberg table of topic ${topic} waits: ${trouble.message}`, fields);
   }
 
@@ -66,11 +65,7 @@ export class TableJournal {
 
   noteDrop({ kind, table }: TableJob, cause: DropCause): void {
     const fields = { topic: this.#topic, mode: table.mode, kind, cause };
-    this.#ports.logger.info(
-      "table.result-dropped",
-      "an Iceberg table has changed during a conversion or merge, whose files are discarded",
-      fields,
-    );
+    this.#ports.logger.info("table.result-dropped", "an Iceberg table has changed, so a stale job result is discarded", fields);
   }
 
   noteSchema(schema: TableSchema): void {

@@ -42,9 +42,7 @@ export function declareTableMetrics(metrics: Metrics, listTables: () => readonly
     "An Iceberg table's `weir.table.interval.ms`. That much lag is normal.",
     ({ settings }) => settings.intervalMs / 1000,
   );
-  gauge("weir_table_stopped", "1 if an Iceberg table has stopped. `weir table describe` shows the remedy.", (state) =>
-    Number(hasStopped(state)),
-  );
+  gauge("weir_table_stopped", "1 if an Iceberg table has stopped. See `weir table describe`.", (state) => Number(hasStopped(state)));
   gauge("weir_table_files", "Data files and delete files in an Iceberg table's current snapshot.", ({ version }) => version?.totals.files);
   gauge("weir_table_size_bytes", "The size of the files in an Iceberg table's current snapshot.", ({ version }) => version?.totals.bytes);
   counter("weir_table_commits_total", "Commits to an Iceberg table, with new rows or merged files.", "commits");
@@ -52,9 +50,5 @@ export function declareTableMetrics(metrics: Metrics, listTables: () => readonly
   counter("weir_table_merged_files_total", "Files that merges have replaced in an Iceberg table.", "mergedFiles");
   counter("weir_table_error_rows_total", "Rows of records that could not be decoded. They have the column `_kafka_error`.", "errorRows");
   counter("weir_table_gap_offsets_total", "Offsets that a topic deleted or compacted before they reached its Iceberg table.", "gapOffsets");
-  counter(
-    "weir_table_upkeep_failures_total",
-    "Failed merges and failed deletions of unused files in an Iceberg table. They are retried.",
-    "upkeepFailures",
-  );
+  counter("weir_table_upkeep_failures_total", "Failed merges and cleanups of an Iceberg table. They are retried.", "upkeepFailures");
 }

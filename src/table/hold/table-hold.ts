@@ -40,18 +40,8 @@ const MAX_HELD = 100_000;
 
 export function declareHoldMetrics(metrics: Metrics): Readonly<Record<Removal, { readonly waits: Counter; readonly lapses: Counter }>> {
   const declare = (by: Removal) => ({
-    waits: metrics.counter(
-      "weir_table_hold_waits_total",
-      "Times that retention or log compaction retained records, because the Iceberg table lacks them.",
-      {
-        by,
-      },
-    ),
-    lapses: metrics.counter(
-      "weir_table_hold_lapses_total",
-      "Times that `table.hold.ms` expired for records that the Iceberg table lacks.",
-      { by },
-    ),
+    waits: metrics.counter("weir_table_hold_waits_total", "Delays of retention or compaction for an Iceberg table.", { by }),
+    lapses: metrics.counter("weir_table_hold_lapses_total", "Times that `table.hold.ms` expired before a table caught up.", { by }),
   });
   return { retention: declare("retention"), compaction: declare("compaction") };
 }

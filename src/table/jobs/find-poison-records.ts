@@ -66,12 +66,8 @@ export async function findPoisonRecords(search: Search, context: JobContext): Pr
     // Not even an error row can be made of it.
     if (exclusions?.records.some(([offset]) => offset === from)) break;
     const problem = `${schema === undefined ? "Decoding the record" : "Preparing the record's schema"} ${end.excess}.`;
-    logger.warn("table.record-too-costly", `A record becomes an error row in its Iceberg table. ${problem}`, {
-      topic,
-      partition,
-      offset: from,
-      stack: end.bugStack,
-    });
+    const fields = { topic, partition, offset: from, stack: end.bugStack };
+    logger.warn("table.record-too-costly", `A record becomes an error row in its Iceberg table. ${problem}`, fields);
     if (schema === undefined) history.addPoisonRecord(partition, { offset: from, label: step.label, problem }, endOffset);
     else schemas.condemn(schema, problem);
     isAnyGuilty = true;

@@ -93,9 +93,6 @@ export class JobHost {
     const isOfWorker = trouble.code.startsWith("table-worker-");
     const stack = trouble instanceof WorkerExhausted ? trouble.bugStack : undefined;
     if (isOfWorker) meters.failures.add(1);
-    logger.warn(isOfWorker ? "table.worker-failed" : "table.job-failed", `a job for an Iceberg table has failed: ${trouble.message}`, {
-      ...fields,
-      stack,
-    });
+    logger.warn(isOfWorker ? "table.worker-failed" : "table.job-failed", `an Iceberg job failed: ${trouble.message}`, { ...fields, stack });
   }
 }

@@ -4,11 +4,7 @@ import type { Metrics } from "../../telemetry/telemetry.ts";
 export type JobMetrics = ReturnType<typeof declareJobMetrics>;
 
 export function declareJobMetrics(metrics: Metrics, countWaiting: () => number, countWorkers: () => number) {
-  metrics.observedGauge(
-    "weir_table_waiting_jobs",
-    "Conversions and merges for Iceberg tables that wait for a worker, or for a call to another broker.",
-    countWaiting,
-  );
+  metrics.observedGauge("weir_table_waiting_jobs", "Jobs of Iceberg tables that wait for a worker or for another broker.", countWaiting);
   metrics.observedGauge("weir_table_workers", "Worker processes for Iceberg tables, busy or idle.", countWorkers);
   const countJobs = (kind: string) => {
     const count = (outcome: string) =>
@@ -17,18 +13,9 @@ export function declareJobMetrics(metrics: Metrics, countWaiting: () => number, 
   };
   return {
     jobs: { convert: countJobs("convert"), merge: countJobs("merge") },
-    bytes: metrics.counter(
-      "weir_table_converted_bytes_total",
-      "Stored bytes of the batches that this broker has converted for Iceberg tables.",
-    ),
-    rows: metrics.counter(
-      "weir_table_converted_rows_total",
-      "Records that this broker has converted to Iceberg rows, including error rows.",
-    ),
-    errorRows: metrics.counter(
-      "weir_table_converted_error_rows_total",
-      "Records that this broker could not decode, and has converted to error rows.",
-    ),
+    bytes: metrics.counter("weir_table_converted_bytes_total", "Stored bytes of the batches that were converted for Iceberg tables."),
+    rows: metrics.counter("weir_table_converted_rows_total", "Records converted to Iceberg rows, including error rows."),
+    errorRows: metrics.counter("weir_table_converted_error_rows_total", "Undecodable records converted to Iceberg error rows."),
     starts: metrics.counter("weir_table_worker_starts_total", "Starts of worker processes for Iceberg tables."),
     failures: metrics.counter(
       "weir_table_worker_failures_total",

@@ -125,9 +125,7 @@ export class TableSchemas {
     if (status === 200) return body;
     const { code, message } = readError(body);
     throw unavailable(
-      code === RegistryErrorCodes.SCHEMA_NOT_FOUND
-        ? `${message} ${remedy}`
-        : `the schema registry has responded with ${status}: ${message}`,
+      code === RegistryErrorCodes.SCHEMA_NOT_FOUND ? `${message} ${remedy}` : `the schema registry has returned ${status}: ${message}`,
     );
   }
 
@@ -162,6 +160,6 @@ export class TableSchemas {
     const { code, message } = readError(body);
     if (code === RegistryErrorCodes.SCHEMA_NOT_FOUND) return String(message);
     if (UNUSABLE.includes(code)) return refuse(`The schema of the ${part} cannot be used. ${message}`);
-    throw unavailable(`the schema registry has responded with ${status}: ${message}`);
+    throw unavailable(`the schema registry has returned ${status}: ${message}`);
   }
 }

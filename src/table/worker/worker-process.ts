@@ -66,7 +66,7 @@ export class WorkerExhausted extends Trouble {
 
   constructor(excess: string, isOwnFault: boolean, bugStack?: string) {
     const remedy = "If this repeats, raise table.worker.memory.bytes.";
-    super({ code: "table-worker-exhausted", message: `a job for an Iceberg table ${excess}`, retryable: true, remedy });
+    super({ code: "table-worker-exhausted", message: `the worker process for Iceberg tables ${excess}`, retryable: true, remedy });
     this.excess = excess;
     this.isOwnFault = isOwnFault;
     this.bugStack = bugStack;

@@ -19,7 +19,7 @@ const start = (folder: string, settings: Record<string, string>, executable = we
 async function registerPatiently(...request: Parameters<typeof registerSchema>) {
   for (;;) {
     const answer = await registerSchema(...request);
-    if (answer.status !== 500 || !answer.message.includes("has not responded")) return answer;
+    if (answer.status !== 500 || !answer.message.includes("_schemas timed out")) return answer;
   }
 }
 

@@ -47,10 +47,7 @@ export function makeLogin(parts: LoginParts): Login {
   if (auth === "sigv4") return new AwsLogin(parts);
   if (auth === "bearer")
     return { remedy: "Set table.catalog.credential to a valid token.", sign: async (request) => withToken(request, credential) };
-  return {
-    remedy: "Set table.catalog.auth to the authentication method that the catalog needs.",
-    sign: async (request) => ({ ...request, secrets: [] }),
-  };
+  return { remedy: "Set table.catalog.auth to a method that the catalog accepts.", sign: async (request) => ({ ...request, secrets: [] }) };
 }
 
 function withToken(request: RestRequest, token: string): SignedRequest {
