@@ -1,7 +1,4 @@
-/**
- * The parameters of an evacuation, which recovers the WAL of a failed broker and reassigns its partitions. A broker sends them to its child
- * process as JSON, and `weir wal evacuate` builds them from its flags.
- */
+/** The parameters for recovering the WAL of a failed broker. They come from the parent broker as JSON, or from `weir wal evacuate`. */
 import type { RecoveringBroker } from "../metadata/takeovers/takeover-state.ts";
 
 export interface EvacuationOrder {

@@ -1,7 +1,4 @@
-/**
- * Fails a cluster link over: one metadata log entry turns its copied topics into ordinary ones, without contacting the source. The owners
- * then add the gap and abort open transactions.
- */
+/** Turns a cluster link's topics into ordinary ones without the source. Leaders then add an offset gap and abort open transactions. */
 import { keepTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -44,7 +41,7 @@ export async function moveGroups(
     .afterSwitch(LINKS.get(metadata.image, link.name) ?? link, source, promoted)
     .catch((error: unknown) => {
       const { code, message } = keepTrouble(error);
-      logger.warn("link.problem", `a link failover has not moved the consumer groups: ${message}`, { link: link.name, code });
+      logger.warn("link.problem", `a cluster link could not move the consumer groups: ${message}`, { link: link.name, code });
     });
   await withDeadline(clock, GROUPS_WAIT_MS, moving);
 }

@@ -1,7 +1,4 @@
-/**
- * The offsets and members that a linked consumer group has in this cluster, topic by topic. Offsets of a former topic of the same name do
- * not count, though they may still be there.
- */
+/** What a linked consumer group has in this cluster, by topic. Offsets that remain from a former topic of the same name do not count. */
 import type { CoordinatorShard } from "../../group/coordinator-shard.ts";
 import type { GroupError, OffsetToCommit } from "../../group/group-types.ts";
 import { listTopicIds } from "../../group/share/state-index.ts";

@@ -1,7 +1,4 @@
-/**
- * Finds the records and fields of an Avro schema that can have tags. The path of a record is its full name, and that of a field is
- * `RECORD.FIELD`. Referenced types have their tags in their own subjects.
- */
+/** Tags in Avro. A record's path is its full name, and a field's is `RECORD.FIELD`. Referenced types have tags in their own subjects. */
 import type { ExactJson, ExactObject } from "../exact-json.ts";
 import type { Taggable, TaggedSchema } from "../schema.ts";
 import { readTagsOf, toTaggedSchema } from "../tags.ts";

@@ -1,7 +1,4 @@
-/**
- * Validates the result of a conversion or merge for an Iceberg table against its job. The rules of `draft.ts` rely on this: a result that
- * passes cannot be accepted again after its commit.
- */
+/** Validates the result of an Iceberg job. `draft.ts` relies on this: a valid result cannot be accepted again after its commit. */
 import { parseFileName } from "../files/file-names.ts";
 import type { ConvertJob, JobResult, MergeJob, TableJob } from "../jobs/table-job.ts";
 import { getFilePartition } from "./draft.ts";

@@ -1,7 +1,4 @@
-/**
- * One version of an Iceberg table, with the files that jobs may still replace and its two drafts (pending commits). Merges have a draft of
- * their own, because they are committed as a `replace`.
- */
+/** One version of an Iceberg table, with its replaceable files and two pending commits. Merges need their own, which is a `replace`. */
 
 import type { TableBinding } from "../../metadata/maps/table-bindings.ts";
 import type { OpenFile, TableVersion } from "../iceberg/tables.ts";

@@ -1,7 +1,4 @@
-/**
- * One attempt to convert records to Parquet for an Iceberg table. The partitions take turns, one worker process converts their batches, and
- * its counts are compared with the log's.
- */
+/** One attempt to convert records for an Iceberg table. Partitions take turns, and the worker's counts are compared with the log's. */
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import { readSchemaChoice, TABLE_PARTS } from "../../config/tables/topic-table.ts";

@@ -1,7 +1,4 @@
-/**
- * Converts records to Parquet for an Iceberg table, at the leader of their partitions. If the worker process exceeds a limit, it finds the
- * cause and tries again, but only as far as it had come.
- */
+/** Converts records for an Iceberg table. If the worker exceeds a limit, it finds the cause, and retries as far as it had come. */
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { WorkerExhausted } from "../worker/worker-process.ts";
 import { ConvertAttempt } from "./convert-attempt.ts";

@@ -1,7 +1,4 @@
-/**
- * Maps a Protobuf message to its shape: an Iceberg column type, and a function that reads values into that column. The members of a oneof
- * are ordinary fields, so a field can move into one and keep its column.
- */
+/** Maps a Protobuf message to Iceberg columns. Members of a oneof are ordinary fields, so a field keeps its column if it joins one. */
 import { WireType } from "@bufbuild/protobuf/wire";
 import type { LinkedSchema } from "../../protobuf/link/link.ts";
 import { type Field, isDelimited, isMapEntry, isRepeated, type MessageType } from "../../protobuf/model.ts";

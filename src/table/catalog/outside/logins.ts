@@ -1,7 +1,4 @@
-/**
- * How a broker authenticates to an external Iceberg REST catalog (`table.catalog.auth`). Credentials go only to the URLs that the operator
- * has set, never to one that the catalog names.
- */
+/** Authentication to an external Iceberg catalog. Credentials go only to URLs that the operator has set, not to those of a response. */
 import type { Clock } from "../../../base/clock.ts";
 import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
 import { keepTrouble, messageOf, Trouble } from "../../../base/trouble.ts";

@@ -47,7 +47,10 @@ test("without an owner, known ids are served, and other requests wait for one", 
   await world.pass(3_600_000);
   expect(await world.get("GET /schemas/ids/1", undefined, world.other)).toMatchObject({ schema: A });
   const refused = await world.ask("GET /subjects", undefined, world.other);
-  expect(refused).toEqual({ status: 500, body: { error_code: 50002, message: expect.stringContaining("broker 1, which owns _schemas") } });
+  expect(refused).toEqual({
+    status: 500,
+    body: { error_code: 50002, message: expect.stringContaining("broker 1, the leader of _schemas") },
+  });
   const waiting = world.begin("DELETE /subjects/s", undefined, world.other);
   await world.pass(5_000);
   world.isOwnerReached = true;
