@@ -10,7 +10,7 @@ export type ValueCheck = (bytes: Buffer, start: number, end: number) => void;
 /** Beyond it, a view and a call of the runtime cost less than the loop. */
 const MAX_LOOPED_BYTES = 128;
 
-export function isUtf8Between(bytes: Buffer, start: number, end: number): boolean {
+export function isUtf8Between(bytes: Uint8Array, start: number, end: number): boolean {
   let at = start;
   if (end - start <= MAX_LOOPED_BYTES) while (at < end && bytes[at]! < 0x80) at++;
   return at === end || isUtf8(bytes.subarray(at, end));

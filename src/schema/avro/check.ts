@@ -1,6 +1,10 @@
 /** Checks Avro's binary encoding without building values. A logical type is checked as its base type. */
+
+import { passBytes, readInt } from "../columns/avro/avro-binary.ts";
+import { BadRecord } from "../columns/buffers/column.ts";
+import { Cursor } from "../columns/cursor.ts";
+import { toNumber } from "../columns/longs.ts";
 import { isUtf8Between, type ValueCheck } from "../value-check.ts";
-import { BadValue } from "./binary.ts";
 import type { AvroSchema, AvroType, CollectionType, RecordType } from "./model.ts";
 import { invalidValue, type Step } from "./value-path.ts";
 
@@ -9,7 +13,8 @@ const MAX_NESTING = 1_000;
 /** The limit for one value. Such items take no bytes, but a consumer allocates each. */
 const MAX_EMPTY_ITEMS = 1_000_000;
 const ANY_KEY: Step = { key: "*" };
-const NO_BYTES = Buffer.alloc(0);
+/** All walks share it, so only the last batch stays in memory. */
+const cursor = new Cursor();
 
 type Skip = () => void;
 
@@ -28,9 +33,6 @@ class Walk {
   readonly #path: Step[] = [];
   #depth = 0;
   #emptyItems = 0;
-  #bytes: Buffer = NO_BYTES;
-  #at = 0;
-  #end = 0;
 
   constructor(root: AvroType) {
     this.#root = root;
@@ -38,18 +40,14 @@ class Walk {
   }
 
   check(bytes: Buffer, start: number, end: number): void {
-    this.#bytes = bytes;
-    this.#at = start;
-    this.#end = end;
+    cursor.reset(bytes, start, end);
     this.#depth = 0;
     this.#emptyItems = 0;
     try {
       this.#skipRoot();
-      if (this.#at < end) throw new BadValue("Bytes are left after the end of the value.");
+      if (cursor.at < end) throw new BadRecord("Bytes are left after the end of the value.");
     } catch (error) {
-      throw error instanceof BadValue ? invalidValue(this.#root, this.#path.slice(0, this.#depth), error.problem) : error;
-    } finally {
-      this.#bytes = NO_BYTES;
+      throw error instanceof BadRecord ? invalidValue(this.#root, this.#path.slice(0, this.#depth), error.problem) : error;
     }
   }
 
@@ -59,36 +57,36 @@ class Walk {
         return () => {};
       case "boolean":
         return () => {
-          if (this.#bytes[this.#advance(1)]! > 1) throw new BadValue("A boolean must be the byte 0 or 1.");
+          if (cursor.bytes[cursor.advance(1)]! > 1) throw new BadRecord("A boolean must be the byte 0 or 1.");
         };
       case "int":
         return () => {
-          const start = this.#at;
-          const value = this.#readLong();
-          if ((value | 0) !== value || this.#at - start > 5) throw new BadValue("An int has more than 32 bits.");
+          const start = cursor.at;
+          readInt(cursor);
+          if (cursor.at - start > 5) throw new BadRecord("An int has more than 32 bits.");
         };
       case "long":
-        return () => void this.#readLong();
+        return () => void cursor.readVarint();
       case "float":
       case "double":
       case "fixed": {
         const size = type.kind === "fixed" ? type.size : type.kind === "float" ? 4 : 8;
-        return () => void this.#advance(size);
+        return () => void cursor.advance(size);
       }
       case "bytes":
-        return () => void this.#advance(this.#readLong());
+        return () => void passBytes(cursor);
       case "string":
-        return () => this.#skipString();
+        return skipString;
       case "enum":
         return () => {
-          const index = this.#readLong();
-          if (index < 0 || index >= type.symbols.length) throw new BadValue("The enum has no such symbol.");
+          const index = readLong();
+          if (index < 0 || index >= type.symbols.length) throw new BadRecord("The enum has no such symbol.");
         };
       case "union": {
         const branches = type.branches.map((branch) => this.#compile(branch));
         return () => {
-          const skip = branches[this.#readLong()];
-          if (skip === undefined) throw new BadValue("The union has no such branch.");
+          const skip = branches[readLong()];
+          if (skip === undefined) throw new BadRecord("The union has no such branch.");
           skip();
         };
       }
@@ -121,55 +119,39 @@ class Walk {
     const isMap = kind === "map";
     return () => {
       let index = 0;
-      for (let count = this.#readLong(); count !== 0; count = this.#readLong()) {
+      for (let count = readLong(); count !== 0; count = readLong()) {
         // A negative count is followed by the size of the block. Readers that skip the field rely on it.
-        const blockEnd = count < 0 ? this.#readLong() + this.#at : undefined;
+        const blockEnd = count < 0 ? readLong() + cursor.at : undefined;
         const depth = this.#descend();
         for (let left = Math.abs(count); left > 0; left--) {
-          const start = this.#at;
+          const start = cursor.at;
           this.#path[depth] = isMap ? ANY_KEY : index++;
-          if (isMap) this.#skipString();
+          if (isMap) skipString();
           skipElement();
-          if (this.#at === start && ++this.#emptyItems > MAX_EMPTY_ITEMS) {
-            throw new BadValue(`The value has more than ${MAX_EMPTY_ITEMS} empty items.`);
+          if (cursor.at === start && ++this.#emptyItems > MAX_EMPTY_ITEMS) {
+            throw new BadRecord(`The value has more than ${MAX_EMPTY_ITEMS} empty items.`);
           }
         }
         this.#depth = depth;
-        if (blockEnd !== undefined && blockEnd !== this.#at) throw new BadValue("A block has another size than it declares.");
+        if (blockEnd !== undefined && blockEnd !== cursor.at) throw new BadRecord("A block has another size than it declares.");
       }
     };
   }
 
   /** Returns the depth before. */
   #descend(): number {
-    if (this.#depth >= MAX_NESTING) throw new BadValue(`The value is nested more than ${MAX_NESTING} levels deep.`);
+    if (this.#depth >= MAX_NESTING) throw new BadRecord(`The value is nested more than ${MAX_NESTING} levels deep.`);
     return this.#depth++;
   }
+}
 
-  #skipString(): void {
-    const start = this.#advance(this.#readLong());
-    if (!isUtf8Between(this.#bytes, start, this.#at)) throw new BadValue("A string is not valid UTF-8.");
-  }
+function skipString(): void {
+  const start = passBytes(cursor);
+  if (!isUtf8Between(cursor.bytes, start, cursor.at)) throw new BadRecord("A string is not valid UTF-8.");
+}
 
-  /** Rounded beyond 2^53, where no length or index is valid. */
-  #readLong(): number {
-    let byte = this.#bytes[this.#advance(1)]!;
-    const isNegative = (byte & 1) === 1;
-    let magnitude = (byte & 0x7f) >> 1;
-    for (let weight = 64; byte >= 0x80; weight *= 128) {
-      byte = this.#bytes[this.#advance(1)]!;
-      if (weight === 2 ** 62 && byte > 1) throw new BadValue("An integer has more than 64 bits.");
-      magnitude += (byte & 0x7f) * weight;
-    }
-    return isNegative ? -magnitude - 1 : magnitude;
-  }
-
-  /** Returns the position before. */
-  #advance(size: number): number {
-    const start = this.#at;
-    if (size < 0) throw new BadValue("A length is negative.");
-    if (size > this.#end - start) throw new BadValue("The value ends too early.");
-    this.#at = start + size;
-    return start;
-  }
+/** Rounded beyond 2^53, where no count or index is valid. */
+function readLong(): number {
+  const low = cursor.readZigzag();
+  return cursor.high === low >> 31 ? low : toNumber(low, cursor.high);
 }

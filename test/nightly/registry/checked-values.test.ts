@@ -86,7 +86,7 @@ function stopChecker(): Disposable {
 test("a rejection names the record, the field and the reason, with each codec", async () => {
   const id = await create("orders", "AVRO", ORDER_SCHEMAS.AVRO);
   const whole = prefixSchemaId(id, makeEncoder("AVRO")(makeOrder(1)));
-  const batchIndexErrorMessage = `The value does not match schema ${id}. At Order.customer.name: The value ends too early.`;
+  const batchIndexErrorMessage = `The value does not match schema ${id}. At Order.customer.name: The record ends too early.`;
   for (const codec of Object.values(Codec)) {
     expect(await deliver("orders", [whole, null, whole.subarray(0, 12)], packed(codec))).toMatchObject({
       errorCode: INVALID_RECORD,

@@ -34,7 +34,7 @@ test.each<[unknown, string, string]>([
   ["long", "ffffffffffffffffff01", "ok"],
   ["long", "ffffffffffffffffff02", "An integer has more than 64 bits."],
   ["boolean", "02", "A boolean must be the byte 0 or 1."],
-  ["string", "01", "A length is negative."],
+  ["string", "01", "A length is negative or too large."],
   ["string", "02c3", "A string is not valid UTF-8."],
   [["null", "int"], "04", "The union has no such branch."],
   [{ type: "enum", name: "E", symbols: ["A"] }, "01", "At E: The enum has no such symbol."],
@@ -43,7 +43,7 @@ test.each<[unknown, string, string]>([
   [{ type: "array", items: "null" }, "feffffffff0f 00", "At [1000000]: The value has more than 1000000 empty items."],
   [{ type: "map", values: "boolean" }, "02 0261 07 00", 'At ["*"]: A boolean must be the byte 0 or 1.'],
   [LIST, `${"02".repeat(500)}00`, "ok"],
-  [LIST, "0202", "At L.next.next.next: The value ends too early."],
+  [LIST, "0202", "At L.next.next.next: The record ends too early."],
 ])("Avro %j, case %#", (schema, bytes, expected) => {
   expect(judge("AVRO", JSON.stringify(schema), hex(bytes))).toBe(expected);
 });
