@@ -61,7 +61,7 @@ groups:
         expr: weir_wal_rescued_batches_total > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value }} batches of a WAL are missing in their partitions, and were saved in the bucket"
+          summary: "{{ $labels.instance }}: {{ $value }} batches of a WAL are missing from their partitions, and were saved in the bucket"
           runbook: docs/alerts.md#records-rescued
 
       - alert: WeirFenced
@@ -79,7 +79,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: broker {{ $labels.node_id }} does not answer and has not left the cluster; its partitions may be offline"
+          summary: "{{ $labels.instance }}: broker {{ $labels.node_id }} does not respond and has not left the cluster; its partitions may be offline"
           runbook: docs/alerts.md#broker-silent
 
       - alert: WeirOfflinePartitions
@@ -94,7 +94,7 @@ groups:
         expr: increase(weir_suspicions_answered_total[15m]) > 2
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: other brokers keep suspecting this one; it stalls, or they cannot reach it"
+          summary: "{{ $labels.instance }}: other brokers keep suspecting this one of failure; it stalls, or they cannot reach it"
           runbook: docs/alerts.md#suspicions
 
       - alert: WeirTakeover
@@ -116,7 +116,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the WAL is not on its configured remote side, so acknowledgements are slower"
+          summary: "{{ $labels.instance }}: the WAL's remote replica is not in its configured place, so acknowledgements are slower"
           runbook: docs/alerts.md#mirror-degraded
 
       - alert: WeirSideNotFast
@@ -124,14 +124,14 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the WAL is not in a fast bucket of another zone, so acknowledgements are slower"
+          summary: "{{ $labels.instance }}: the WAL is not in a zone bucket in another zone, so acknowledgements are slower"
           runbook: docs/alerts.md#side-not-fast
 
       - alert: WeirSideStalled
         expr: weir_wal_side_stall_seconds > 5
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: the WAL's remote side has not answered for {{ $value | humanizeDuration }}; producers wait"
+          summary: "{{ $labels.instance }}: the WAL's remote replica has not responded for {{ $value | humanizeDuration }}; producers wait"
           runbook: docs/alerts.md#side-stalled
 
       - alert: WeirWorkStalled
@@ -167,7 +167,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: the broker reaches neither the bucket nor its holder, and sends its clients away"
+          summary: "{{ $labels.instance }}: the broker reaches neither the bucket nor its WAL replica, so clients get retriable errors"
           runbook: docs/alerts.md#lease-lost
 
       - alert: WeirDescriptors
@@ -209,14 +209,14 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }}: every broker holds {{ $value | humanize }} ranges in memory"
+          summary: "{{ $labels.job }}: every broker holds {{ $value | humanize }} metadata ranges in memory"
           runbook: docs/alerts.md#many-ranges
 
       - alert: WeirPageUnreadable
         expr: weir_pages_unreadable > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value }} pages are missing or damaged, so their records cannot be read"
+          summary: "{{ $labels.instance }}: {{ $value }} metadata pages are missing or damaged, so their records cannot be read"
           runbook: docs/alerts.md#page-unreadable
 
       - alert: WeirRequestErrors
@@ -248,14 +248,14 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the keys for tokens of listener {{ $labels.listener }} cannot be read"
+          summary: "{{ $labels.instance }}: the OAuth signing keys of listener {{ $labels.listener }} cannot be read"
           runbook: docs/alerts.md#keys-for-tokens
 
       - alert: WeirPageUndeletable
         expr: weir_undeletable_pages > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value }} pages are missing or damaged, so the objects that they list are not deleted"
+          summary: "{{ $labels.instance }}: {{ $value }} metadata pages are missing or damaged, so the objects that they list are not deleted"
           runbook: docs/alerts.md#page-undeletable
 
       - alert: WeirClock
@@ -285,7 +285,7 @@ groups:
         for: 45m
         labels: { severity: warning }
         annotations:
-          summary: "The load needs {{ $value }} brokers, and fewer take partitions"
+          summary: "The load needs {{ $value }} brokers, but fewer are available"
           runbook: docs/alerts.md#too-few-brokers
 
       - alert: WeirScalingFiguresMissing
@@ -293,10 +293,10 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "No broker has the figures for autoscalers"
+          summary: "No broker exports the metrics for autoscalers"
           runbook: docs/alerts.md#scaling-figures-missing
 
-      # It waits longer than the balancer, whose patience is an hour at most.
+      # It waits longer than the balancer, which waits an hour at most.
       - alert: WeirImbalance
         expr: >-
           (avg_over_time(weir_broker_use[10m]) > 0.3)
@@ -305,7 +305,7 @@ groups:
         for: 90m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the broker's use is {{ $value | humanizePercentage }}, far above the mean"
+          summary: "{{ $labels.instance }}: the broker's utilization is {{ $value | humanizePercentage }}, far above the mean"
           runbook: docs/alerts.md#imbalance
 
       - alert: WeirBalancerChurn
@@ -336,7 +336,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the relayed records cross zones"
+          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the relayed records cross zones directly, which costs fees"
           runbook: docs/alerts.md#relayed-bytes-cross-zones
 
   - name: weir-groups
@@ -359,7 +359,7 @@ groups:
           summary: "Share group {{ $labels.group }} has a record of {{ $labels.topic }} that has waited for {{ $value | humanizeDuration }}"
           runbook: docs/alerts.md#old-unfinished-records
 
-      # The second part finds a series that begins with its first letter, of which increase() sees nothing.
+      # The second part finds a series that begins with its first dead letter, of which increase() sees nothing.
       - alert: WeirDeadLetters
         expr: >-
           sum by (job, group, topic) (
@@ -414,7 +414,7 @@ groups:
         expr: max by (job, link) (max_over_time(weir_link_source_in_use[5m])) == 1
         labels: { severity: critical }
         annotations:
-          summary: "Link {{ $labels.link }}: a client uses a topic at the source after its switch"
+          summary: "Link {{ $labels.link }}: a client uses a topic at the source after its promotion or failover"
           runbook: docs/alerts.md#link-source-in-use
 
       # The second part finds a series that begins above 0, of which increase() sees nothing.
@@ -438,7 +438,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The table of {{ $labels.topic }} is {{ $value | humanizeDuration }} further behind than its interval explains"
+          summary: "The Iceberg table of {{ $labels.topic }} is {{ $value | humanizeDuration }} further behind than its interval explains"
           runbook: docs/alerts.md#table-lagging
 
       - alert: WeirTableStopped
@@ -446,7 +446,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The table of {{ $labels.topic }} has stopped"
+          summary: "The Iceberg table of {{ $labels.topic }} has stopped"
           runbook: docs/alerts.md#table-stopped
 
       # The second part finds a series that begins above 0, of which increase() sees nothing.
@@ -457,7 +457,7 @@ groups:
           or (weir_table_gap_offsets_total > 0 unless weir_table_gap_offsets_total offset 15m))
         labels: { severity: critical }
         annotations:
-          summary: "Records of {{ $labels.topic }} were deleted before its table had them"
+          summary: "Records of {{ $labels.topic }} were deleted before they reached its Iceberg table"
           runbook: docs/alerts.md#table-gap
 
   # Brokers know nothing of backups. These series are those of kube-state-metrics, for the CronJob of the Helm chart.
@@ -471,5 +471,5 @@ groups:
           or kube_cronjob_created{cronjob=~".*weir.*-backup"}) > 7200
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cronjob }} has added no point for {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.namespace }}/{{ $labels.cronjob }} has made no backup for {{ $value | humanizeDuration }}"
           runbook: docs/alerts.md#backup-old
