@@ -1,6 +1,7 @@
 /**
- * How many connections a broker takes, from whom and how fast: `max.connections`, `max.connections.per.ip` with its overrides, `max.connection.creation.rate`, and the first
- * and the last of them for one listener (`listener.name.NAME.`). Read again whenever one of them changes.
+ * How many connections a broker takes, from whom and how fast: `max.connections`, `max.connections.per.ip` with its overrides,
+ * `max.connection.creation.rate`, and the first and the last of them for one listener (`listener.name.NAME.`). Read again whenever one of
+ * them changes.
  */
 import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { Config } from "./config.ts";
@@ -8,7 +9,7 @@ import type { Setting } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
 import { LISTENER_ZONE } from "./zones/zone-settings.ts";
 
-/** Of a listener, or of all together. */
+/** The limits of one listener, or of all listeners together. */
 export interface ListenerAcceptLimits {
   readonly maxConnections: number;
   /** New connections a second. */

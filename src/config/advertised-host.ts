@@ -1,4 +1,4 @@
-/** `advertised.host`: what stands for an empty host in the advertised listeners and in `peer.listener`. */
+/** `advertised.host`: the name or address that replaces an empty host in the advertised listeners and in `peer.listener`. */
 import { canonicalAddress } from "../base/ip-address.ts";
 import type { AdvertisedHost, ListenerConfig } from "./config.ts";
 import { badValue } from "./values.ts";

@@ -1,7 +1,4 @@
-/**
- * What a broker starts with: all settings with defaults, and the typed view of those that the modules act on. Immutable; `live-config.ts`
- * lies above it.
- */
+/** A broker's immutable startup configuration, with defaults and typed accessors. `live-config.ts` adds the dynamic settings. */
 
 import { assert } from "../base/assert.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";

@@ -1,5 +1,5 @@
 /**
- * Warnings about a configuration that is obeyed, and is less safe than its operator may think. They name settings and listeners, never
+ * Warnings about a configuration that is valid, but less safe than it looks. They name settings and listeners, never
  * values.
  */
 
@@ -37,12 +37,12 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
       names: namesWhere(({ sasl }) => sasl?.oauth?.keysUrl.toLowerCase().startsWith("http:") === true),
     },
     {
-      message: "users log in to read /metrics, and this listener has no TLS: passwords can be read on the network (use https://)",
+      message: "/metrics requires authentication, but this listener has no TLS: passwords can be read on the network (use https://)",
       names: isUnprotected(config.httpListener) && readAuthorizerSettings(config) !== undefined ? ["http.listener"] : [],
     },
     {
       message:
-        "applications log in to the schema registry, and this listener has no TLS: passwords can be read on the network (use https://)",
+        "the schema registry requires authentication, but this listener has no TLS: passwords can be read on the network (use https://)",
       names:
         isUnprotected(config.registryListener) && readConsoleAccess(config, "registry").mode === "login"
           ? ["schema.registry.listener"]
@@ -50,7 +50,7 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
     },
     {
       message:
-        "these listeners ask for no client certificate: ssl.client.auth is for the protocol SSL, " +
+        "these listeners do not request client certificates: ssl.client.auth is for the protocol SSL, " +
         "and SASL_SSL needs listener.name.NAME.ssl.client.auth",
       names:
         config.get("ssl.client.auth") === "none" || config.listeners.some(({ securityProtocol }) => securityProtocol === "SSL")

@@ -1,4 +1,4 @@
-/** Settings of a new topic that make it a fork of another one. The broker takes them out: they are no settings of the topic afterwards. */
+/** Settings of a new topic that make it a fork (a copy-on-write clone) of another one. The topic does not store them. */
 
 /** The topic whose log the new one begins with. */
 export const FORK_SOURCE = "weir.fork.source";

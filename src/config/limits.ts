@@ -34,7 +34,7 @@ export interface SizeLimits {
 
 export interface SizesInUse {
   readonly ringCapacityBytes: number;
-  /** Of the WAL's data area; undefined: not known yet. */
+  /** The size of the WAL's data area. Undefined until it is known. */
   readonly walCapacityBytes?: number | undefined;
   /** socket.request.max.bytes */
   readonly maxFrameBytes: number;

@@ -1,4 +1,7 @@
-/** `listeners`, `advertised.listeners` and the listeners of HTTP and of other brokers: parsed and checked as Kafka does, in Kafka's words where it has some. */
+/**
+ * `listeners`, `advertised.listeners` and the listeners of HTTP and of other brokers: parsed and checked as Kafka does, in Kafka's words
+ * where it has some.
+ */
 import { mistake } from "../base/trouble.ts";
 import type { HostAndPort, ListenerConfig } from "./config.ts";
 import { badValue, splitList } from "./values.ts";

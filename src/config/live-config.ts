@@ -1,10 +1,9 @@
 /**
- * The configuration of a running broker: what it started with, below what clients have set since (IncrementalAlterConfigs of a broker,
- * KIP-226). Modules that ask for a setting when they need it see a change with their next question; `revision` tells those that keep what
- * they parsed.
+ * The configuration of a running broker: what it started with, overridden by dynamic settings (IncrementalAlterConfigs of a broker,
+ * KIP-226). Modules that read a setting on each use see a change at once; `revision` tells those that keep what they parsed.
  *
- * Order, the strongest first: set for this broker, set for all brokers, what the broker started with. What a broker starts with and binds at once
- * (listeners, places, memory sizes) cannot be set so: `findBrokerConfigError` refuses it.
+ * Order, the strongest first: set for this broker, set for all brokers, what the broker started with. What a broker starts with and binds
+ * at once (listeners, places, memory sizes) cannot be set so: `findBrokerConfigError` rejects it.
  */
 
 import { fillEmptyHosts } from "./advertised-host.ts";

@@ -1,6 +1,6 @@
 /**
  * Joins the properties file, the environment and the overrides into a frozen Config. The strongest source of a key wins before its value is
- * checked. Keys and variables that are no settings are listed in warnings, unless `unknown-keys.ts` takes them for mistakes. Reads nothing
+ * checked. Keys and variables that are not settings are listed in warnings, unless `unknown-keys.ts` takes them for mistakes. Reads nothing
  * itself: all input is given, so that tests and the simulator can give theirs.
  */
 
@@ -150,7 +150,7 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
       names: [...new Set(settings.filter(isVisible).map(({ key }) => key))],
     },
     { message: LITERAL_WARNING, names: providers.literalKeys },
-    { message: "a provider has given an empty text for these settings", names: providers.emptyKeys },
+    { message: "a config provider returned an empty value for these settings", names: providers.emptyKeys },
     ...(forListeners(() => listSecurityWarnings(config)) ?? []),
     ...(completed?.warnings ?? []),
     warnOfShortUndelete(config),

@@ -1,4 +1,7 @@
-/** What one setting is. Kafka's come from `kafka-settings.ts` (generated), ours and the meaning that Weir gives to Kafka's from `settings.ts`. */
+/**
+ * The type that declares a setting. Kafka's come from `kafka-settings.ts` (generated), ours and the meaning that Weir gives to Kafka's from
+ * `settings.ts`.
+ */
 export type SettingType = "boolean" | "string" | "int" | "short" | "long" | "double" | "list" | "class" | "password" | "size";
 
 export interface SettingLimits {
@@ -38,8 +41,8 @@ export interface GroupSetting<BrokerName extends string = string> extends KafkaD
 }
 
 /**
- * "used": Weir acts on it. "reported": it is answered as the default of a topic's configuration and acts on nothing yet.
- * "none": known, and without meaning here; setting it is a warning. "kraft": part of Kafka's quorum, which Weir has not; a warning of its own.
+ * "used": Weir acts on it. "reported": it is only reported as the default of a topic setting.
+ * "none": it has no effect, and setting it logs a warning. "kraft": likewise, but it belongs to Kafka's quorum and has its own warning.
  */
 export type SettingMeaning = "used" | "reported" | "none" | "kraft";
 

@@ -1,6 +1,6 @@
 /**
- * Every setting once: Kafka's (with the meaning that Weir gives them) and ours. A Kafka setting that is not named here is known and has no
- * meaning. docs/configuration.md is generated from this table.
+ * All broker settings: Kafka's, with their effect in Weir, and Weir's own. A Kafka setting that is not named here is accepted and has no
+ * effect. docs/configuration.md is generated from this table.
  */
 import { GROUP_BOUNDS } from "./checks/group-checks.ts";
 import { KAFKA_SETTINGS, type KafkaSettingName } from "./kafka-settings.ts";
@@ -31,11 +31,11 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "controller.listener.names": used("A listener named here is not opened, because it belongs to the KRaft controller."),
   "node.id": usedWithDefault(
     "1",
-    "Required by Kafka, optional in Weir. A broker without it takes a number that no broker of the cluster has had, and keeps it with its WAL's device. With `wal=bucket:` each start takes a new one.",
+    "Required by Kafka, optional in Weir. A broker without it takes an id that the cluster has never used, and stores it on its WAL device. With `wal=bucket:` each start takes a new one.",
   ),
   "broker.id": used("Older name of `node.id`. If both are set, they must be equal."),
   "broker.rack": used(
-    "The zone of the broker, which clients see in Metadata. With `peer:` or `express:`, the remote side of its WAL is in another zone. `auto` reads the zone from the metadata service of `cloud`.",
+    "The zone of the broker, which clients see in Metadata. With `peer:` or `express:`, the remote replica of its WAL is in another zone. `auto` reads the zone from the metadata service of `cloud`.",
   ),
   "num.partitions": used("Partitions of a topic that is created without a count."),
   "default.replication.factor": used("How many running brokers a new topic lists as replicas. Nothing is copied to them."),
@@ -52,7 +52,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Empty: every client may do everything. `org.apache.kafka.metadata.authorizer.StandardAuthorizer`: ACLs decide. Any other class stops the start.",
   ),
   "message.max.bytes": used(
-    'Largest record batch that a topic takes unless its own max.message.bytes says otherwise. Its maximum: see "The largest record batch".',
+    'Largest record batch of a topic without its own max.message.bytes. "The largest record batch" in docs/configuration.md gives its limit.',
   ),
   "max.decompressed.message.bytes": used("Largest content of one compressed batch."),
   "log.message.timestamp.type": used("CreateTime or LogAppendTime."),
@@ -74,7 +74,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "transaction.state.log.replication.factor": used("How many running brokers __transaction_state lists as replicas."),
   "transaction.state.log.min.isr": used("Reported as min.insync.replicas of __transaction_state, up to its number of replicas."),
   "transaction.state.log.segment.bytes": used("Reported as segment.bytes of __transaction_state, without effect."),
-  "transaction.two.phase.commit.enable": used("Whether producers may ask for transactions that never time out (InitProducerId 6)."),
+  "transaction.two.phase.commit.enable": used("Whether producers may request transactions that never time out (InitProducerId 6)."),
   "unstable.api.versions.enable": used("Serves InitProducerId 6, which 4.4 does not count as stable."),
   "add.partitions.to.txn.retry.backoff.ms": used(
     "Pause between attempts to add a partition to a transaction while the coordinator is still ending the producer's previous one.",
@@ -83,17 +83,17 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "How long a broker retries adding a partition to a transaction before the producer receives CONCURRENT_TRANSACTIONS.",
   ),
   "group.initial.rebalance.delay.ms": used("How long a new classic group waits for more members before its first rebalance."),
-  "group.max.size": used("Most members of a classic group."),
-  "group.max.session.timeout.ms": used("Longest session that a member of a classic group may ask for."),
-  "group.min.session.timeout.ms": used("Shortest session that a member of a classic group may ask for."),
+  "group.max.size": used("Maximum number of members of a classic group."),
+  "group.max.session.timeout.ms": used("Longest session that a member of a classic group may request."),
+  "group.min.session.timeout.ms": used("Shortest session that a member of a classic group may request."),
   "group.coordinator.rebalance.protocols": used(
-    "Protocols that groups may use. Without `consumer` or `streams`, the requests of that protocol are refused. Share groups depend only on `share.version`.",
+    "Protocols that groups may use. Without `consumer` or `streams`, the requests of that protocol are rejected. Share groups depend only on `share.version`.",
   ),
-  "group.consumer.assignors": used("Assignors that members may ask for (uniform, range); the first serves those who ask for none."),
-  "group.consumer.assignment.interval.ms": used("Least time between two target assignments of a consumer group."),
+  "group.consumer.assignors": used("Assignors that members may request (uniform, range). The first is the default."),
+  "group.consumer.assignment.interval.ms": used("Minimum time between two target assignments of a consumer group."),
   "group.consumer.heartbeat.interval.ms": used("The heartbeat interval that members of consumer groups receive."),
   "group.consumer.session.timeout.ms": used("A member of a consumer group that is silent for longer is fenced."),
-  "group.consumer.max.size": used("Most members of a consumer group."),
+  "group.consumer.max.size": used("Maximum number of members of a consumer group."),
   "group.consumer.migration.policy": used(
     "Whether groups go from the classic protocol to the consumer protocol and back while they have members.",
   ),
@@ -103,23 +103,23 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "group.streams.max.warmup.replicas": groupBound,
   "group.streams.min.task.offset.interval.ms": groupBound,
   "group.streams.assignors": used("Task assignors that a group may set for itself."),
-  "group.streams.assignment.interval.ms": used("Least time between two target assignments of a streams group."),
+  "group.streams.assignment.interval.ms": used("Minimum time between two target assignments of a streams group."),
   "group.streams.heartbeat.interval.ms": used("The heartbeat interval that members of streams groups receive."),
   "group.streams.session.timeout.ms": used("A member of a streams group that is silent for longer is fenced."),
-  "group.streams.max.size": used("Most members of a streams group."),
+  "group.streams.max.size": used("Maximum number of members of a streams group."),
   "group.streams.initial.rebalance.delay.ms": used("How long a new streams group waits for more members before its first assignment."),
   "group.streams.num.standby.replicas": used("Standby tasks for each task with state, unless the group sets its own number."),
-  "group.streams.rack.aware.assignment.tags": used("Client tags that members are told to set. The assignor `sticky` does not read them."),
+  "group.streams.rack.aware.assignment.tags": used("Client tags that members should set. The assignor `sticky` does not read them."),
   "group.streams.task.offset.interval.ms": used("How often members of streams groups report the offsets of their state."),
   "group.streams.acceptable.recovery.lag": used("Passed on to members of streams groups. No warm-up tasks are assigned."),
   "group.streams.topology.description.plugin.class": used(
     "With the name of Kafka's in-memory plugin, streams groups keep the descriptions of their topologies. No class is loaded.",
   ),
-  "group.share.assignment.interval.ms": used("Least time between two target assignments of a share group."),
+  "group.share.assignment.interval.ms": used("Minimum time between two target assignments of a share group."),
   "group.share.heartbeat.interval.ms": used("The heartbeat interval that members of share groups receive."),
   "group.share.session.timeout.ms": used("A member of a share group that is silent for longer is removed."),
-  "group.share.max.size": used("Most members of a share group."),
-  "group.share.max.share.sessions": used("Most share sessions of a broker."),
+  "group.share.max.size": used("Maximum number of members of a share group."),
+  "group.share.max.share.sessions": used("Maximum number of share sessions of a broker."),
   "group.share.delivery.count.limit": used("How often a record is delivered to a share group before it is archived."),
   "group.share.partition.max.record.locks": used("How many records of a partition a share group can have in progress."),
   "group.share.record.lock.duration.ms": used("How long a member holds a record before it is delivered again."),
@@ -142,18 +142,18 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "offsets.topic.num.partitions": used("Partitions of __consumer_offsets when it is created."),
   "offsets.topic.replication.factor": used("How many running brokers __consumer_offsets lists as replicas."),
   "offsets.topic.segment.bytes": used("Reported as segment.bytes of __consumer_offsets, without effect."),
-  "request.timeout.ms": used("Deadline of what a request waits for inside the broker."),
+  "request.timeout.ms": used("How long a request may wait inside the broker."),
   "socket.request.max.bytes": used("A larger request closes the connection. Bounds the largest record batch."),
-  "telemetry.max.bytes": used("Largest push of metrics of a client, compressed or not. See `client.metrics.enable`."),
+  "telemetry.max.bytes": used("Maximum size of one push of client metrics, compressed or not. See `client.metrics.enable`."),
   "socket.listen.backlog.size": used("Connections that wait to be accepted."),
   "sasl.enabled.mechanisms": used(
-    "How clients may log in at listeners with SASL: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos). Also for one listener: `listener.name.NAME.sasl.enabled.mechanisms`.",
+    "The mechanisms of SASL listeners: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos). For one listener, use `listener.name.NAME.sasl.enabled.mechanisms`.",
   ),
   "sasl.jaas.config": used(
     'Only as `listener.name.NAME.plain.sasl.jaas.config`: users of PLAIN (`user_NAME="PASSWORD"`) besides those of the cluster. And as `listener.name.NAME.oauthbearer.sasl.jaas.config`: `ssl.truststore.location` and `ssl.truststore.password`, for the certificate of `sasl.oauthbearer.jwks.endpoint.url`. And as `listener.name.NAME.gssapi.sasl.jaas.config`: `keyTab` and `principal` of Krb5LoginModule.',
   ),
   "sasl.kerberos.principal.to.local.rules": used(
-    "How a Kerberos principal becomes the name of a user. The first rule that applies counts. Also for one listener. A change needs a restart.",
+    "How a Kerberos principal becomes the name of a user. The first rule that applies counts. It can be set for one listener. A change needs a restart.",
   ),
   "sasl.kerberos.service.name": used(
     "The first component of the broker's Kerberos principal. The JAAS entry's `principal` decides, and `weir doctor` warns if they differ.",
@@ -173,22 +173,22 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": used("Longest wait between two attempts to read the keys."),
   "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": used("Wait after the first failed attempt to read the keys. It doubles each time."),
   "sasl.oauthbearer.jwks.endpoint.url": used(
-    "Where the keys are that sign the tokens of OAUTHBEARER (JWKS): `https:`, `file:`, or `http:` on this machine. Must be set for listeners with OAUTHBEARER. This and the other settings of OAUTHBEARER also for one listener: `listener.name.NAME.oauthbearer.KEY`.",
+    "The URL of the signing keys (JWKS) for OAUTHBEARER: `https:`, `file:`, or `http:` on this machine. Must be set for listeners with OAUTHBEARER. This and the other settings of OAUTHBEARER can be set for one listener: `listener.name.NAME.oauthbearer.KEY`.",
   ),
   "sasl.oauthbearer.scope.claim.name": used("Accepted, without effect: as in Kafka, scopes give no permissions."),
   "sasl.oauthbearer.sub.claim.name": used("The claim of a token that names the user."),
   "sasl.server.callback.handler.class": used(
     "Only Kafka's `OAuthBearerValidatorCallbackHandler` and `PlainServerCallbackHandler` are accepted, which do what Weir does.",
   ),
-  "sasl.server.max.receive.size": used("Largest request of a client that has not logged in yet."),
-  "connection.failed.authentication.delay.ms": used("How long the answer to a failed login is delayed."),
+  "sasl.server.max.receive.size": used("Largest request of a client that has not authenticated yet."),
+  "connection.failed.authentication.delay.ms": used("How long the response to a failed authentication is delayed."),
   "connections.max.reauth.ms": used(
-    "A client must log in again within this time. 0: a login lasts as long as the connection. Also for one listener: `listener.name.NAME.connections.max.reauth.ms`.",
+    "A client must reauthenticate within this time. 0: never. For one listener, use `listener.name.NAME.connections.max.reauth.ms`.",
   ),
   "delegation.token.secret.key": used(
-    "Set to the same random text on every broker, it allows delegation tokens. With another key, tokens that were issued before cannot be used. Set it in a file: a command line can be read by everybody on the machine.",
+    "Enables delegation tokens. Use the same random text on every broker. Changing it invalidates existing tokens. Set it in a file, because everybody on the machine can read a command line.",
   ),
-  "delegation.token.max.lifetime.ms": used("Longest life of a delegation token, whatever its renewals."),
+  "delegation.token.max.lifetime.ms": used("Maximum lifetime of a delegation token, including renewals."),
   "delegation.token.expiry.time.ms": used("How long a delegation token is valid after its creation or its last renewal."),
   "delegation.token.expiry.check.interval.ms": used(
     "How often expired delegation tokens are removed. They cannot be used from the moment they expire.",
@@ -203,52 +203,50 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "ssl.keystore.certificate.chain": used("The broker's certificate and the ones that signed it, as PEM text instead of a file."),
   "ssl.keystore.key": used("The key of the certificate, as PEM text instead of a file."),
   "ssl.keystore.location": used(
-    "JKS, PKCS12 or PEM file with the broker's certificate and its key. Also for one listener: `listener.name.NAME.ssl.keystore.location`.",
+    "JKS, PKCS12 or PEM file with the broker's certificate and its key. For one listener, use `listener.name.NAME.ssl.keystore.location`.",
   ),
-  "ssl.keystore.password": used("Password of a key store that is no PEM file."),
+  "ssl.keystore.password": used("Password of a key store that is not a PEM file."),
   "ssl.keystore.type": used("Reported. The content of the file decides."),
-  "ssl.principal.mapping.rules": used(
-    "Makes the names of clients from the subjects of their certificates. Patterns have the syntax of RE2.",
-  ),
+  "ssl.principal.mapping.rules": used("Maps the subjects of client certificates to principal names. Patterns have the syntax of RE2."),
   "ssl.protocol": used("TLSv1.2 turns TLSv1.3 off."),
-  "ssl.truststore.certificates": used("Who may sign the certificates of clients, as PEM text instead of a file."),
+  "ssl.truststore.certificates": used("The trusted certificates for clients, as PEM text instead of a file."),
   "ssl.truststore.location": used(
-    "JKS, PKCS12 or PEM file with the certificates that clients are trusted by: roots, intermediates or their own.",
+    "JKS, PKCS12 or PEM file with the trusted certificates for clients. They can be roots, intermediates or the clients' own.",
   ),
-  "ssl.truststore.password": used("Password of a trust store that is no PEM file."),
+  "ssl.truststore.password": used("Password of a trust store that is not a PEM file."),
   "ssl.truststore.type": used("Reported. The content of the file decides."),
   "max.connections": used(
-    "More connections wait in the backlog. The limit of file descriptors applies too. If the value is lowered, the longest idle connections are closed. Also for one listener: `listener.name.NAME.max.connections`.",
+    "More connections wait in the backlog. The limit of file descriptors applies too. If the value is lowered, the longest idle connections are closed. For one listener, use `listener.name.NAME.max.connections`.",
   ),
   "max.connections.per.ip": used("More connections are closed at once."),
   "max.connections.per.ip.overrides": used("ADDRESS:COUNT,...: limits of single addresses. Host names other than localhost are an error."),
   "max.connection.creation.rate": used(
-    "New connections per second, on average over the quota windows. More connections wait in the backlog. Also for one listener: `listener.name.NAME.max.connection.creation.rate`.",
+    "New connections per second, on average over the quota windows. More connections wait in the backlog. For one listener, use `listener.name.NAME.max.connection.creation.rate`.",
   ),
   "quota.window.num": used(
     "Number of windows, including the current one, over which max.connection.creation.rate and client quotas are averaged.",
   ),
   "quota.window.size.seconds": used("Length of a quota window."),
   "controller.quota.window.num": used("Number of windows over which the quota controller_mutation_rate is averaged."),
-  "controller.quota.window.size.seconds": used("Length of such a window."),
+  "controller.quota.window.size.seconds": used("Length of a window of the quota controller_mutation_rate."),
   "compression.type": used(
     "The codec in which batches are stored, unless the topic has its own. `producer` keeps the codec of the producer.",
   ),
   "compression.gzip.level": used("Level of batches stored as gzip; -1 is the library's default."),
   "compression.lz4.level": used(
-    "Level of batches stored as lz4; 9 means the fast codec, as in Kafka, every other the high-compression one.",
+    "Level of batches stored as lz4. As in Kafka, 9 selects the fast codec, and any other level the high-compression one.",
   ),
   "compression.zstd.level": used("Level of batches stored as zstd."),
   "log.cleanup.policy": used(
     "The default of cleanup.policy. `delete` deletes expired records, `compact` keeps the newest record of each key.",
   ),
   "log.cleaner.enable": used("false: compacted topics keep all records."),
-  "log.cleaner.backoff.ms": used("How often compacted partitions are looked at."),
+  "log.cleaner.backoff.ms": used("How often compacted partitions are checked."),
   "log.cleaner.dedupe.buffer.size": used(
-    "Memory for the keys of the compacted partitions that are worked on, 24 bytes each. At most `catch.up.memory.bytes`. Keys that do not fit wait for the next run.",
+    "Memory for the keys of the compacted partitions that are being processed, 24 bytes each. At most `catch.up.memory.bytes`. Keys that do not fit wait for the next run.",
   ),
   "log.cleaner.threads": used(
-    "Number of partitions that are compacted at the same time. More help where the object store takes long to answer. They share `log.cleaner.dedupe.buffer.size`.",
+    "Number of partitions that are compacted at the same time. More threads help if the object store is slow. They share `log.cleaner.dedupe.buffer.size`.",
   ),
   "log.cleaner.delete.retention.ms": used("The default of delete.retention.ms."),
   "log.cleaner.max.compaction.lag.ms": used("The default of max.compaction.lag.ms."),
@@ -264,8 +262,8 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "log.retention.bytes": used("Size above which the oldest committed records of a partition are deleted."),
   "log.retention.check.interval.ms": used("How often partitions are checked for expired records."),
   "log.retention.hours": used("Age in hours after which records are deleted. `log.retention.ms` wins."),
-  "log.retention.minutes": used("The same in minutes; wins over hours."),
-  "log.retention.ms": used("The same in milliseconds; wins over both."),
+  "log.retention.minutes": used("Retention in minutes. It overrides `log.retention.hours`."),
+  "log.retention.ms": used("Retention in milliseconds. It overrides `log.retention.minutes` and `log.retention.hours`."),
   "log.roll.hours": reported,
   "log.roll.ms": reported,
   "log.roll.jitter.hours": reported,

@@ -1,6 +1,6 @@
 /**
- * `brokers=N|auto`: what the brokers of one command have each for themselves, derived from one configuration. Node ids and ports count up, each WAL has a place
- * of its own, and memory and cores are divided. Everything else is the same for all.
+ * Derives each broker's configuration when one `weir start` runs several brokers (`brokers=N|auto`). Node ids and ports count up, each WAL
+ * has a place of its own, and memory and cores are divided. Everything else is the same for all.
  */
 
 import { formatHostAndPort } from "../base/ip-address.ts";

@@ -1,4 +1,4 @@
-/** `wal` and `object.store`: where bytes go. Each is KIND:PLACE with options after a question mark. */
+/** Parses the settings `wal` (the write-ahead log) and `object.store`. Each is KIND:LOCATION, with options after a question mark. */
 
 import { hasCredentials } from "../base/hide-secrets.ts";
 import { findUnknownOption, splitOptions } from "../base/text/place-options.ts";
@@ -44,11 +44,11 @@ export function parseWalSides(text: string, source: string): WalSides {
     return { kind: "bucket", store: remote };
   };
   if (BUCKET.test(value) || value.startsWith("express:")) return { local: "memory:", remote: parseRemote(value) };
-  if (value.startsWith("peer:")) throw fail("mirror:DEVICE,peer:, because each broker keeps the copies of others on its device");
+  if (value.startsWith("peer:")) throw fail("mirror:DEVICE,peer:, because each broker stores other brokers' WAL replicas on its device");
   if (!value.startsWith("mirror:")) return { local: value, remote: undefined };
   const [, local = "", remote = ""] = MIRROR.exec(value) ?? [];
   if (!/^\s*(block|file):/.test(local)) throw fail(MIRROR_FORM);
-  if (FURTHER_SIDE.test(local)) throw fail("a mirror with one remote side");
+  if (FURTHER_SIDE.test(local)) throw fail("a mirror with one remote replica");
   return { local: local.trim(), remote: parseRemote(remote) };
 }
 

@@ -1,8 +1,8 @@
 /**
- * What Weir does with each configuration of a topic. All of Kafka's are accepted, checked and described as Kafka does; the table says which of them act here.
- * docs/configuration.md is generated from it, and a test compares it with what partitions read.
+ * What Weir does with each configuration of a topic. All of Kafka's are accepted, checked and described as Kafka does; the table says which
+ * of them act here. docs/configuration.md is generated from it, and a test compares it with what partitions read.
  */
-export type TopicMeaning = { readonly acts: true; readonly note: string } | { readonly acts: false; readonly note: string };
+export type TopicMeaning = { readonly acts: boolean; readonly note: string };
 
 const acts = (note: string): TopicMeaning => ({ acts: true, note });
 const none = (note: string): TopicMeaning => ({ acts: false, note });
@@ -19,7 +19,7 @@ const LEVEL = acts("Level of the codec, if `compression.type` selects it.");
 export const TOPIC_MEANINGS: Readonly<Record<string, TopicMeaning>> = {
   "segment.bytes": SEGMENTS,
   "internal.segment.bytes": SEGMENTS,
-  "segment.ms": acts("New records of a compacted topic are worth a run at this age, 6 hours at most. There are no segment files."),
+  "segment.ms": acts("New records of a compacted topic trigger compaction at this age, 6 hours at most. There are no segment files."),
   "segment.jitter.ms": SEGMENTS,
   preallocate: SEGMENTS,
   "file.delete.delay.ms": none("Unused objects are deleted after a fixed time."),
@@ -29,7 +29,7 @@ export const TOPIC_MEANINGS: Readonly<Record<string, TopicMeaning>> = {
   "flush.ms": FLUSHES,
   "retention.bytes": acts("Records are deleted in ranges of segment objects, as Kafka deletes whole segments."),
   "retention.ms": acts("As `retention.bytes`. Records that are not in an object yet are never deleted."),
-  "max.message.bytes": acts('Largest record batch. Its maximum: see "The largest record batch".'),
+  "max.message.bytes": acts('Largest record batch. "The largest record batch" in docs/configuration.md gives its limit.'),
   "max.decompressed.message.bytes": acts("Largest record after decompression."),
   "cleanup.policy": acts(
     "`delete` deletes by time and size, `compact` keeps the newest record of each key. With `compact`, records need a key.",
@@ -41,9 +41,9 @@ export const TOPIC_MEANINGS: Readonly<Record<string, TopicMeaning>> = {
   "message.timestamp.type": acts("CreateTime or LogAppendTime."),
   "message.timestamp.before.max.ms": acts("How far a record's timestamp may lie in the past."),
   "message.timestamp.after.max.ms": acts("How far a record's timestamp may lie in the future."),
-  "delete.retention.ms": acts("How long a tombstone stays after the first run of log compaction that met it."),
+  "delete.retention.ms": acts("How long a tombstone stays after it was first compacted."),
   "min.compaction.lag.ms": acts("Younger records are not compacted."),
-  "max.compaction.lag.ms": acts("Older records are compacted whatever `min.cleanable.dirty.ratio` says."),
+  "max.compaction.lag.ms": acts("Older records are compacted regardless of `min.cleanable.dirty.ratio`."),
   "min.cleanable.dirty.ratio": acts("A partition is compacted when this part of it is new, and is 16 MiB large or 6 hours old."),
   "unclean.leader.election.enable": REPLICAS,
   "min.insync.replicas": REPLICAS,

@@ -1,4 +1,4 @@
-/** What one setting of a topic is. `topic-settings.ts` lists them. */
+/** The type that declares one topic setting. `topic-settings.ts` lists them. */
 import type { SettingCheck, TopicSettingType } from "./checks/setting-checks.ts";
 import type { SettingName } from "./settings.ts";
 

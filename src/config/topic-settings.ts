@@ -1,7 +1,7 @@
 /**
- * Every topic configuration of Apache Kafka 4.4, once: name, type, default, check, the broker settings it takes its default from (in order),
- * documentation. CreateTopics checks against it, DescribeConfigs answers from it, and partitions read their effective values through
- * `getEffectiveTopicSetting`. A setting that Weir gives no meaning (segment.index.bytes, ...) is kept and answered all the same.
+ * All topic settings of Apache Kafka 4.4, with name, type, default, check, the broker settings it takes its default from (in order),
+ * documentation. CreateTopics checks against it, DescribeConfigs reports from it, and partitions read their effective values through
+ * `getEffectiveTopicSetting`. A setting that Weir gives no meaning (segment.index.bytes, ...) is still stored and reported.
  * The texts are those of Kafka's ConfigDef. Settings that begin with `weir.` are ours, and those with `confluent.` have Confluent's names.
  */
 

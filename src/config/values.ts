@@ -1,4 +1,4 @@
-/** One value of one setting: checked against its type and limits as Kafka's ConfigDef does, or refused with what would be right. */
+/** Checks a setting's value against its type and limits, as Kafka's ConfigDef does. An error says what is expected. */
 import { hideSecrets } from "../base/hide-secrets.ts";
 import { mistake, type Trouble } from "../base/trouble.ts";
 import { parseAmount, parseSettingValue } from "../base/units.ts";

@@ -1,4 +1,4 @@
-/** What the settings state about the limits of the WAL's volume. */
+/** Reads the configured IOPS and throughput limits of the volume that holds the write-ahead log. */
 
 import type { Config } from "./config.ts";
 import type { SettingName } from "./settings.ts";

@@ -1,6 +1,6 @@
 /**
- * One object for each kind of WAL. Other code asks that object, and never compares `wal.kind` or a place with "memory".
- * A new kind needs a function here and its syntax in `places.ts`.
+ * Describes each kind of write-ahead log (WAL) in one object. Other code uses that object, and never compares `wal.kind` or a place with
+ * "memory". A new kind needs a function here and its syntax in `storage-urls.ts`.
  */
 import type { Config, WalConfig } from "./config.ts";
 
@@ -12,9 +12,9 @@ export interface WalOpener<Device> {
 }
 
 export interface WalKind {
-  /** Of the file or block device. Undefined: the WAL ends with its process. */
+  /** The path of the file or block device. Undefined: the WAL ends with its process. */
   readonly path: string | undefined;
-  /** Of a WAL on a file system, which allocates blocks at the first write and may be a network file system. */
+  /** Set for a WAL on a file system, which allocates blocks at the first write and may be a network file system. */
   readonly filePath: string | undefined;
   /** With which it is created if it does not exist. Undefined: it is never created, or it has no size of its own. */
   readonly createSizeBytes?: number;

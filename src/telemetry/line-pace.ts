@@ -1,7 +1,7 @@
 /**
- * How many lines of a kind are written before they are counted. Most events have one pace. Those listed here happen as often as clients
- * like, so they are counted by subject: the client, topic or group that a line is about. A line without subject, or of an event that is not
- * listed, is counted by its message.
+ * Rate limits of log lines. Lines above the limit are only counted. Most events share one limit. Those listed here happen as often as
+ * clients like, so they are counted by subject: the client, topic or group that a line is about. A line without subject, or of an event
+ * that is not listed, is counted by its message.
  */
 import { hostOf } from "../base/ip-address.ts";
 import type { EventName } from "./events.ts";

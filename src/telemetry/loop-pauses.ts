@@ -18,7 +18,7 @@ export interface LoopPausesOptions {
 const SAMPLE_MS = 5;
 const BUCKETS_SECONDS = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5];
 const DEBUG_FROM_MS = 5;
-/** Of processor time. A pause without it is the machine's doing, and only its length is of interest. */
+/** Measured in CPU time. A pause that uses none is caused by the machine, and only its length matters. */
 const LOGGED_FROM_MS = 100;
 
 export class LoopPauses {
@@ -39,7 +39,7 @@ export class LoopPauses {
     this.#options = options;
     this.#pauses = options.metrics.histogram(
       "weir_event_loop_pause_seconds",
-      "How long the event loop has kept a timer waiting, and so a request. It is sampled every 5 ms while the broker has work.",
+      "Event loop delay, which also delays requests. It is sampled every 5 ms while the broker has work.",
       BUCKETS_SECONDS,
     );
   }
@@ -83,8 +83,8 @@ export class LoopPauses {
       const usedMs = cpuMs - this.#cpuMs;
       const [work, workMs] = [this.#longestWork, Math.round(this.#longestMs)];
       const fields = { pauseMs: Math.round(pauseMs), cpuMs: Math.round(usedMs), work, workMs };
-      if (usedMs >= LOGGED_FROM_MS) logger.info("loop.paused", `requests have waited for the event loop, mostly for ${work}`, fields);
-      else logger.debug("loop.paused", `requests have waited ${fields.pauseMs} ms for the event loop, mostly for ${work}`, fields);
+      if (usedMs >= LOGGED_FROM_MS) logger.info("loop.paused", `the event loop was blocked, mostly by ${work}`, fields);
+      else logger.debug("loop.paused", `the event loop was blocked for ${fields.pauseMs} ms, mostly by ${work}`, fields);
     }
     if (this.#isBusy) this.#setTimer(nowMs, cpuMs);
     else this.#dueMs = undefined;

@@ -1,17 +1,22 @@
-/** Exports how this process shares its network. */
+/** Prometheus metrics of how this process divides its network bandwidth among object store requests, by priority. */
 import { type Bandwidth, LINES } from "../base/network/bandwidth.ts";
 import type { Metrics } from "./telemetry.ts";
 
 export function declareNetworkMetrics(metrics: Metrics, bandwidth: Bandwidth): void {
   const fullHelp = "1 while producers wait for the network. Cold reads, merging, tables and backfills are then slowed down.";
   metrics.observedGauge("weir_network_full", fullHelp, () => Number(bandwidth.isFull));
-  const windowHelp = "Bytes that may be on their way. It follows what was lately delivered.";
+  const windowHelp = "Bytes of object store requests that may be in flight. The limit adapts to recent throughput.";
   metrics.observedGauge("weir_network_window_bytes", windowHelp, () => Math.round(bandwidth.wal.bytes), { priority: "wal" });
   for (const priority of LINES) {
     const line = bandwidth[priority];
     metrics.observedGauge("weir_network_window_bytes", windowHelp, () => Math.round(line.window.bytes), { priority });
-    metrics.observedGauge("weir_network_waiting_requests", "Requests to buckets that wait for their turn.", () => line.waitingCount, {
-      priority,
-    });
+    metrics.observedGauge(
+      "weir_network_waiting_requests",
+      "Object store requests that are queued for network bandwidth.",
+      () => line.waitingCount,
+      {
+        priority,
+      },
+    );
   }
 }

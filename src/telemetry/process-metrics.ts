@@ -1,6 +1,6 @@
 /**
- * What every process exposes by Prometheus's conventions (process_...), and which build this is. Read from /proc when scraped; a figure
- * that cannot be read is NaN, never 0.
+ * Prometheus's standard process metrics (process_...), and the version of this build. They are read from /proc at each scrape. A value that
+ * cannot be read is NaN, never 0.
  */
 import { readdirSync } from "node:fs";
 import type { Clock } from "../base/clock.ts";
@@ -31,7 +31,7 @@ export function declareProcessMetrics(
     readOpenDescriptors,
   );
   metrics.observedGauge("process_max_fds", "Limit of file descriptors for the process (RLIMIT_NOFILE).", readMaxDescriptors);
-  metrics.observedGauge("process_resident_memory_bytes", "Resident memory, the touched part of the ring included.", readResidentBytes);
+  metrics.observedGauge("process_resident_memory_bytes", "Resident memory, including the used part of the ring buffer.", readResidentBytes);
 }
 
 function readOpenDescriptors(): number {

@@ -1,5 +1,5 @@
 /**
- * The body of Metrics on prom-client: one registry per broker, read by the /metrics endpoint. Declaring the same series again gives the
+ * Implements Metrics with prom-client: one registry per broker, read by the /metrics endpoint. Declaring the same series again gives the
  * same one.
  *
  * A scrape is rendered in short turns, so its metrics are not all of the same moment. The series of one metric are read together.
@@ -165,7 +165,7 @@ export class PrometheusMetrics implements Metrics {
   }
 }
 
-/** Of series with the same labels, a gauge has the last one and a counter their sum. */
+/** If series have the same labels, a gauge takes the last value and a counter their sum. */
 async function listSamples({ name, type, help, labelNames, series }: ObservedFamily, turns: Turns | undefined): Promise<Samples> {
   const values = new Map<string, Series & { readonly sharedLabels: Labels }>();
   for (const [at, { labels, value }] of [...series].entries()) {

@@ -1,6 +1,6 @@
 /**
- * What is wrong with settings of a broker that are right one by one, as Kafka says it when it tries them on: KafkaConfig.validateValues, then ListenerConnectionQuota,
- * DynamicThreadPool, DynamicLogConfig and SocketServer of 4.4. Each is asked only when one of its settings changes.
+ * Validates combinations of dynamic broker settings, with the messages of Kafka's KafkaConfig.validateValues, then ListenerConnectionQuota,
+ * DynamicThreadPool, DynamicLogConfig and SocketServer of 4.4. Each check runs only when one of its settings changes.
  */
 import { LISTENER_LIMITS, listenerLimitOf, parseAddressOverrides } from "../accept-limits.ts";
 import type { Config } from "../config.ts";
@@ -31,7 +31,7 @@ export interface ProposedConfig {
   readonly changed: ReadonlySet<string>;
 }
 
-/** `configs`: all that would be set for one broker (`isForOne`) or for all. */
+/** `configs`: all that would be set for one broker (`isForOne`) or to all. */
 export function proposeConfig(now: Config, configs: ReadonlyMap<string, string>, isForOne: boolean): ProposedConfig {
   const dynamic = (name: string): string | undefined => {
     const { own, forAll } = now.getDynamic(name);

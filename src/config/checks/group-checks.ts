@@ -1,6 +1,6 @@
 /**
- * Settings of groups that are right one by one and wrong together: which settings of the broker bound them, and what Kafka's GroupCoordinatorConfig of 4.4 refuses
- * at the start. And the assignors of consumer groups by name. What is wrong with a group's own settings: `setting-errors.ts`.
+ * Validates combinations of consumer group settings at startup, as GroupCoordinatorConfig of Kafka 4.4 does. It also lists the broker
+ * settings that bound a group's own, and the names of assignors. `setting-errors.ts` validates the settings of one group.
  */
 import type { KafkaSettingName } from "../kafka-settings.ts";
 import { splitList } from "../values.ts";

@@ -1,6 +1,6 @@
 /**
- * How one setting that a client sends is parsed and checked, in the words of Kafka's ConfigDef: used by `topic-settings.ts` and `setting-errors.ts`.
- * A check answers the second half of Kafka's message ("Value must be at least 1") or undefined when the value is fine.
+ * How one setting that a client sends is parsed and checked, in the words of Kafka's ConfigDef: used by `topic-settings.ts` and
+ * `setting-errors.ts`. A check returns the second half of Kafka's message ("Value must be at least 1") or undefined when the value is fine.
  */
 export type TopicSettingType = "boolean" | "string" | "int" | "long" | "double" | "list";
 export type SettingValueType = TopicSettingType | "short";

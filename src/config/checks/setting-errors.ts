@@ -1,5 +1,5 @@
 /**
- * What is wrong with settings that a client sends for a broker or a group, in Kafka's words: DynamicBrokerConfig.validateConfigs and
+ * Validates the settings that a client sends for a broker or a group, with the messages of Kafka's DynamicBrokerConfig.validateConfigs and
  * GroupConfig.validate of 4.4. Topics have their own in `topic-settings.ts`.
  */
 
@@ -73,7 +73,7 @@ export const valueType = (type: Setting["type"]): SettingValueType =>
 
 const showSet = (names: readonly string[]): string => `[${[...names].sort().join(", ")}]`;
 
-/** Of all that would be set for one broker (`isForOne`) or for all. */
+/** Checks all settings that would apply to one broker (`isForOne`) or to all. */
 export function findBrokerConfigError(config: Config, configs: ReadonlyMap<string, string>, isForOne: boolean): string | undefined {
   const names = [...configs.keys()];
   const fixed = names.filter((name) => SETTINGS.get(name)?.updateMode === "read-only");
@@ -125,7 +125,7 @@ const RACK_TAGS = "streams.rack.aware.assignment.tags";
 const TASK_OFFSET_INTERVAL = "streams.task.offset.interval.ms";
 const ISO_DURATION = /^by_duration:P(?=.)(\d+D)?(T(?=.)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?$/i;
 
-/** Of all that would be set for a group. */
+/** Checks all settings that would apply to a group. */
 export function findGroupConfigError(config: Config, configs: ReadonlyMap<string, string>): string | undefined {
   for (const name of configs.keys()) if (!GROUP_SETTINGS.has(name)) return `Unknown group config name: ${name}`;
   const tags = splitList(configs.get(RACK_TAGS) ?? "");

@@ -1,4 +1,6 @@
-/** `ssl.cipher.suites` in Java's names, as the runtime's TLS library wants them: in OpenSSL's names for TLS 1.2, and no choice for TLS 1.3. */
+/**
+ * `ssl.cipher.suites` in Java's names, as the runtime's TLS library wants them: in OpenSSL's names for TLS 1.2, and no choice for TLS 1.3.
+ */
 import type { TlsVersion } from "../../base/transport.ts";
 import { badValue, splitList } from "../values.ts";
 
@@ -28,7 +30,7 @@ export function parseCipherSuites(text: string, source: string): CipherChoice {
   if (names.length === 0) return { ciphers: undefined, versions: ["TLSv1.2", "TLSv1.3"] };
   const unknown = names.find((name) => !TLS_13.includes(name) && !TLS_12.has(name));
   const fail = (expected: string) => badValue("ssl.cipher.suites", text, expected, source);
-  if (unknown !== undefined) throw fail(`a list of ${[...TLS_13, ...TLS_12.keys()].join(", ")}; ${unknown} is none of them`);
+  if (unknown !== undefined) throw fail(`a list of ${[...TLS_13, ...TLS_12.keys()].join(", ")}; ${unknown} is not one of them`);
   const of13 = TLS_13.filter((name) => names.includes(name));
   if (of13.length > 0 && of13.length < TLS_13.length)
     throw fail(`a list with all suites of TLS 1.3 (${TLS_13.join(", ")}) or none, because they cannot be chosen one by one`);

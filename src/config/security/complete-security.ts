@@ -36,7 +36,7 @@ export function completeSecurity(
       ...["KAFKA_CLIENT_USERS", "KAFKA_CLIENT_USERS_FILE"].filter((variable) => environment[variable]),
     ];
     const warnings = [
-      { message: "no listener has the protocol SASL_SSL or SASL_PLAINTEXT, so no client logs in with the users of", names },
+      { message: "no listener has the protocol SASL_SSL or SASL_PLAINTEXT, so no client can authenticate as the users of", names },
     ];
     return { usedVariables: new Set([...image.used, ...names]), users: [], warnings };
   }
@@ -53,13 +53,16 @@ function refuseRealmProperty(properties: SystemProperties): void {
   const name = "java.security.krb5.realm";
   const set = properties.get(name);
   if (set === undefined) return;
-  throw ignoredSecurity(`-D${name} (${set.source}) is a security setting that Weir cannot obey`, "set default_realm in krb5.conf instead");
+  throw ignoredSecurity(
+    `-D${name} (${set.source}) is a security setting that Weir does not support`,
+    "set default_realm in krb5.conf instead",
+  );
 }
 
 /** System properties with which Java would accept fewer clients. */
 function refuseTlsProperties(properties: SystemProperties, given: ReadonlyMap<string, SetValue>): void {
   const refuse = (name: string, remedy: string): never => {
-    throw ignoredSecurity(`-D${name} (${properties.get(name)?.source}) is a security setting that Weir cannot obey`, remedy);
+    throw ignoredSecurity(`-D${name} (${properties.get(name)?.source}) is a security setting that Weir does not support`, remedy);
   };
   const isSet = (key: string, isMeant: (value: string) => boolean): boolean =>
     [...given].some(([name, { value }]) => name.endsWith(key) && isMeant(value.trim()));

@@ -26,7 +26,7 @@ export function readConsoleAccess(config: Config, name: HttpListenerName = "http
   if (mode !== "auto") return { mode, reason: given };
   const login = (cause: string): ConsoleAccess => ({ mode: "login", reason: `${given}, and ${cause}` });
   if (readAuthorizerSettings(config) !== undefined) return login("the broker has an authorizer");
-  if (config.listeners.some(needsLogin)) return login("Kafka's clients must log in");
+  if (config.listeners.some(needsLogin)) return login("Kafka's clients must authenticate");
   if (!isLoopbackHost(listener.host)) return login(`${setting} is not on loopback`);
   if (name === "http" && config.get("console.oidc.issuer") !== "") return login("console.oidc.issuer is set");
   const url = name === "http" ? readConsoleUrl(config) : undefined;

@@ -17,7 +17,7 @@ import { renderJaasEntry } from "./jaas-syntax.ts";
 import type { ListenerPlan, SaslListener } from "./listener-plan.ts";
 import { ignoredSecurity, isSecurityKey } from "./security-settings.ts";
 
-/** Of Confluent's and Apache's images. */
+/** Used by Confluent's and Apache's images. */
 const SECRETS_DIRECTORY = "/etc/kafka/secrets";
 const SECRET_FILES = [
   ["KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"],
@@ -78,7 +78,7 @@ export class ImageVariables {
       const key = plan.correctKey(fileKey.slice(0, -".file".length));
       const isNeeded = /^ssl\./.test(key) ? plan.hasTls : /^sasl\./.test(key) ? plan.hasSasl : !plan.isOfController(key);
       if (!isSecurityKey(key) || !isNeeded) continue;
-      if (READ_EARLIER.includes(key)) throw ignoredSecurity(`${variable} cannot be obeyed`, `set ${key} itself`);
+      if (READ_EARLIER.includes(key)) throw ignoredSecurity(`${variable} is not supported`, `set ${key} itself`);
       this.#given.delete(plan.correctKey(fileKey));
       if (this.#given.get(key)?.source !== "--override") this.#given.set(key, this.#readFile(variable, path));
     }
@@ -211,7 +211,7 @@ export class ImageVariables {
     if (names.length === passwords.length) return names.map((name, index) => [name, passwords[index] ?? ""]);
     throw ignoredSecurity(
       `${namesVariable} has ${names.length} names, and ${passwordsVariable} has ${passwords.length} passwords`,
-      "give each user one password; commas, semicolons and blanks separate them",
+      "give each user one password; commas, semicolons and spaces separate them",
     );
   }
 

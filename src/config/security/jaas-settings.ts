@@ -61,7 +61,7 @@ function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslList
   for (const [mechanism, className] of Object.entries({ plain: PLAIN_MODULE, oauthbearer: OAUTH_MODULE, gssapi: KERBEROS_MODULE })) {
     const entries = section.entries.filter(({ loginModule }) => className.endsWith(`.${loginModule}`));
     if (entries.length === 0 || !mechanisms.includes(mechanism)) continue;
-    // Of equal options in several entries, the first counts.
+    // If several entries have the same option, the first wins.
     const options = new Map(entries.toReversed().flatMap((entry) => [...entry.options]));
     given.set(jaasKeyOf(name, mechanism), { value: renderJaasEntry(className, options), source: section.source });
   }
@@ -157,5 +157,5 @@ function refuseTokenOptions({ options }: JaasEntry, where: string): void {
   const instead =
     TOKEN_SETTINGS.find(([pattern]) => pattern.test(option))?.[1] ??
     "restrict tokens with sasl.oauthbearer.expected.audience, and their users with ACLs";
-  throw ignoredSecurity(`${where} has ${shown}, which Weir cannot obey`, `remove it and ${instead}`);
+  throw ignoredSecurity(`${where} has ${shown}, which Weir does not support`, `remove it and ${instead}`);
 }

@@ -1,6 +1,6 @@
 /**
  * The syntax of JAAS. An entry is `CLASS required NAME="VALUE" ...;`, and a file has sections of entries: `KafkaServer { ENTRY... };`.
- * A text that Java accepts means the same here. Where Java refuses a text, it is read again with looser rules for words and quotes, so that
+ * A text that Java accepts means the same here. Where Java rejects a text, it is read again with looser rules for words and quotes, so that
  * `password=123` and `user_a@example.com="x"` work too.
  *
  * The texts hold passwords. A mistake is described by its place and never quoted.

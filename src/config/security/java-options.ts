@@ -85,7 +85,7 @@ export class JaasFile {
 
   /** The Trouble for a file that has none of these sections. */
   lacks(...names: readonly string[]): Trouble {
-    return this.#fail(`has no section ${names.join(" or ")}`, "add it or correct its name, in which case matters");
+    return this.#fail(`has no section ${names.join(" or ")}`, "add it or correct its name, which is case-sensitive");
   }
 
   #expand(value: string, section: string): string {

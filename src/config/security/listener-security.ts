@@ -1,4 +1,7 @@
-/** How a listener knows its clients: Kafka's `ssl.*` and `sasl.*` settings, those of one listener (`listener.name.NAME.`) before the general ones. */
+/**
+ * How a listener authenticates its clients: Kafka's `ssl.*` and `sasl.*` settings, those of one listener (`listener.name.NAME.`) before the
+ * general ones.
+ */
 
 import type { TlsVersion } from "../../base/transport.ts";
 import { SETTINGS } from "../settings.ts";

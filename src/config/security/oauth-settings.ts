@@ -40,7 +40,7 @@ export function readOAuth(settings: SettingReader, jaas: string): OAuthConfig {
   }
   if (!isTrustworthy(keysUrl)) {
     const expected =
-      "an https: or file: URL; http: is accepted for 127.0.0.1 and localhost only, because whoever changes the keys can log in as anybody";
+      "an https: or file: URL; http: is accepted for 127.0.0.1 and localhost only, because whoever changes the keys can authenticate as anybody";
     throw badValue(KEYS_URL, keysUrl, expected, settings.sourceOf(KEYS_URL));
   }
   const issuer = find("expected.issuer");

@@ -64,7 +64,7 @@ export function readOidcSettings(config: Settings, source = "configuration"): Oi
   }
   const users = config.getList("console.oidc.users");
   if (users.length === 0 && !limitsStrangers(config)) {
-    const remedy = "list those who may log in in console.oidc.users (* is every account), or use ACLs that refuse what they do not allow";
+    const remedy = "list those who may log in in console.oidc.users (* is every account), or use ACLs that deny by default";
     throw refuse("no ACLs would limit what the provider's accounts can do", remedy);
   }
   const listedGroups = users.filter((user) => user.startsWith("Group:"));

@@ -1,6 +1,6 @@
 /**
- * What a listener with SASL asks of its clients: `sasl.enabled.mechanisms` and `connections.max.reauth.ms`, and the settings of single mechanisms. Kafka looks for those
- * as `listener.name.NAME.MECHANISM.KEY` first.
+ * What a listener with SASL requires of its clients: `sasl.enabled.mechanisms` and `connections.max.reauth.ms`, and the settings of single
+ * mechanisms. Kafka looks for those as `listener.name.NAME.MECHANISM.KEY` first.
  */
 
 import { badValue, splitList } from "../values.ts";

@@ -1,6 +1,6 @@
 /**
- * What is done with each of Kafka's security settings. One that is set and would not be obeyed stops the start: an ignored one leaves a door open that
- * the operator takes for closed. `test/unit/config/security/security-settings.test.ts` keeps the table complete.
+ * Decides what happens with each of Kafka's security settings. One that is set but not supported stops the start, because ignoring it would
+ * leave the broker less protected than the operator thinks. `test/unit/config/security/security-settings.test.ts` keeps the table complete.
  */
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import { findListenerSetting, listenerKeyOf, splitMechanism } from "../accept-limits.ts";
@@ -25,7 +25,7 @@ const OWN_CLASS = "remove it: Weir cannot load Java classes";
 export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   // Other classes are refused by authorizer-settings.ts.
   "authorizer.class.name": "obeyed",
-  "principal.builder.class": { remedy: `${OWN_CLASS}; ssl.principal.mapping.rules makes names from certificates` },
+  "principal.builder.class": { remedy: `${OWN_CLASS}; ssl.principal.mapping.rules maps certificates to principals` },
   "security.providers": { remedy: OWN_CLASS },
   "create.topic.policy.class.name": { remedy: `${OWN_CLASS}; ACLs (CREATE) decide who may create topics` },
   "alter.config.policy.class.name": { remedy: `${OWN_CLASS}; ACLs (ALTER_CONFIGS) decide who may change settings` },
@@ -63,7 +63,7 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   "ssl.trustmanager.algorithm": { remedy: "remove it: Weir checks certificates as PKIX does", harmless: ["SunX509"] },
   "ssl.keymanager.algorithm": "harmless",
   "ssl.secure.random.implementation": "harmless",
-  // Of a broker as a client of others.
+  // These configure a broker as a client of other brokers.
   "ssl.endpoint.identification.algorithm": "harmless",
   // They guard the connections between brokers, which have other certificates here.
   "ssl.allow.dn.changes": "harmless",
@@ -143,7 +143,7 @@ export function refuseIgnoredSecurity(given: ReadonlyMap<string, SetValue & { re
       ? findListenerRemedy(name, value.trim(), plan, given)
       : findRefusal(name, value.trim());
     const subject = shownKey === name ? `${name} (${source})` : shownKey;
-    if (remedy !== undefined) throw ignoredSecurity(`${subject} is a security setting that Weir cannot obey`, remedy);
+    if (remedy !== undefined) throw ignoredSecurity(`${subject} is a security setting that Weir does not support`, remedy);
   }
 }
 

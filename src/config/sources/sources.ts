@@ -58,7 +58,7 @@ export function readArgumentSettings(option: string, texts: readonly string[], c
     const place = `${option} number ${index + 1}`;
     const equals = text.indexOf("=");
     if (equals <= 0) {
-      const remedy = `write ${option} KEY=VALUE, in quotes if the value has blanks`;
+      const remedy = `write ${option} KEY=VALUE, in quotes if the value has spaces`;
       throw mistake(code, `${place} is not KEY=VALUE`, remedy);
     }
     const [key, value] = [text.slice(0, equals).trim(), text.slice(equals + 1)];
@@ -84,7 +84,7 @@ function isName(key: string, value: string): boolean {
 function brokenPem(key: string | undefined, source: string): Trouble {
   return badSyntax(
     `the PEM block ${key === undefined ? `at ${source}` : `of ${key} (${source})`} is cut off, because a value ends with its line`,
-    "end every line of the block but the last with a blank and a backslash, or keep the block in a file and set ssl.keystore.location or " +
+    "end every line of the block but the last with a space and a backslash, or keep the block in a file and set ssl.keystore.location or " +
       "ssl.truststore.location",
   );
 }

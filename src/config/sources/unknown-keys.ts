@@ -1,5 +1,5 @@
 /**
- * Which keys that are no settings stop the start. Most do not: Kafka's files hold the keys of plug-ins and of older versions, and other
+ * Which keys that are not settings stop the start. Most do not: Kafka's files hold the keys of plug-ins and of older versions, and other
  * programs write variables with our prefixes. A mistyped key in a file does, and so does a mistyped security setting from any source.
  */
 import { mistake, type Trouble } from "../../base/trouble.ts";

@@ -1,4 +1,4 @@
-/** From the broker's `table.*` settings to `TableConfig`, with the checks of values that must go together. */
+/** Reads the broker's settings for Iceberg tables (`table.*`) into a `TableConfig`, and checks that they are consistent. */
 import { mistake } from "../../base/trouble.ts";
 import type { Config } from "../config.ts";
 import type { SettingName } from "../settings.ts";
@@ -30,7 +30,8 @@ export function readTableConfig(config: Settings): TableConfig {
   if (credentialsRole !== undefined) {
     if (catalog !== undefined)
       throw fail("table.credentials.role", "empty with table.catalog.uri, because that catalog serves the readers");
-    if (store.keptIn !== "region") throw fail("table.credentials.role", `empty while the tables are in ${store.name}, which is no bucket`);
+    if (store.keptIn !== "region")
+      throw fail("table.credentials.role", `empty while the tables are in ${store.name}, which is not a bucket`);
     if (store.vendingSettings === undefined)
       throw fail("table.credentials.role", `empty while the tables are in ${store.vendor.service}, for which Weir vends no credentials`);
     if (!store.vendingSettings.roles.test(credentialsRole)) throw fail("table.credentials.role", store.vendingSettings.roleForm);
@@ -70,7 +71,7 @@ function readCatalog(config: Settings): OutsideCatalogConfig | undefined {
       ...(maintains ? ["table.catalog.maintains" as const] : []),
     ];
     if (idle === undefined) return undefined;
-    throw refuse(`${describe(idle)}, and table.catalog.uri is not`, `set the URI of the outside catalog, or remove ${idle}`);
+    throw refuse(`${describe(idle)}, and table.catalog.uri is not`, `set the URI of the external catalog, or remove ${idle}`);
   }
   if (/\/v1(\/config)?$/.test(uri)) throw badValue("table.catalog.uri", uri, "the part before /v1", config.sourceOf("table.catalog.uri"));
   for (const [key, readers] of AUTH_SETTINGS) {
@@ -106,6 +107,6 @@ function readUrl(config: Settings, key: SettingName): string | undefined {
   if (text === "") return undefined;
   const url = URL.parse(text);
   if (url !== null && /^https?:$/.test(url.protocol) && url.href === url.origin + url.pathname) return url.href;
-  const expected = "an https: or http: URL without a password and without parameters. The login belongs in table.catalog.credential";
+  const expected = "an https: or http: URL without a password and without parameters. Credentials belong in table.catalog.credential";
   throw badValue(key, text, expected, config.sourceOf(key));
 }

@@ -1,4 +1,4 @@
-/** The settings of tables, as the modules above read them. */
+/** The typed view of the settings for Iceberg tables, which other modules read. */
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 
 export const TABLE_MODES = ["append", "upsert", "debezium"] as const;

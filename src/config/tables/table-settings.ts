@@ -15,7 +15,7 @@ export const TABLE_SETTINGS = [
     "table.workers",
     "int",
     null,
-    "Most child processes that convert records to Parquet at the same time. They run only while there is work. Default: half of the cores, as far as they fit into a quarter of the memory limit, and at least 1.",
+    "Maximum number of child processes that convert records to Parquet at the same time. They run only while there is work. Default: half of the cores, as far as they fit into a quarter of the memory limit, and at least 1.",
     { min: 1, max: 256 },
   ),
   ours(
@@ -37,20 +37,20 @@ export const TABLE_SETTINGS = [
     "table.credentials.role",
     "string",
     "",
-    "With it, the built-in catalog gives each reader credentials that only read the folder of one table. For S3 it is the ARN of an IAM role that the brokers assume, and for Cloud Storage it is roles/storage.objectViewer. Empty: readers bring their own.",
+    "Lets the built-in catalog vend credentials that can only read one table's folder. For S3 it is the ARN of an IAM role that the brokers assume. For Cloud Storage it is roles/storage.objectViewer. Empty: readers use their own credentials.",
   ),
   ours(
     "table.catalog.uri",
     "string",
     "",
-    "URL of an outside Iceberg REST catalog, without /v1. It chooses where tables are stored. Set the same value on all brokers. Empty: the built-in catalog.",
+    "URL of an external Iceberg REST catalog, without /v1. It chooses where tables are stored. Set the same value on all brokers. Empty: the built-in catalog.",
   ),
   ours("table.catalog.warehouse", "string", "", "The warehouse in that catalog, if it has several."),
   ours(
     "table.catalog.auth",
     "string",
     "none",
-    "How brokers log in to that catalog. bearer: with a fixed token. oauth2: with client credentials. sigv4: with the AWS default chain.",
+    "How brokers authenticate to that catalog. bearer: with a fixed token. oauth2: with client credentials. sigv4: with the AWS default chain.",
     { values: ["none", "bearer", "oauth2", "sigv4"], ignoreCase: true },
   ),
   ours(
@@ -60,7 +60,7 @@ export const TABLE_SETTINGS = [
     "The token for bearer, or CLIENT_ID:SECRET for oauth2. `config.providers` reads it from a file.",
   ),
   ours("table.catalog.oauth2.uri", "string", "", "Where tokens are issued. Empty: at the catalog's /v1/oauth/tokens.", {}, "low"),
-  ours("table.catalog.oauth2.scope", "string", "", "The scope that brokers ask for. Empty: catalog.", {}, "low"),
+  ours("table.catalog.oauth2.scope", "string", "", "The scope that brokers request. Empty: catalog.", {}, "low"),
   ours("table.catalog.signing.name", "string", "", "The service that sigv4 signs for, such as glue or s3tables.", {}, "low"),
   ours(
     "table.catalog.maintains",

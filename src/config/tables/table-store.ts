@@ -1,4 +1,4 @@
-/** `table.store`: where the tables of the built-in catalog are. Their readers get access to all of it, so it must hold nothing else of Weir. */
+/** Checks `table.store`, the location of Iceberg tables. Readers can access all of it, so it must hold no other data of Weir. */
 import { resolve } from "node:path";
 import { splitOptions } from "../../base/text/place-options.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";

@@ -1,4 +1,4 @@
-/** The `weir.table` settings of a topic: their declarations, their checks, and what they mean. */
+/** Declares, checks and reads the `weir.table*` settings, which keep a topic as an Iceberg table. */
 import { atLeast, between } from "../checks/setting-checks.ts";
 import type { TopicSetting } from "../topic-setting.ts";
 import { TABLE_MODES, type TableMode, type TopicTable } from "./table-config.ts";

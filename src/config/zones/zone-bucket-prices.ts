@@ -1,4 +1,4 @@
-/** The setting `cost.zone.buckets`. */
+/** Parses `cost.zone.buckets`, the request and transfer prices of the low-latency bucket in each zone. */
 import { EXPRESS_PRICES, type ZoneBucketPrices } from "../../objectstore/store-usage.ts";
 import type { Config } from "../config.ts";
 import { findSideStore } from "../storage-urls.ts";

@@ -1,4 +1,4 @@
-/** The setting `zone.buckets`: a fast bucket in each zone, for the sides of WALs and for parcels. */
+/** The setting `zone.buckets`: a low-latency bucket in each availability zone, for WAL replicas and records relayed between zones. */
 import type { Config, ZoneBucket } from "../config.ts";
 import { parseBucket } from "../storage-urls.ts";
 import { badValue, splitList } from "../values.ts";
@@ -19,7 +19,7 @@ export function parseZoneBuckets(text: string, source: string, clusterBucket: st
     if (buckets.some((other) => other.zone === zone)) throw fail(`zone ${zone} is listed twice`);
     if (/\s/.test(store)) throw fail(`the URL of zone ${zone} has a space, and entries are separated by commas`);
     const { name } = parseBucket(store, (expected) => fail(`zone ${zone} needs ${expected}`));
-    if (name === clusterBucket) throw fail(`zone ${zone} names the place of object.store`);
+    if (name === clusterBucket) throw fail(`zone ${zone} has the same location as object.store`);
     const sharer = zonesByName.get(name);
     if (sharer !== undefined) throw fail(`zones ${sharer} and ${zone} name the same bucket, and a bucket is in one zone`);
     zonesByName.set(name, zone);

@@ -37,7 +37,7 @@ export interface ClientMetricsOptions {
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;
   readonly subscriptions: SubscriptionSource;
-  /** Of one push, compressed or not. */
+  /** The limit for one push, compressed or not. */
   readonly maxBytes: number;
   /** Throws when the bytes are damaged, or hold more than `maxBytes`. */
   readonly decompress: (codec: number, bytes: Uint8Array, maxBytes: number) => Uint8Array;
@@ -94,8 +94,8 @@ export class ClientMetrics {
     const { metrics } = options;
     this.#options = options;
     this.#table = new ClientSeriesTable(metrics);
-    this.#pushes = metrics.counter("weir_telemetry_pushes_total", "Pushes of metrics that clients sent.");
-    metrics.observedGauge("weir_telemetry_clients", "Clients that have asked lately which metrics to push.", () => {
+    this.#pushes = metrics.counter("weir_telemetry_pushes_total", "Metrics pushes received from clients.");
+    metrics.observedGauge("weir_telemetry_clients", "Clients that have recently requested their metrics subscription.", () => {
       this.#expire();
       return this.#instances.size;
     });

@@ -5,7 +5,7 @@
 import type { Counter, Metrics, ObservedFamily, Series } from "../telemetry.ts";
 import type { ClientMetric } from "./otlp.ts";
 
-/** Of all clients; a scrape costs some microseconds for each. */
+/** The limit for all clients together. Each series adds some microseconds to a scrape. */
 const SERIES_MAX = 5_000;
 const MAX_NAME_CHARACTERS = 200;
 const MAX_LABEL_CHARACTERS = 200;

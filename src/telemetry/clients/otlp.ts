@@ -18,7 +18,7 @@ export interface ClientMetric {
   readonly type: "counter" | "gauge";
   /** A counter's value is what has been added since the last push. */
   readonly isDelta: boolean;
-  /** Of several points: the sum for counters, the greatest for gauges. */
+  /** With several data points, the sum for counters and the maximum for gauges. */
   value: number;
 }
 

@@ -35,7 +35,7 @@ test.each([
   ["mirror:block:/dev/a,block:/dev/b", "mirror:LOCAL,REMOTE"],
   ["mirror:memory:,peer:", "mirror:LOCAL,REMOTE"],
   ["mirror:s3:,peer:", "mirror:LOCAL,REMOTE"],
-  ["mirror:block:/dev/a,peer:,s3:", "one remote side"],
+  ["mirror:block:/dev/a,peer:,s3:", "one remote replica"],
   ["mirror:block:/dev/a,peer:host", "nothing after the colon"],
   ["mirror:block:dev/a,peer:", "absolute path"],
   ["mirror:block:/dev/a,s3://bucket?regoin=x", "regoin is not an option"],

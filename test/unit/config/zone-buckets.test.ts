@@ -21,7 +21,7 @@ test.each([
 
 test("express: takes nothing after its colon, and no second remote side", () => {
   expect(() => load("wal=express://bucket", THREE)).toThrow(refusal("nothing after the colon"));
-  expect(() => load("wal=mirror:block:/dev/a,express:,peer:", THREE)).toThrow(refusal("one remote side"));
+  expect(() => load("wal=mirror:block:/dev/a,express:,peer:", THREE)).toThrow(refusal("one remote replica"));
 });
 
 test("brokers=N keeps express:", () => {
@@ -45,7 +45,7 @@ test.each([
   ["a=s3://bucket-a b=s3://bucket-b", "separated by commas"],
   ["a=s3://bucket-a,a=s3://bucket-b", "listed twice"],
   ["a=s3://bucket-a/weir,b=s3://bucket-a/weir", "the same bucket"],
-  ["a=s3://main/weir", "the place of object.store"],
+  ["a=s3://main/weir", "the same location as object.store"],
 ])("zone.buckets=%s is refused", (value, remedy) => {
   expect(() => load("object.store=s3://main/weir", `zone.buckets=${value}`)).toThrow(refusal(remedy));
 });

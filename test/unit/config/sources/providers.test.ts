@@ -81,7 +81,7 @@ test.each(["s3cret", "other:s3cret"])("text of no declared provider stays, with 
 
 test("an empty secret gives a warning", () => {
   expect(warningsOf({ ...withPassword(at("e:SECRET")), environment: { SECRET: "" } })).toContain(
-    `empty text for these settings: ${JAAS_KEY}`,
+    `empty value for these settings: ${JAAS_KEY}`,
   );
 });
 

@@ -68,7 +68,7 @@ test("the settings of clients and of controllers do not stop a broker with TLS",
 
 test("ssl.client.auth that applies to no listener gives a warning", () => {
   const lines = ["listeners=SASL_SSL://a:1", "sasl.enabled.mechanisms=PLAIN", "ssl.client.auth=required"];
-  expect(warningsOf({ lines })).toContain("ask for no client certificate");
+  expect(warningsOf({ lines })).toContain("do not request client certificates");
 });
 
 describe("no message repeats a secret", () => {
