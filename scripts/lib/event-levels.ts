@@ -12,6 +12,9 @@ type Level = (typeof LEVELS)[number];
 /** The first argument is a name, or a condition with two names. */
 const CALL = /[.#](debug|info|warn|error)\(\s*(?:[^"();]+\?\s*"([a-z.-]+)"\s*:\s*)?"([a-z.-]+)"/g;
 
+/** The condition is assigned to `event`, which the next call logs. */
+const VARIABLE = /const event = [^;]+\?\s*"([a-z.-]+)"\s*:\s*"([a-z.-]+)";.*?\.(debug|info|warn|error)\(\s*event\b/gs;
+
 /** Helpers that take the name of an event, and log it at a fixed level. */
 const HELPERS: readonly (readonly [RegExp, Level])[] = [
   [/\b(?:failedEvent|failing): "([a-z.-]+)"/g, "warn"],
@@ -21,10 +24,6 @@ const HELPERS: readonly (readonly [RegExp, Level])[] = [
 
 /** Events whose name or level is in a variable. */
 const INDIRECT: Partial<Record<EventName, readonly Level[]>> = {
-  "acl.created": ["info"],
-  "acl.deleted": ["info"],
-  "token.renewed": ["info"],
-  "token.removed": ["info"],
   "broker.cannot-read": ["error"],
   "broker.cannot-write": ["error"],
   "peer.refused": ["debug", "warn"],
@@ -38,6 +37,7 @@ export function readEventLevels(): (event: string) => readonly Level[] {
   for (const path of new Glob("src/**/*.ts").scanSync(repositoryRoot)) {
     const text = readFileSync(join(repositoryRoot, path), "utf8");
     for (const [, level, ...events] of text.matchAll(CALL)) for (const event of events) found.add(`${event} ${level}`);
+    for (const [, a, b, level] of text.matchAll(VARIABLE)) found.add(`${a} ${level}`).add(`${b} ${level}`);
     for (const [pattern, level] of HELPERS) for (const [, event] of text.matchAll(pattern)) found.add(`${event} ${level}`);
   }
   const newNames = new Map<string, string>([...OLDER_EVENT_NAMES].map(([name, olderName]) => [olderName, name]));

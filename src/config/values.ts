@@ -103,7 +103,7 @@ export function describeExpected(setting: Setting): string {
     int: "an integer",
     long: "a 64-bit integer",
     double: "a number",
-    size: "a number of bytes, or such as 64MiB or 4GiB",
+    size: "a size (in bytes, or like 64MiB or 4GiB)",
     list: "a comma-separated list",
     class: "a class name",
     string: "a string",
