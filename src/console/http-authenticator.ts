@@ -45,9 +45,9 @@ export interface Identity {
 }
 
 const refuse = (status: number, message: string): Refused => ({ kind: "refused", status, message });
-const STARTING = refuse(503, "the broker is starting, and cannot check logins yet");
+const STARTING = refuse(503, "the broker is starting, and cannot authenticate users yet");
 const WRONG = refuse(401, "wrong user name or password");
-const NO_PASSWORDS = refuse(401, "this broker takes no passwords over HTTP (http.passwords.enable=false)");
+const NO_PASSWORDS = refuse(401, "this broker does not accept passwords over HTTP (http.passwords.enable=false)");
 const BANNED = refuse(429, "too many logins from this address have failed; try again in a second");
 
 export interface HttpAuthenticatorOptions {
@@ -183,7 +183,7 @@ export class HttpAuthenticator {
   async #checkToken(remote: string, authorization: string, rules: HttpAccessRules): Promise<Identity | Refused> {
     if (this.#options.failures.isBanned(remote, LISTENER)) return BANNED;
     const message = Buffer.from(`n,,\x01auth=${authorization}\x01\x01`);
-    let refusal: { readonly reason: string; readonly user?: string | undefined } = { reason: "no listener takes tokens (OAUTHBEARER)" };
+    let refusal: { readonly reason: string; readonly user?: string | undefined } = { reason: "no listener accepts tokens (OAUTHBEARER)" };
     for (const login of rules.startTokenLogins()) {
       const step = await login.step(message);
       if (step.kind === "done")
@@ -191,7 +191,7 @@ export class HttpAuthenticator {
       if (step.kind !== "continue") refusal = step;
     }
     this.#options.failures.note({ remote, listener: LISTENER, reason: refusal.reason, user: refusal.user });
-    return refuse(401, `the token was refused: ${refusal.reason}`);
+    return refuse(401, `the token was rejected: ${refusal.reason}`);
   }
 
   async #verify(key: string, remote: string, message: string, rules: HttpAccessRules): Promise<Login | undefined> {

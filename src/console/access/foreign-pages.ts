@@ -54,7 +54,7 @@ export class ForeignPages {
         status: 403,
         code: "unknown-host",
         title: "This name is not known",
-        message: `${this.#what} is open without a login (console.access), so it does not answer under the name ${quote(host)}`,
+        message: `${this.#what} is open without a login (console.access), so it rejects requests for the host name ${quote(host)}`,
         remedy: `use localhost or the broker's IP address. If the name is yours, ${this.#describeSetting(host)}`,
       };
     }

@@ -89,7 +89,7 @@ export class Logins {
 
   /** What somebody without a login can do. */
   get remedy(): string {
-    const open = `console.access=open lets in everybody who reaches ${HTTP_LISTENER_SETTINGS[this.#parts.listener]}`;
+    const open = `console.access=open admits everybody who can reach ${HTTP_LISTENER_SETTINGS[this.#parts.listener]}`;
     if (this.singleSignOn !== undefined && !(this.takesPasswords && this.hasUsers)) {
       return "log in on the login page, with a token (Bearer) or with a client certificate";
     }
@@ -168,19 +168,27 @@ export class Logins {
   /** Returns the value of Set-Cookie. */
   async logOut(request: Request, { session, principal, remoteAddress }: Login): Promise<string> {
     if (session !== undefined) {
-      this.#services.logger.info("console.logout", `${JSON.stringify(principal)} logged out`, { principal, host: hostOf(remoteAddress) });
+      this.#services.logger.info("console.logout", `${JSON.stringify(principal)} logged out of the console`, {
+        principal,
+        host: hostOf(remoteAddress),
+      });
       await session.end();
     }
     return this.#formatCookie(request, "", 0);
   }
 
   #admit(request: Request, caller: HttpCaller, session: Session | undefined, by: "password" | "sso"): Login {
-    if (session === undefined) throw this.#toProblem(request, { kind: "refused", status: 401, message: "the user has just been changed" });
+    if (session === undefined)
+      throw this.#toProblem(request, { kind: "refused", status: 401, message: "the user's credentials changed during the login" });
     const login = toLogin(session, caller);
     const { principal } = login;
     const objection = this.findObjection(principal);
     if (objection !== undefined) throw this.#toProblem(request, { kind: "refused", status: 401, message: objection });
-    this.#services.logger.info("console.login", `${JSON.stringify(principal)} logged in`, { principal, host: hostOf(caller.remote), by });
+    this.#services.logger.info("console.login", `${JSON.stringify(principal)} logged in to the console`, {
+      principal,
+      host: hostOf(caller.remote),
+      by,
+    });
     return login;
   }
 

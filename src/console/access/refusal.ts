@@ -31,7 +31,7 @@ export const STOPPING: Refusal = {
   status: 503,
   code: "broker-stopping",
   title: "The broker is stopping",
-  message: "this broker takes no more requests",
+  message: "this broker is stopping, and accepts no more requests",
   remedy: "use another broker, or try again after the restart",
 };
 

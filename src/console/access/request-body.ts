@@ -22,7 +22,7 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
   if (body === null) return null;
   let charged = 0;
   const admit = (bytes: number): void => {
-    if (bytes > maxBytes) throw new ApiProblem(413, "body-too-large", `the body of this request may have at most ${maxBytes} bytes`);
+    if (bytes > maxBytes) throw new ApiProblem(413, "body-too-large", `the request body may have at most ${maxBytes} bytes`);
     if (bytes > charged) charge(bytes - charged);
     charged = Math.max(charged, bytes);
   };
@@ -50,10 +50,12 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
     }
   } catch (error) {
     stop();
-    throw error instanceof ApiProblem ? error : new ApiProblem(400, "body-incomplete", "the connection ended before the body did");
+    throw error instanceof ApiProblem
+      ? error
+      : new ApiProblem(400, "body-incomplete", "the connection closed before the request body was complete");
   } finally {
     timer.cancel();
   }
-  if (isLate) throw new ApiProblem(408, "body-too-slow", `the body came slower than ${BYTES_PER_SECOND} bytes a second`);
+  if (isLate) throw new ApiProblem(408, "body-too-slow", `the request body arrived at less than ${BYTES_PER_SECOND} bytes per second`);
   return Buffer.concat(chunks);
 }

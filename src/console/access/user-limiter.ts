@@ -24,7 +24,8 @@ export class UserLimiter {
     if ((this.#held.get(user) ?? 0) + count > each) {
       throw new ApiProblem(429, "too-many-requests", `one user may have ${each} ${this.#what} at a broker`, RETRY);
     }
-    if (this.#total + count > all) throw new ApiProblem(503, "broker-busy", `this broker has its limit of ${all} ${this.#what}`, RETRY);
+    if (this.#total + count > all)
+      throw new ApiProblem(503, "broker-busy", `this broker has reached its limit of ${all} ${this.#what}`, RETRY);
     this.#add(user, count);
     return () => {
       this.#add(user, -count);

@@ -86,22 +86,24 @@ export function wholeNumber(min: number, max: number) {
 
 /** Of every list. */
 export const PageQuery = z.object({
-  search: z.string().max(1000).optional().describe("A part of the name, in any case."),
+  search: z.string().max(1000).optional().describe("A part of the name. The search ignores case."),
   skip: wholeNumber(0, 1e9).default(0),
   limit: wholeNumber(1, 1000).default(50),
 });
 export type PageQuery = z.infer<typeof PageQuery>;
 
 export function pageOf<Item extends z.ZodType>(item: Item) {
-  return z.object({ items: z.array(item), total: z.number().int().describe("Of all pages.") });
+  return z.object({ items: z.array(item), total: z.number().int().describe("The number of items on all pages.") });
 }
 
 export const Problem = z
   .object({
-    code: z.string().openapi({ description: "Stable. For Kafka's errors, their name.", example: "unknown-topic-or-partition" }),
+    code: z
+      .string()
+      .openapi({ description: "A stable error code. For a Kafka error, it is the error's name.", example: "unknown-topic-or-partition" }),
     message: z.string(),
     remedy: z.string().optional(),
-    field: z.string().optional().openapi({ description: "The input at fault, as a path.", example: "settings.retention.ms" }),
+    field: z.string().optional().openapi({ description: "The path of the invalid input.", example: "settings.retention.ms" }),
   })
   .openapi("Problem");
 
@@ -117,12 +119,12 @@ export function answers<Schema extends z.ZodType>(schema: Schema, description: s
 
 /** One event of a `text/event-stream`. */
 export const StreamEvent = z
-  .object({ event: z.string().optional(), id: z.string().optional(), data: z.string().optional().describe("JSON.") })
+  .object({ event: z.string().optional(), id: z.string().optional(), data: z.string().optional().describe("The event's data, as JSON.") })
   .openapi("StreamEvent");
 
 /** Spread into the responses of every route. */
 export const PROBLEMS = {
-  "4XX": answers(Problem, "The request is wrong or not allowed, or its subject does not exist."),
-  431: { description: "The URL and the headers have more than 16 KiB together. This answer has no body." },
+  "4XX": answers(Problem, "The request is invalid or not allowed, or the resource does not exist."),
+  431: { description: "The URL and the headers exceed 16 KiB together. This response has no body." },
   503: answers(Problem, "A broker or the object store is unavailable. Try again."),
 } as const;

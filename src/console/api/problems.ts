@@ -61,14 +61,14 @@ export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleService
     const remedy = hasTimedOut(error)
       ? "the broker may be waiting for the object store: see the cluster's health. A change can still take effect"
       : "try again; the cluster's health says whether it has stopped. If it serves Kafka clients, it needs an upgrade to a release with the HTTP API";
-    return new ApiProblem(503, error.code, `${who} does not answer`, { remedy });
+    return new ApiProblem(503, error.code, `${who} does not respond`, { remedy });
   }
   if (error instanceof Trouble) {
     const status = findStatus(STATUSES, error.code) ?? (error.retryable ? 503 : 400);
     return new ApiProblem(status, error.code, nameAddressedBrokers(error.message), remedyOf(error));
   }
   if (error instanceof AssertionFailure) onBug(error);
-  else logger.error("request.failed", "an HTTP request failed", { error: stackOf(error) });
+  else logger.error("request.failed", "an HTTP request failed with an unexpected error", { error: stackOf(error) });
   return new ApiProblem(500, "internal-error", "this request failed", { remedy: "the broker's log has the reason, at request.failed" });
 }
 

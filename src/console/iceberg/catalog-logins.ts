@@ -87,7 +87,8 @@ export class CatalogLogins {
     }
     await logins.checkPassword(request, caller, client.user, client.password);
     const value = (await this.#tokens.seal(client.user, client.password, endsAtMs)) ?? "";
-    if (this.#tokens.tryOpen(value) === undefined) throw new ApiProblem(401, "login-failed", "the user has just been changed");
+    if (this.#tokens.tryOpen(value) === undefined)
+      throw new ApiProblem(401, "login-failed", "the user's credentials changed during the login");
     const [principal, host] = [`User:${client.user}`, hostOf(caller.remote)];
     this.#services.logger.info("console.login", `${JSON.stringify(principal)} logged in to the Iceberg catalog`, {
       principal,

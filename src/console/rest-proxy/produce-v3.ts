@@ -177,7 +177,7 @@ function readPart(json: ExactJson | undefined, part: RecordPart): Part | undefin
   const type = format === undefined ? undefined : SCHEMA_FORMATS[format];
   const given = SCHEMA_FIELDS.filter((field) => fields.get(field) !== undefined);
   const isPlain = format !== undefined && type === undefined;
-  if (isPlain && given.length > 0) throw fields.reject(given[0]!, `has no use with the type ${format}`);
+  if (isPlain && given.length > 0) throw fields.reject(given[0]!, `cannot be combined with the type ${format}`);
   if (data === undefined) return { bytes: null, format: { type: format } };
   if (format === "BINARY") return { bytes: fields.getBase64("data"), format: { type: format } };
   if (isPlain) return { bytes: Buffer.from(format === "JSON" ? printExactJson(data) : fields.getText("data")!), format: { type: format } };

@@ -105,7 +105,7 @@ export class OpenIdProvider {
     const found = await openid.discovery(new URL(issuer), clientId, undefined, undefined, options).catch((error: unknown) => {
       const { cause } = error as { cause?: { status?: number; body?: { issuer?: unknown } } };
       const named = cause?.body?.issuer;
-      if (typeof named === "string") throw this.#unavailable(`it calls itself ${named}`);
+      if (typeof named === "string") throw this.#unavailable(`it reports another issuer, ${named}`);
       throw findTrouble(error) ?? this.#unavailable(`it has no OpenID configuration there (status ${cause?.status ?? 200})`);
     });
     const { supportsPKCE: _, ...server } = found.serverMetadata();
@@ -128,14 +128,14 @@ export class OpenIdProvider {
         tls: { ca, verify: "host" },
         ...limits,
       });
-      if (answer.status >= 500) throw new Error(`it answers with status ${answer.status}`);
+      if (answer.status >= 500) throw new Error(`it responds with status ${answer.status}`);
       return new Response(answer.body, { status: answer.status, headers: { "content-type": "application/json" } });
     } catch (error) {
       if (isUntrustedCertificate(error)) {
         throw this.#unavailable("its certificate is not trusted", "put its certificate authority into console.oidc.truststore.location");
       }
       const { name, code } = error as { name?: string; code?: string };
-      if (name === "TimeoutError") throw this.#unavailable(`it does not answer within ${WEB_TIMEOUT_MS / 1000} s`);
+      if (name === "TimeoutError") throw this.#unavailable(`it does not respond within ${WEB_TIMEOUT_MS / 1000} s`);
       throw this.#unavailable(
         /^(?:ConnectionRefused|ECONNREFUSED)$/.test(code ?? "") ? "the broker cannot connect to it" : messageOf(error),
       );
@@ -155,13 +155,13 @@ export class OpenIdProvider {
     }
     if (error instanceof openid.AuthorizationResponseError || error instanceof openid.ResponseBodyError) {
       const reason = error.error_description === undefined ? error.error : `${error.error_description} (${error.error})`;
-      return fail(`the login provider has refused the login: ${reason}`, "try again, or ask its administrator for access");
+      return fail(`the login provider rejected the login: ${reason}`, "try again, or ask its administrator for access");
     }
     // The library's own error is general, and its cause names the check.
     const { cause } = error as { cause?: unknown };
     const reason = messageOf(cause instanceof Error ? cause : error);
     return fail(
-      `the login provider's answer is not valid: ${reason}`,
+      `the login provider's response is not valid: ${reason}`,
       "try again, or check the settings console.oidc.* and the broker's clock",
     );
   }

@@ -132,7 +132,7 @@ export class SingleSignOn {
       if (!(error instanceof Trouble || error instanceof ApiProblem)) throw error;
       const { code, message, remedy = "try again" } = error;
       const who = error instanceof RefusedAccount ? { principal: `User:${error.user}` } : {};
-      this.#parts.logger.warn("console.sso-failed", message, { ...who, host, reason: code });
+      this.#parts.logger.warn("console.sso-failed", `single sign-on to the console failed: ${message}`, { ...who, host, reason: code });
       throw error instanceof ApiProblem ? error : new ApiProblem(error.retryable ? 503 : 401, code, message, { remedy });
     }
   }

@@ -77,7 +77,7 @@ export class UserStream extends FramedStream<UserStreamMessage> {
     const accept = this.#accept;
     if (message.type === DATA) this.#pipes.get(number)?.write(message.bytes);
     else if (message.type !== OPEN) this.#pipes.get(number)?.close();
-    else if (accept === undefined || this.#pipes.has(number)) this.close(`it may not open connection ${number}`);
+    else if (accept === undefined || this.#pipes.has(number)) this.close(`the peer may not open user connection ${number}`);
     else {
       const pipe = openPipe(this.#clock, message.remoteAddress, this.#forward(number), (connection) =>
         accept(connection, message.principal, message.groups),

@@ -106,7 +106,7 @@ check("the page stops saying that the cluster is healthy when its broker is gone
   await tab.page.goto("/");
   await tab.page.getByText("Live", { exact: true }).waitFor();
   await weir.kill();
-  await tab.page.getByRole("heading", { name: "The broker does not answer" }).waitFor();
+  await tab.page.getByRole("heading", { name: "The broker does not respond" }).waitFor();
   // Chromium logs each failed connection.
   expect(tab.problems.splice(0).filter((problem) => !problem.includes("net::ERR_"))).toEqual([]);
 });

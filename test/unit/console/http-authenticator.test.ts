@@ -107,7 +107,7 @@ test("a token is good when one of the listeners takes it, and is checked each ti
   serve();
   expect(await authenticator.check(bearer("a.b.c"))).toMatchObject({
     status: 401,
-    message: expect.stringContaining("no listener takes tokens"),
+    message: expect.stringContaining("no listener accepts tokens"),
   });
   let isExpired = false;
   const issue =
@@ -117,7 +117,7 @@ test("a token is good when one of the listeners takes it, and is checked each ti
   issuers = [issue("a.b.c", "vera"), issue("d.e.f", "bob")];
   expect([await statusOf(bearer("a.b.c")), await statusOf(bearer("d.e.f"))]).toEqual([200, 403]);
   isExpired = true;
-  expect(await authenticator.check(bearer("a.b.c"))).toMatchObject({ status: 401, message: "the token was refused: not of bob's issuer" });
+  expect(await authenticator.check(bearer("a.b.c"))).toMatchObject({ status: 401, message: "the token was rejected: not of bob's issuer" });
   isBanned = true;
   expect(await statusOf(bearer("a.b.c"))).toBe(429);
 });

@@ -11,7 +11,7 @@ import { readBrokers } from "./read-brokers.ts";
 
 const params = z.object({ id: wholeNumber(0, 0x7fff_ffff).openapi({ example: 1 }) });
 const DrainOrder = z.strictObject({
-  keepEmpty: z.boolean().default(true).describe("Marks the broker, so that it receives no partitions until it is undrained."),
+  keepEmpty: z.boolean().default(true).describe("Cordons the broker, so that it receives no partitions until it is undrained."),
 });
 
 export function addBrokerRoutes(api: ApiRouter): void {
@@ -22,7 +22,7 @@ export function addBrokerRoutes(api: ApiRouter): void {
       operationId: "listBrokers",
       summary: "List the brokers with their load and their WALs, and the moves of partitions",
       tags: ["Cluster"],
-      responses: { 200: answers(BrokerList, "By node id."), ...PROBLEMS },
+      responses: { 200: answers(BrokerList, "The brokers, in order of node id."), ...PROBLEMS },
     }),
     async (context) => context.json(await readBrokers(context.var), 200),
   );
@@ -33,8 +33,11 @@ export function addBrokerRoutes(api: ApiRouter): void {
       operationId: "drainBroker",
       summary: "Move all partitions of a broker to the other brokers",
       tags: ["Cluster"],
-      request: { params, body: body(DrainOrder, "How to drain.") },
-      responses: { 202: answers(DrainStart, "The moves go on. GET /brokers shows them, and the partitions that are left."), ...PROBLEMS },
+      request: { params, body: body(DrainOrder, "The options of the drain.") },
+      responses: {
+        202: answers(DrainStart, "The moves have started. GET /brokers shows them, and the partitions that are left."),
+        ...PROBLEMS,
+      },
     }),
     async (context) =>
       context.json(await drain(context.var.kafka, context.req.valid("param").id, context.req.valid("json").keepEmpty), 202),
@@ -44,10 +47,10 @@ export function addBrokerRoutes(api: ApiRouter): void {
       method: "post",
       path: "/brokers/{id}/undrain",
       operationId: "undrainBroker",
-      summary: "Let a broker that is kept empty receive partitions again",
+      summary: "Let a drained broker receive partitions again",
       tags: ["Cluster"],
       request: { params },
-      responses: { 204: { description: "The mark is removed. Moves that have begun go on." }, ...PROBLEMS },
+      responses: { 204: { description: "The broker is no longer cordoned. Moves that have started continue." }, ...PROBLEMS },
     }),
     async (context) => {
       const { id } = context.req.valid("param");
@@ -61,7 +64,7 @@ export function addBrokerRoutes(api: ApiRouter): void {
       method: "delete",
       path: "/brokers/{id}",
       operationId: "forgetBroker",
-      summary: "Remove a broker that has left or was taken over from the list",
+      summary: "Remove a broker that has left or failed from the list",
       tags: ["Cluster"],
       request: { params },
       responses: { 204: { description: "The broker and the warning of its failure are removed. Its events stay." }, ...PROBLEMS },

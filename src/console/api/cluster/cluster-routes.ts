@@ -16,7 +16,7 @@ export function addClusterRoutes(api: ApiRouter): void {
       operationId: "describeCluster",
       summary: "Show the cluster's health, its totals and what needs attention",
       tags: ["Cluster"],
-      responses: { 200: answers(ClusterOverview, "The cluster now."), ...PROBLEMS },
+      responses: { 200: answers(ClusterOverview, "The current state of the cluster."), ...PROBLEMS },
     }),
     async (context) => context.json(await readOverview(context.var.kafka, context.var.services), 200),
   );
@@ -25,10 +25,10 @@ export function addClusterRoutes(api: ApiRouter): void {
       method: "get",
       path: "/cluster/events",
       operationId: "listClusterEvents",
-      summary: "List what has happened to the brokers: starts, stops, failures and takeovers",
+      summary: "List broker events: starts, stops, failures and failovers",
       tags: ["Cluster"],
       request: { query: z.object({ limit: wholeNumber(1, EVENTS_MAX).default(50), broker: wholeNumber(0, 0x7fff_ffff).optional() }) },
-      responses: { 200: answers(ClusterEventList, "Of at most 30 days."), ...PROBLEMS },
+      responses: { 200: answers(ClusterEventList, "The cluster events of the last 30 days at most."), ...PROBLEMS },
     }),
     async (context) => {
       const { events = [], total = 0 } = (await readClusterEvents(context.var.kafka, context.req.valid("query"))) ?? {};
@@ -41,10 +41,11 @@ export function addClusterRoutes(api: ApiRouter): void {
       path: "/cluster/history",
       operationId: "readHistory",
       summary: "Show the rates and the latency of the last hour or day",
-      description: "Older steps have the mean of a longer time: for topics, of a minute after five minutes, and of an hour after an hour.",
+      description:
+        "Older steps are averages over a longer time. For topics, that is a minute after five minutes, and an hour after an hour.",
       tags: ["Cluster"],
       request: { query: z.object({ topic: TopicName.optional(), range: HistoryRange }) },
-      responses: { 200: answers(History, "Of the topic, or of all topics that the user may describe."), ...PROBLEMS },
+      responses: { 200: answers(History, "The history of the topic, or of all topics that the user may describe."), ...PROBLEMS },
     }),
     async (context) => {
       const { topic, range } = context.req.valid("query");

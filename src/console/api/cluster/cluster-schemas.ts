@@ -10,11 +10,11 @@ const orNull = <Schema extends z.ZodType>(schema: Schema) => z.union([schema, z.
 export const Attention = z
   .object({
     severity: z.enum(["error", "warning", "info"]),
-    code: z.string().openapi({ description: "Stable.", example: "broker-silent" }),
+    code: z.string().openapi({ description: "A stable code for the kind of item.", example: "broker-silent" }),
     message: z.string(),
     remedy: z.string().nullable(),
     broker: Count.nullable(),
-    atMs: z.number().optional().describe("When it happened, if it is about the past."),
+    atMs: z.number().optional().describe("The time of the event, if the item is about the past."),
     group: z.string().optional(),
     topic: z.string().optional(),
     partition: Count.optional(),
@@ -25,19 +25,19 @@ export type Attention = z.infer<typeof Attention>;
 
 export const ClusterEvent = z
   .object({
-    id: z.string().describe("The same at every broker."),
+    id: z.string().describe("The event's id, which is the same at every broker."),
     atMs: z.number(),
-    kind: z.string().openapi({ description: "Stable. Later releases may add kinds.", example: "taken-over" }),
+    kind: z.string().openapi({ description: "A stable name for the kind of event. Later releases may add kinds.", example: "taken-over" }),
     severity: z.enum(["error", "warning", "info"]),
     broker: Count.nullable(),
     message: z.string(),
-    details: z.record(z.string(), z.unknown()).describe("The fields depend on the kind."),
+    details: z.record(z.string(), z.unknown()).describe("The details of the event. Their fields depend on the kind."),
   })
   .openapi("ClusterEvent");
 export type ClusterEvent = z.infer<typeof ClusterEvent>;
 
 export const ClusterEventList = z
-  .object({ items: z.array(ClusterEvent).describe("The newest first."), total: Count })
+  .object({ items: z.array(ClusterEvent).describe("The events, newest first."), total: Count })
   .openapi("ClusterEventList");
 export type ClusterEventList = z.infer<typeof ClusterEventList>;
 
@@ -46,10 +46,10 @@ const BrokerFailure = z
     broker: Count,
     rack: z.string().nullable(),
     atMs: z.number(),
-    isRecent: z.boolean().describe("It was within the last day."),
+    isRecent: z.boolean().describe("Whether the failure was within the last day."),
     status: z.enum(["lost", "replaced", "back"]),
     replacedBy: Count.nullable(),
-    count: Count.describe("The failures that have followed each other within a day."),
+    count: Count.describe("The number of failures that followed each other within a day."),
     takeover: z.object({ by: Count.nullable(), partitions: Count, tookMs: z.number() }).nullable(),
     message: z.string(),
   })
@@ -62,15 +62,17 @@ export const ClusterOverview = z
     atMs: z.number(),
     clusterId: z.string(),
     version: z.string(),
-    commit: z.string().describe("The commit from which the answering broker was built."),
+    commit: z.string().describe("The commit from which the responding broker was built."),
     health: z.object({
-      status: z.enum(["healthy", "degraded", "unhealthy", "unknown"]).describe("Unknown without DESCRIBE on the cluster."),
-      headline: z.string().describe("A summary for people. It tells a problem of brokers from one of an application."),
+      status: z
+        .enum(["healthy", "degraded", "unhealthy", "unknown"])
+        .describe("The cluster's health. It is `unknown` without DESCRIBE on the cluster."),
+      headline: z.string().describe("A summary for people. It distinguishes a problem of the brokers from a problem of an application."),
       reasons: z.array(z.string()),
     }),
-    attention: z.array(Attention).describe("The most severe first."),
-    events: orNull(ClusterEventList).describe("The newest few."),
-    totals: orNull(TopicStats).describe("Of the topics that the user may describe, without internal topics."),
+    attention: z.array(Attention).describe("The items that need attention, most severe first."),
+    events: orNull(ClusterEventList).describe("The most recent cluster events."),
+    totals: orNull(TopicStats).describe("The totals of the topics that the user may describe, without internal topics."),
     latency: Latency.nullable(),
     counts: z.object({
       topics: Count.nullable(),
@@ -80,18 +82,18 @@ export const ClusterOverview = z
       servingBrokers: Count.nullable(),
       connections: Count.nullable(),
     }),
-    wal: WalUse.nullable().describe("The fullest."),
+    wal: WalUse.nullable().describe("The usage of the fullest WAL."),
     busiestTopics: z.array(NamedTopicStats),
     missing: z.array(MissingBroker),
   })
-  .openapi("ClusterOverview", { description: "What the user may not describe is null." });
+  .openapi("ClusterOverview", { description: "An overview of the cluster. Fields that the user may not describe are null." });
 export type ClusterOverview = z.infer<typeof ClusterOverview>;
 
 export const WalSide = z
   .object({
     kind: z.enum(["device", "bucket", "peer"]),
-    place: z.string().nullable().describe("Of a device or a bucket."),
-    holder: Count.nullable().describe("The broker that stores a peer side."),
+    place: z.string().nullable().describe("The path of the device, or the URL of the bucket."),
+    holder: Count.nullable().describe("The broker that stores this WAL replica, if the kind is `peer`."),
     holderZone: z.string().nullable(),
   })
   .openapi("WalSide");
@@ -101,17 +103,21 @@ export const Broker = z
   .object({
     id: Count,
     zone: z.string().nullable(),
-    state: z.string().describe("serving, draining, silent, stopped or left. See also hasFailed."),
-    hasFailed: z.boolean().describe("It did not stop by itself. The state is stopped during its takeover, and then left."),
-    failure: orNull(BrokerFailure).describe("Its last one. After the broker is back, for a day."),
+    state: z.string().describe("The broker's state: serving, draining, silent, stopped or left. See also `hasFailed`."),
+    hasFailed: z
+      .boolean()
+      .describe("Whether the broker stopped without a shutdown. Its state is `stopped` during the failover, and then `left`."),
+    failure: orNull(BrokerFailure).describe("The broker's last failure. It is shown until a day after the broker's return."),
     isController: z.boolean(),
     addresses: z.array(z.object({ listener: z.string(), address: z.string(), protocol: z.string() })),
     version: z.string().nullable(),
-    commit: z.string().nullable().describe("The commit from which it was built. Versions before 0.2.0 report none."),
+    commit: z.string().nullable().describe("The commit from which the broker was built. Versions before 0.2.0 report none."),
     sinceMs: z.number().nullable(),
-    partitions: Count.describe("Also of internal topics."),
-    marks: z.array(z.string()).describe("leaving, operator (kept empty), slow, notice, unwritable, unreadable, unproven or unreachable."),
-    problems: z.array(z.string()).describe("Why /readyz fails."),
+    partitions: Count.describe("The number of partitions that the broker leads, including those of internal topics."),
+    marks: z
+      .array(z.string())
+      .describe("Why the broker is cordoned: leaving, operator (drained), slow, notice, unwritable, unreadable, unproven or unreachable."),
+    problems: z.array(z.string()).describe("The reasons why /readyz fails."),
     warnings: z.array(z.string()),
     rates: orNull(Rates),
     latency: Latency.nullable(),
@@ -119,30 +125,32 @@ export const Broker = z
     load: z
       .object({ workBytes: z.number(), capacityBytes: z.number(), use: z.number(), isSaturated: z.boolean() })
       .nullable()
-      .describe("As the balancer sees it. Work and capacity are a second, and a use of 1 is the capacity."),
+      .describe(
+        "The broker's load as the balancer sees it. Work (load) and capacity are in bytes per second. A use of 1 is full capacity.",
+      ),
     wal: z.object({
       id: z.string(),
       use: WalUse.nullable(),
       sides: z.array(WalSide),
-      survives: z.string().nullable().describe("The loss of: nothing, process, machine, zone or all-machines."),
+      survives: z.string().nullable().describe("The largest loss that the WAL survives: nothing, process, machine, zone or all-machines."),
       caveat: z.string().nullable(),
       degraded: z.string().nullable(),
     }),
     takeover: z.object({ phase: z.enum(["suspected", "evacuating"]), by: Count.nullable(), attempt: Count }).nullable(),
-    waitingPartitions: Count.describe("Nobody serves them, and their newest records are in a WAL of this broker."),
+    waitingPartitions: Count.describe("The number of partitions that are offline until a WAL of this broker is recovered."),
   })
-  .openapi("Broker", { description: "What a broker must report itself is null if it does not." });
+  .openapi("Broker", { description: "A broker. The fields that it reports itself are null if it does not respond." });
 export type Broker = z.infer<typeof Broker>;
 
 export const PartitionMove = z
   .object({
     state: z.enum(["running", "waiting", "planned", "done"]),
     from: Count,
-    to: Count.nullable().describe("Null: the controller chooses a broker for each partition."),
+    to: Count.nullable().describe("The target broker. Null: the controller chooses a broker for each partition."),
     why: z.string(),
     count: Count,
-    partitions: z.array(z.object({ topic: z.string(), partition: Count })).describe("The first five."),
-    atMs: z.number().nullable().describe("When it ended."),
+    partitions: z.array(z.object({ topic: z.string(), partition: Count })).describe("The first five partitions of the move."),
+    atMs: z.number().nullable().describe("The time at which the move ended."),
     pauseMs: z.number().nullable().describe("How long producers waited."),
   })
   .openapi("PartitionMove");
@@ -152,21 +160,23 @@ export const BrokerList = z
   .object({
     atMs: z.number(),
     brokers: z.array(Broker),
-    removed: z.array(Broker).describe("Lost brokers that have left `brokers` after their takeover, and are still missed."),
-    failures: z.array(Attention).describe("Of the last day, also of brokers that are no longer listed."),
-    mayAlter: z.boolean().describe("The user may drain and forget brokers."),
+    removed: z.array(Broker).describe("Failed brokers that were removed from `brokers` after their failover, and have not been replaced."),
+    failures: z.array(Attention).describe("The failures of the last day, including those of brokers that are no longer listed."),
+    mayAlter: z.boolean().describe("Whether the user may drain and forget brokers."),
     balance: z
       .object({
         mode: z
           .enum(["load", "joins", "off", "single", "unknown"])
-          .describe("joins: only for brokers that join. single: cluster.brokers=one. unknown: the planner does not answer."),
+          .describe(
+            "The balancer's mode. joins: only for brokers that join. single: cluster.brokers=one. unknown: the balancer does not respond.",
+          ),
         planner: Count.nullable(),
         clusterUse: z.number().nullable(),
         brokersWanted: Count.nullable(),
-        holds: z.array(z.object({ rule: z.string(), message: z.string() })).describe("The rules that hold moves back."),
+        holds: z.array(z.object({ rule: z.string(), message: z.string() })).describe("The rules that currently prevent partition moves."),
       })
       .openapi("Balance"),
-    moves: z.array(PartitionMove).describe("A broker remembers its last 20 batches while it runs."),
+    moves: z.array(PartitionMove).describe("Partition moves. Each broker remembers its last 20 batches until it restarts."),
     missing: z.array(MissingBroker),
   })
   .openapi("BrokerList");

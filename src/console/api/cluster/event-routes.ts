@@ -25,7 +25,7 @@ const EventQuery = z.object({
     .string()
     .regex(/^([\w.-]{1,249}(,[\w.-]{1,249}){0,99})?$/, "use at most 100 names of topics, with commas")
     .default(""),
-  rounds: wholeNumber(1, 1e9).optional().describe("Ends the stream after so many rounds."),
+  rounds: wholeNumber(1, 1e9).optional().describe("The number of rounds of events after which the stream ends."),
 });
 
 export function addEventRoutes(api: ApiRouter): void {
@@ -35,7 +35,7 @@ export function addEventRoutes(api: ApiRouter): void {
       method: "get",
       path: "/events",
       operationId: "followStats",
-      summary: "Follow live stats as server-sent events",
+      summary: "Stream live stats as server-sent events",
       description: DESCRIPTION,
       tags: ["Cluster"],
       request: { query: EventQuery },

@@ -33,7 +33,7 @@ export function addConnectRoutes(api: ApiRouter, services: ConsoleServices): voi
       throw new ApiProblem(403, "cluster-authorization-failed", message);
     }
     if (client !== undefined) return client;
-    throw new ApiProblem(404, "connect-not-configured", "this broker knows no Kafka Connect cluster", {
+    throw new ApiProblem(404, "connect-not-configured", "no Kafka Connect cluster is configured at this broker", {
       remedy: "set console.connect.urls to the addresses of its workers",
     });
   };
@@ -61,10 +61,13 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       path: "/connectors",
       operationId: "listConnectors",
       summary: "List the connectors of Kafka Connect with their states and lag",
-      description: "It needs `console.connect.urls`, and DESCRIBE on the cluster.",
+      description: "Requires `console.connect.urls`, and DESCRIBE on the cluster.",
       tags: TAGS,
       request: { query: PageQuery },
-      responses: { 200: answers(ConnectorList, "Connectors with a failure come first. The others follow by name."), ...PROBLEMS },
+      responses: {
+        200: answers(ConnectorList, "One page of connectors. Those with a failure come first, and the others follow by name."),
+        ...PROBLEMS,
+      },
     }),
     async (context) => {
       const query = context.req.valid("query");
@@ -82,7 +85,7 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       path: "/connectors/{connector}",
       operationId: "getConnector",
       summary: "Describe a connector with its tasks, errors and settings",
-      description: "It needs DESCRIBE on the cluster. Settings and errors show only what is known to be harmless.",
+      description: "Requires DESCRIBE on the cluster. Settings and errors show only what is known to be no secret.",
       tags: TAGS,
       request: { params: ConnectorPath },
       responses: { 200: answers(ConnectorDetail, "The connector."), ...PROBLEMS },
@@ -100,7 +103,7 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
 
 const CHANGE = {
   method: "post",
-  description: "It needs ALTER on the cluster. During a rebalance of Kafka Connect, the status can be 409.",
+  description: "Requires ALTER on the cluster. During a rebalance of Kafka Connect, the status can be 409.",
   tags: TAGS,
   responses: { 202: { description: "Kafka Connect has accepted the request. The states change a moment later." }, ...PROBLEMS },
 } as const;

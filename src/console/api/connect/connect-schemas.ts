@@ -28,7 +28,7 @@ export const ConnectorRow = z
     failedTasks: Count,
     group: z.string().nullable().describe("A sink's consumer group. Null: the cluster has none that the user may describe."),
     lag: Int64OrNull.describe("The lag of that group in records. Null: not known."),
-    lagMs: z.number().nullable().describe("How long its oldest unread record has waited. Null: not known."),
+    lagMs: z.number().nullable().describe("How long the group's oldest unread record has waited. Null: not known."),
   })
   .openapi("ConnectorRow");
 export type ConnectorRow = z.infer<typeof ConnectorRow>;
@@ -55,9 +55,14 @@ export const ConnectorDetail = z
     trace: Instance.shape.trace,
     tasks: z.array(ConnectorTask),
     settings: z
-      .array(z.object({ name: z.string(), value: z.string().nullable().describe("Null: not known to be harmless.") }))
+      .array(
+        z.object({
+          name: z.string(),
+          value: z.string().nullable().describe("The setting's value. Null: it is hidden, because it could be a secret."),
+        }),
+      )
       .nullable()
-      .describe("Null: the user lacks DESCRIBE_CONFIGS on the cluster."),
+      .describe("The connector's settings. Null: the user lacks DESCRIBE_CONFIGS on the cluster."),
     allowed: z.object({ change: z.boolean().describe("Whether the user may pause, resume and restart it.") }),
   })
   .openapi("ConnectorDetail");

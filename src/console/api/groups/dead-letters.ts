@@ -136,9 +136,11 @@ async function runStep(scope: ReturnScope, groupId: string, topic: string, reque
   if (request.dryRun) pass(letters);
   else if (letters.length > 0) {
     // Nothing is sent unless the progress can be stored.
-    await commit(`no letter was sent, because group ${progressGroupOf(groupId)} cannot store the progress`);
+    await commit(`no dead letter was sent, because group ${progressGroupOf(groupId)} cannot store the progress`);
     if (services.clock.monotonicMs() - startMs > LAST_SEND_MS) throw notReadYet(topic);
-    await send(scope, letters, pass).finally(() => commit("letters were sent, but that was not stored, so the next step sends them again"));
+    await send(scope, letters, pass).finally(() =>
+      commit("dead letters were sent, but the progress was not stored, so the next step sends them again"),
+    );
   }
   const returns = done.flatMap(({ outcome }) => (typeof outcome === "object" ? [outcome] : []));
   const count = (skip: Skip): number => done.filter(({ outcome }) => outcome === skip).length;

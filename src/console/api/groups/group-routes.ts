@@ -61,7 +61,7 @@ function addViews(api: ApiRouter): void {
       summary: "List the groups that the user may see, with their members and lag",
       tags,
       request: { query: GroupQuery },
-      responses: { 200: answers(GroupList, "One page."), ...PROBLEMS },
+      responses: { 200: answers(GroupList, "One page of groups."), ...PROBLEMS },
     }),
     async (context) => {
       const list = await context.var.kafka.retrying(() => listGroups(context.var, context.req.valid("query")));
@@ -73,7 +73,7 @@ function addViews(api: ApiRouter): void {
       method: "get",
       path: "/groups/{group}",
       operationId: "getGroup",
-      summary: "Describe a group, with its lag and the trend of it",
+      summary: "Describe a group, with its lag and lag trend",
       tags,
       request: { params: GroupPath },
       responses: { 200: answers(GroupDetail, "The group."), ...PROBLEMS },
@@ -93,7 +93,7 @@ function addViews(api: ApiRouter): void {
       summary: "List the offset and the lag of a group in each partition",
       tags,
       request: { params: GroupPath, query: PartitionQuery },
-      responses: { 200: answers(GroupPartitionList, "One page. The search is for topics."), ...PROBLEMS },
+      responses: { 200: answers(GroupPartitionList, "One page of partitions. The search matches topic names."), ...PROBLEMS },
     }),
     async (context) => {
       const read = () => listPartitions(context.var, idOf(context), context.req.valid("query"));
@@ -108,7 +108,10 @@ function addViews(api: ApiRouter): void {
       summary: "List the members of a group with their assignments",
       tags,
       request: { params: GroupPath, query: PageQuery },
-      responses: { 200: answers(GroupMemberList, "One page, by member id. It is empty if the members are hidden."), ...PROBLEMS },
+      responses: {
+        200: answers(GroupMemberList, "One page of members, in order of member id. It is empty if the members are hidden."),
+        ...PROBLEMS,
+      },
     }),
     async (context) => {
       const read = () => listMembers(context.var, idOf(context), context.req.valid("query"));
@@ -126,7 +129,10 @@ function addHistory(api: ApiRouter): void {
       summary: "Show a group's lag in records and in time during the last hour or day",
       tags,
       request: { params: GroupPath, query: z.object({ range: HistoryRange }) },
-      responses: { 200: answers(LagHistory, "Of the topics that the user may describe. An unknown group has only nulls."), ...PROBLEMS },
+      responses: {
+        200: answers(LagHistory, "The lag in the topics that the user may describe. An unknown group has only nulls."),
+        ...PROBLEMS,
+      },
     }),
     async (context) => {
       const { kafka } = context.var;
@@ -138,14 +144,14 @@ function addHistory(api: ApiRouter): void {
 }
 
 function addPlans(api: ApiRouter): void {
-  const dryRun = "It is a dry run unless dryRun is false.";
-  const responses = { 200: answers(GroupResetPlan, "The offsets before and after."), ...PROBLEMS };
+  const dryRun = "The change of offsets. It is a dry run unless `dryRun` is false.";
+  const responses = { 200: answers(GroupResetPlan, "The offsets before and after the change."), ...PROBLEMS };
   api.openapi(
     createRoute({
       method: "post",
       path: "/groups/{group}/reset",
       operationId: "resetGroup",
-      summary: "Plan or make a reset of a group without members",
+      summary: "Reset the offsets of a group without members",
       description: "An offset outside the log becomes its start or its end. A shift leaves out partitions without an offset.",
       tags,
       request: { params: GroupPath, body: body(GroupReset, dryRun) },
@@ -199,9 +205,9 @@ function addChanges(api: ApiRouter): void {
       path: "/groups/{group}/offsets",
       operationId: "commitGroupOffsets",
       summary: "Commit offsets for a group without members",
-      description: "A missing group is created. Of a share group, the start offsets are set. Other partitions keep their offsets.",
+      description: "A missing group is created. For a share group, the start offsets are set. Other partitions keep their offsets.",
       tags,
-      request: { params: GroupPath, body: body(GroupOffsets, "Each offset is that of the next record to read.") },
+      request: { params: GroupPath, body: body(GroupOffsets, "The offsets to commit. Each is the offset of the next record to read.") },
       responses: { 204: { description: "The offsets are durable." }, ...PROBLEMS },
     }),
     async (context) => {
@@ -235,7 +241,7 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       summary: "Count the dead letters of a share group that were not sent back",
       tags,
       request: { params: GroupPath },
-      responses: { 200: answers(DeadLetters, "The topic and the count."), ...PROBLEMS },
+      responses: { 200: answers(DeadLetters, "The dead-letter topic, and the number of records that wait in it."), ...PROBLEMS },
     }),
     async (context) => {
       const letters = await context.var.kafka.retrying(() => readDeadLetters(context.var, idOf(context)));
@@ -251,8 +257,8 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       description:
         "Begin with a dry run. Then repeat the request with its `until`, until nothing remains. All groups of a source topic receive the records again.",
       tags,
-      request: { params: GroupPath, body: body(LetterReturn, "A dry run, or one step.") },
-      responses: { 200: answers(LetterStep, "What this step has done."), ...PROBLEMS },
+      request: { params: GroupPath, body: body(LetterReturn, "A request for a dry run, or for one step.") },
+      responses: { 200: answers(LetterStep, "The result of this step."), ...PROBLEMS },
     }),
     async (context) => {
       const { principal } = context.var.user;

@@ -6,17 +6,19 @@ import { Count, Int64, Int64OrNull, Offset, Order, PageQuery, Partition, pageOf,
 const GROUP_ID_CHARACTERS_MAX = 10_000;
 const PARTITIONS_MAX = 100_000;
 
-const isComplete = z.boolean().describe("False: a broker has not answered, so something is missing.");
-const Lag = Int64OrNull.describe("Summed over the topics that the user may describe. Null: not known, or there are no offsets.");
+const isComplete = z.boolean().describe("Whether all brokers responded. If not, some data is missing.");
+const Lag = Int64OrNull.describe(
+  "The lag in records, summed over the topics that the user may describe. Null: not known, or there are no offsets.",
+);
 const LagMs = z
   .number()
   .nullable()
-  .describe("For how long the oldest unread record has waited. Markers and aborted records do not count. Null: not known.");
+  .describe("How long the oldest unread record has waited. Transaction markers and aborted records do not count. Null: not known.");
 const CommittedAtMs = z.number().nullable().describe("The time of the last commit. Null in a share group.");
 const Deleted = Int64.describe(
-  "Offsets that were deleted before the group had committed them. They count until an hour after the group has gone on.",
+  "The number of offsets that were deleted before the group committed them. They count until an hour after the group has moved on.",
 );
-const Members = Count.nullable().describe("Null: the user may not see the members, or they cannot be read.");
+const Members = Count.nullable().describe("The number of members. Null: the user may not see the members, or they cannot be read.");
 
 const ALLOWED = { description: "What the ACLs allow this user. A change of offsets also needs READ on each topic." };
 
@@ -32,8 +34,8 @@ export const GroupPath = z.object({
 
 export const GroupQuery = PageQuery.extend({
   type: GroupType.optional(),
-  state: z.string().max(100).optional().describe("Such as Stable or Empty, in any case."),
-  topic: TopicName.optional().describe("Only groups that have offsets or assignments of this topic."),
+  state: z.string().max(100).optional().describe("Lists only the groups in this state, such as Stable or Empty. Case is ignored."),
+  topic: TopicName.optional().describe("Lists only the groups that have offsets or assignments in this topic."),
   sort: z.enum(["name", "type", "state", "members", "lag", "lagMs", "committedAtMs"]).default("name"),
   order: Order,
 });
@@ -46,7 +48,7 @@ export const GroupRow = z
     state: z.string(),
     coordinator: Count,
     members: Members,
-    topics: z.array(z.string()).describe("The first five by name."),
+    topics: z.array(z.string()).describe("The group's first five topics, in order of name."),
     topicCount: Count,
     lag: Lag,
     lagMs: LagMs,
@@ -70,16 +72,18 @@ export const OpenTransaction = z
     topic: z.string(),
     partition: Count,
     firstOffset: Int64,
-    waiting: Int64.describe("The offsets from there to the end of the partition."),
+    waiting: Int64.describe("The number of offsets from `firstOffset` to the end of the partition."),
     state: z
       .enum(["ongoing", "ending", "hanging", "copied", "unknown"])
-      .describe("hanging: no coordinator knows it. copied: it is open at the source of a link. unknown: a coordinator has not answered."),
-    transactionalId: z.string().nullable().describe("It needs DESCRIBE on that id."),
-    producerId: Int64OrNull.describe("It needs DESCRIBE on the transactional id, or READ on the topic."),
+      .describe(
+        "The state. hanging: no coordinator knows it. copied: it is open at the source of a link. unknown: a coordinator did not respond.",
+      ),
+    transactionalId: z.string().nullable().describe("The transactional id. It needs DESCRIBE on that id."),
+    producerId: Int64OrNull.describe("The producer id. It needs DESCRIBE on the transactional id, or READ on the topic."),
     ageMs: z.number(),
-    timesOutInMs: z.number().nullable().describe("Null: never, or it is not known."),
+    timesOutInMs: z.number().nullable().describe("The time until the transaction times out. Null: never, or not known."),
     remedy: z.string(),
-    command: z.string().nullable().describe("Aborts the transaction."),
+    command: z.string().nullable().describe("The command that aborts the transaction."),
   })
   .openapi("OpenTransaction");
 export type OpenTransaction = z.infer<typeof OpenTransaction>;
@@ -103,9 +107,9 @@ export const GroupDetail = z
     stuck: z
       .object({ topic: z.string(), partition: Count, offset: Int64, forMs: z.number() })
       .nullable()
-      .describe("The record that the members have not got past for the longest time, if that is five minutes or more."),
-    transaction: z.union([OpenTransaction, z.null()]).describe("Of those that hold a partition, the one with most records behind it."),
-    heldPartitions: Count.describe("How many partitions an open transaction holds."),
+      .describe("The record at which the group has been stuck longest, if that is five minutes or more."),
+    transaction: z.union([OpenTransaction, z.null()]).describe("The open transaction that blocks the most records for this group."),
+    heldPartitions: Count.describe("The number of partitions in which an open transaction blocks the group."),
     topics: z.array(z.object({ name: z.string(), partitions: Count, lag: Lag })),
     trend: z.array(LagSample).describe("The coordinator's samples of the last hour, rounded by up to 0.05 %, and the present lag."),
     isComplete,
@@ -128,10 +132,18 @@ export const GroupPartition = z
     committedAtMs: CommittedAtMs,
     next: Int64OrNull.describe("The offset of the oldest unread record."),
     deleted: Deleted,
-    transaction: z.union([OpenTransaction, z.null()]).describe("It holds a consumer with read_committed at this offset."),
-    members: Count.describe("How many the partition is assigned to."),
-    owner: z.object({ member: z.string(), client: z.string(), host: z.string() }).nullable().describe("Null in a share group."),
-    oldestAgeSeconds: z.number().nullable().describe("Of the oldest unfinished record of a share group. It needs READ on the topic."),
+    transaction: z
+      .union([OpenTransaction, z.null()])
+      .describe("The open transaction that blocks a read_committed consumer at this offset."),
+    members: Count.describe("The number of members to which the partition is assigned."),
+    owner: z
+      .object({ member: z.string(), client: z.string(), host: z.string() })
+      .nullable()
+      .describe("The member to which the partition is assigned. Null in a share group."),
+    oldestAgeSeconds: z
+      .number()
+      .nullable()
+      .describe("The age of the oldest unfinished record of a share group. It needs READ on the topic."),
   })
   .openapi("GroupPartition");
 export type GroupPartition = z.infer<typeof GroupPartition>;
@@ -149,12 +161,12 @@ export const GroupMember = z
     host: z.string(),
     epoch: Count.nullable(),
     protocol: GroupType,
-    assigned: Assignment.describe("By topic."),
-    target: Assignment.nullable().describe("What it shall own after the rebalance. Null in classic groups and share groups."),
+    assigned: Assignment.describe("The assigned partitions, by topic."),
+    target: Assignment.nullable().describe("The member's target assignment after the rebalance. Null in classic groups and share groups."),
     tasks: z
       .object({ process: z.string(), active: Assignment, standby: Assignment })
       .nullable()
-      .describe("In a streams group, by subtopology."),
+      .describe("The member's tasks in a streams group, by subtopology."),
   })
   .openapi("GroupMember");
 export type GroupMember = z.infer<typeof GroupMember>;
@@ -173,7 +185,9 @@ const Topics = z
   .array(z.strictObject({ name: TopicName, partitions: Partitions }))
   .min(1)
   .max(1000);
-const OwnTopics = Topics.optional().describe("Default: the group's topics, and of a streams group its input topics.");
+const OwnTopics = Topics.optional().describe(
+  "The topics to change. Default: the group's topics, which for a streams group are its input topics.",
+);
 const NewGroupId = z
   .string()
   .min(1)
@@ -195,7 +209,7 @@ export type GroupReset = z.infer<typeof GroupReset>;
 export const GroupCreation = z
   .strictObject({
     group: NewGroupId,
-    type: NewType.describe("Default: consumer. It is a classic group until a member with another protocol joins."),
+    type: NewType.describe("The group type. Default: consumer. It is a classic group until a member with another protocol joins."),
     to: z.discriminatedUnion("kind", STARTS),
     topics: Topics,
     dryRun,
@@ -217,7 +231,9 @@ export type GroupCopy = z.infer<typeof GroupCopy>;
 export const OffsetDeletion = z
   .strictObject({
     topic: TopicName,
-    partitions: Partitions.describe("Default: all. A share group deletes only the offsets of whole topics."),
+    partitions: Partitions.describe(
+      "The partitions whose offsets are deleted. Default: all. A share group deletes only the offsets of whole topics.",
+    ),
     expected: z
       .array(z.strictObject({ partition: Partition, offset: z.union([Offset, z.null()]) }))
       .max(PARTITIONS_MAX)
@@ -237,7 +253,7 @@ export const GroupResetPlan = z
         topic: z.string(),
         partition: Count,
         from: Int64OrNull,
-        to: Int64OrNull.describe("Null only in a deletion."),
+        to: Int64OrNull.describe("The new offset. It is null only in a deletion."),
         metadata: z.string().optional().describe("The metadata of a copied offset."),
       }),
     ),
@@ -273,9 +289,9 @@ const LetterEnds = z.array(z.strictObject({ partition: Partition, offset: Offset
 
 export const DeadLetters = z
   .object({
-    topic: z.string().nullable().describe("Null: the group has no dead-letter topic."),
-    progressGroup: z.string().describe("Its offsets say how far the letters were sent back."),
-    waiting: Int64.describe("The records beyond those offsets. Letters of other groups in the same topic count too."),
+    topic: z.string().nullable().describe("The dead-letter topic. Null: the group has no dead-letter topic."),
+    progressGroup: z.string().describe("The group whose committed offsets record how far the dead letters were sent back."),
+    waiting: Int64.describe("The number of records that were not sent back. Dead letters of other groups in the same topic count too."),
     allowed: z
       .object({ read: z.boolean(), sendBack: z.boolean() })
       .describe("What the ACLs allow this user. Sending back also needs READ and WRITE on each source topic."),
@@ -294,13 +310,17 @@ export type LetterReturn = z.infer<typeof LetterReturn>;
 export const LetterStep = z
   .object({
     dryRun: z.boolean(),
-    until: LetterEnds.describe("Pass those of the dry run to each step. Later letters are not sent."),
-    sent: z.array(z.object({ topic: z.string(), letters: Count })).describe("In a dry run: what the first step would send."),
-    withoutHeaders: Count.describe("Sent from the letter's copy, because the original cannot be read."),
+    until: LetterEnds.describe(
+      "The end offsets of the dead letters. Pass those of the dry run to each step. Later dead letters are not sent.",
+    ),
+    sent: z
+      .array(z.object({ topic: z.string(), letters: Count }))
+      .describe("The dead letters that were sent, by topic. A dry run reports what the first step would send."),
+    withoutHeaders: Count.describe("The number of records that were sent without headers, because the original cannot be read."),
     skipped: z.object({
-      foreign: Count.describe("Not from this group and its topics."),
-      gone: Count.describe("The topic is deleted, or the original cannot be read and the letter has no copy."),
-      repeated: Count.describe("A second letter for the same record."),
+      foreign: Count.describe("The number of dead letters that are not from this group and its topics."),
+      gone: Count.describe("The number of dead letters whose topic is deleted, or that have no payload and whose original cannot be read."),
+      repeated: Count.describe("The number of duplicate dead letters for the same record."),
     }),
     remaining: Int64.describe("The records below `until` that are left for further steps."),
   })

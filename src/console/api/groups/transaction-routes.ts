@@ -13,10 +13,13 @@ export function addTransactionRoutes(api: ApiRouter): void {
       path: "/transactions",
       operationId: "listOpenTransactions",
       summary: "List the transactions that are open in partitions",
-      description: "A consumer with read_committed receives nothing from the first offset of the earliest one on.",
+      description: "A read_committed consumer receives no records from the first offset of the earliest open transaction on.",
       tags: ["Groups"],
       request: { query: TransactionQuery },
-      responses: { 200: answers(OpenTransactionList, "One page, by partition and first offset."), ...PROBLEMS },
+      responses: {
+        200: answers(OpenTransactionList, "One page of open transactions, in order of partition and first offset."),
+        ...PROBLEMS,
+      },
     }),
     async (context) => {
       const { kafka } = context.var;

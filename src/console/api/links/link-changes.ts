@@ -31,17 +31,17 @@ export function addLinkChanges(api: ApiRouter): void {
       method: "post",
       path: "/links",
       operationId: "createLink",
-      summary: "Begin to copy topics from another cluster, or show what would move",
+      summary: "Create a cluster link, which copies topics from another cluster",
       tags: TAGS,
-      request: { body: body(NewLink, "As the options of `weir link create`.") },
-      responses: { 200: answers(LinkPlan, "Of a dry run."), 201: answers(LinkPlan, "The link exists."), ...PROBLEMS },
+      request: { body: body(NewLink, "The link to create. The fields match the options of `weir link create`.") },
+      responses: { 200: answers(LinkPlan, "The result of a dry run."), 201: answers(LinkPlan, "The link is created."), ...PROBLEMS },
     }),
     async (context) => {
       const { name, dryRun: isDryRun, from, ...rest } = context.req.valid("json");
       const wish = { ...rest, ...(from !== undefined && { from }) };
       const { plan, isApplied } = await ask(context.var.kafka, { verb: "create", name, wish, isDryRun });
       if (isApplied || isDryRun) return context.json(showPlan(plan), isApplied ? 201 : 200);
-      const { message = "the link was not created", remedy = "a dry run lists the obstacles" } = plan.obstacles[0] ?? {};
+      const { message = "the link was not created", remedy = "a dry run lists the reasons" } = plan.obstacles[0] ?? {};
       throw new ApiProblem(409, "link-obstructed", message, { remedy });
     },
   );
@@ -72,10 +72,10 @@ function addSwitches(api: ApiRouter): void {
       method: "post",
       path: "/links/{link}/promote",
       operationId: "promoteLink",
-      summary: "Make copies ordinary topics, without loss",
+      summary: "Promote the copies of a link to ordinary topics, without loss",
       tags: TAGS,
-      request: { params: LinkPath, body: body(Promotion, "It is a dry run unless `dryRun` is false.") },
-      responses: { 200: answers(SwitchResult, "Each topic has its own outcome, and some can be refused."), ...PROBLEMS },
+      request: { params: LinkPath, body: body(Promotion, "The topics to promote. It is a dry run unless `dryRun` is false.") },
+      responses: { 200: answers(SwitchResult, "The outcome of each topic. The promotion of some topics can be rejected."), ...PROBLEMS },
     }),
     async (context) => {
       const { topics, dryRun: isDryRun, force: isForced } = context.req.valid("json");
@@ -89,9 +89,9 @@ function addSwitches(api: ApiRouter): void {
       method: "post",
       path: "/links/{link}/failover",
       operationId: "failOverLink",
-      summary: "Make copies ordinary topics, without the source",
+      summary: "Fail over the copies of a link, without contacting the source",
       tags: TAGS,
-      request: { params: LinkPath, body: body(Failover, "Nothing is changed unless `acceptDataLoss` is true.") },
+      request: { params: LinkPath, body: body(Failover, "The topics to fail over. Nothing is changed unless `acceptDataLoss` is true.") },
       responses: { 200: answers(SwitchResult, "The loss of each topic."), ...PROBLEMS },
     }),
     async (context) => {

@@ -37,10 +37,10 @@ function addSummaries(api: ApiRouter): void {
       path: "/links",
       operationId: "listLinks",
       summary: "List the links with their progress and lag",
-      description: "It needs DESCRIBE on the cluster.",
+      description: "Requires DESCRIBE on the cluster.",
       tags: TAGS,
       request: { query: PageQuery },
-      responses: { 200: answers(LinkList, "By name."), ...PROBLEMS },
+      responses: { 200: answers(LinkList, "One page of results, in order of name."), ...PROBLEMS },
     }),
     async (context) => {
       const query = context.req.valid("query");
@@ -56,10 +56,13 @@ function addSummaries(api: ApiRouter): void {
       method: "get",
       path: "/links/{link}",
       operationId: "getLink",
-      summary: "Describe a link, and say who still uses its source",
+      summary: "Describe a link, and the clients that still use its source",
       tags: TAGS,
       request: { params: LinkPath },
-      responses: { 200: answers(LinkDetail, "It names and counts only the topics and groups that the user may describe."), ...PROBLEMS },
+      responses: {
+        200: answers(LinkDetail, "The link. It names and counts only the topics and groups that the user may describe."),
+        ...PROBLEMS,
+      },
     }),
     async (context) => context.json((await readLink(context.var, context.req.valid("param").link)).link, 200),
   );
@@ -74,7 +77,7 @@ function addLists(api: ApiRouter): void {
       summary: "List the topics of a link with their states",
       tags: TAGS,
       request: { params: LinkPath, query: LinkedTopicQuery },
-      responses: { 200: answers(LinkedTopicList, "Topics with equal stats are in order of name."), ...PROBLEMS },
+      responses: { 200: answers(LinkedTopicList, "One page of topics. Topics with equal stats are in order of name."), ...PROBLEMS },
     }),
     async (context) => {
       const { status, link } = await readLink(context.var, context.req.valid("param").link);
@@ -90,7 +93,7 @@ function addLists(api: ApiRouter): void {
       summary: "List the groups of a link with their members at the source",
       tags: TAGS,
       request: { params: LinkPath, query: LinkedGroupQuery },
-      responses: { 200: answers(LinkedGroupList, "Groups with equal stats are in order of id."), ...PROBLEMS },
+      responses: { 200: answers(LinkedGroupList, "One page of groups. Groups with equal stats are in order of id."), ...PROBLEMS },
     }),
     async (context) => {
       const { status, link } = await readLink(context.var, context.req.valid("param").link);
@@ -107,7 +110,7 @@ function addLists(api: ApiRouter): void {
       description: "The search looks at the code, the topic and the message.",
       tags: TAGS,
       request: { params: LinkPath, query: PageQuery },
-      responses: { 200: answers(LinkNoteList, "Problems come first."), ...PROBLEMS },
+      responses: { 200: answers(LinkNoteList, "One page of problems and warnings. Problems come first."), ...PROBLEMS },
     }),
     async (context) => {
       const { status, link } = await readLink(context.var, context.req.valid("param").link);

@@ -18,20 +18,23 @@ export const LinkProblem = z
   .object({
     code: z.string(),
     message: z.string(),
-    remedy: z.string().nullable().describe("It may name the options of `weir link`."),
+    remedy: z.string().nullable().describe("How to fix the problem. The text may name options of `weir link`."),
     topic: z.string().nullable(),
   })
   .openapi("LinkProblem");
 export type LinkProblem = z.infer<typeof LinkProblem>;
 
 export const LinkNote = z
-  .object({ ...LinkProblem.shape, severity: z.enum(["problem", "warning"]).describe("A problem stops the link or a topic.") })
+  .object({
+    ...LinkProblem.shape,
+    severity: z.enum(["problem", "warning"]).describe("The severity. A problem stops the link or a topic, and a warning does not."),
+  })
   .openapi("LinkNote");
 export type LinkNote = z.infer<typeof LinkNote>;
 
 /** Null: not known. */
 const Progress = z.object({
-  copiedShare: z.number().nullable().describe("Of the source's offsets, from 0 to 1."),
+  copiedShare: z.number().nullable().describe("The share of the source's offsets that is copied, from 0 to 1."),
   lagRecords: Int64OrNull,
   lagSeconds: z.number().nullable().describe("The loss window. Nothing that the source acknowledged earlier can be lost."),
   bytesLeft: z.number().nullable(),
@@ -43,10 +46,10 @@ export type Progress = z.infer<typeof Progress>;
 export const LinkRow = z
   .object({
     name: z.string(),
-    from: z.string().nullable().describe("Null: the file NAME.properties in `link.dir` has the address."),
+    from: z.string().nullable().describe("The source's bootstrap servers. Null: the file NAME.properties in `link.dir` has the address."),
     state: z
       .enum(["problem", "waiting", "copying", "following", "switched"])
-      .describe("`waiting`: it has no topic yet. `switched`: all topics are promoted or failed over."),
+      .describe("The link's state. `waiting`: it has no topic yet. `switched`: all topics are promoted or failed over."),
     topics: Count,
     problems: Count,
     warnings: Count,
@@ -60,7 +63,7 @@ const mayChange = z.boolean().describe("Whether the ACLs allow the user to creat
 export const LinkList = pageOf(LinkRow).extend({ mayChange }).openapi("LinkList");
 export type LinkList = z.infer<typeof LinkList>;
 
-const Names = z.object({ first: z.array(z.string()).describe("At most 10."), total: Count });
+const Names = z.object({ first: z.array(z.string()).describe("The first 10 names."), total: Count });
 
 export const LinkDetail = z
   .object({
@@ -77,7 +80,7 @@ export const LinkDetail = z
       writtenTopics: Names.describe("Copies that a producer has written at the source itself in the last minute."),
       groups: Names.describe("Groups with members at the source."),
       switchedTopics: Names.describe("Topics that were used at the source after their switch."),
-      isComplete: z.boolean().describe("False: the link has a problem, so there may be more."),
+      isComplete: z.boolean().describe("Whether the lists are complete. They may not be while the link has a problem."),
     }),
     mayChange,
   })
@@ -100,7 +103,10 @@ export const LinkedTopicRow = z
     state: TopicState,
     problem: z.union([LinkProblem, z.null()]),
     ...Progress.shape,
-    directWriteAgeSeconds: z.number().nullable().describe("Since a producer last wrote to the source itself. Null: none was seen."),
+    directWriteAgeSeconds: z
+      .number()
+      .nullable()
+      .describe("The time since a producer last wrote directly to the source. Null: no write was seen."),
   })
   .openapi("LinkedTopicRow");
 export type LinkedTopicRow = z.infer<typeof LinkedTopicRow>;
@@ -115,7 +121,7 @@ export const LinkedGroupRow = z
   .object({
     group: z.string(),
     state: z.enum(["copying", "moved"]),
-    membersAtSource: Count.nullable().describe("Null: the source does not answer."),
+    membersAtSource: Count.nullable().describe("The number of members at the source. Null: the source does not respond."),
     topics: Names,
   })
   .openapi("LinkedGroupRow");
@@ -130,10 +136,15 @@ export type LinkNoteList = z.infer<typeof LinkNoteList>;
 export const NewLink = z
   .strictObject({
     name: LinkName,
-    from: z.string().min(1).max(2000).optional().describe("HOST:PORT,... Without it, NAME.properties in each broker's `link.dir`."),
-    topics: Patterns.default([]).describe("Empty: all topics but internal ones."),
+    from: z
+      .string()
+      .min(1)
+      .max(2000)
+      .optional()
+      .describe("The source's bootstrap servers, as HOST:PORT,... Default: those of NAME.properties in each broker's `link.dir`."),
+    topics: Patterns.default([]).describe("Patterns of the topics to copy. If it is empty, all topics except internal ones are copied."),
     excludes: Patterns.default([]),
-    forwards: z.boolean().default(false).describe("Writes to the copies go to the source. Otherwise they are refused."),
+    forwards: z.boolean().default(false).describe("Whether writes to the copies are forwarded to the source. Otherwise they are rejected."),
     acls: AclMode.default("once"),
     dryRun: z.boolean().default(false),
   })
@@ -147,35 +158,40 @@ export const LinkPlan = z
     groups: Count,
     acls: Count,
     quotas: Count,
-    estimatedSeconds: z.number().nullable().describe("Only a dry run measures the speed."),
-    warnings: z.array(LinkProblem).describe("What will not move."),
-    obstacles: z.array(LinkProblem).describe("The link cannot be created while there is one."),
+    estimatedSeconds: z.number().nullable().describe("The estimated time to copy. Only a dry run measures the speed."),
+    warnings: z.array(LinkProblem).describe("Warnings about what will not be copied."),
+    obstacles: z.array(LinkProblem).describe("The problems that prevent the creation of the link."),
   })
   .openapi("LinkPlan");
 export type LinkPlan = z.infer<typeof LinkPlan>;
 
-const chosen = Patterns.min(1).openapi({ description: "Patterns. `*` chooses all topics of the link.", example: ["*"] });
+const chosen = Patterns.min(1).openapi({ description: "Topic name patterns. `*` selects all topics of the link.", example: ["*"] });
 
 export const Promotion = z
   .strictObject({
     topics: chosen,
-    force: z.boolean().default(false).describe("Also topics that clients still use at the source."),
+    force: z.boolean().default(false).describe("Whether to promote topics that clients still use at the source."),
     dryRun: z.boolean().default(true),
   })
   .openapi("Promotion");
 
 export const Failover = z
-  .strictObject({ topics: chosen, acceptDataLoss: z.boolean().default(false).describe("Without it, the answer only shows the loss.") })
+  .strictObject({
+    topics: chosen,
+    acceptDataLoss: z.boolean().default(false).describe("Confirms the loss of data. Without it, the response only shows the loss."),
+  })
   .openapi("Failover");
 
 export const SwitchedTopic = z
   .object({
     topic: z.string(),
-    outcome: z.enum(["done", "unchanged", "planned", "refused"]).describe("`planned`: nothing was changed, and it would be done."),
+    outcome: z
+      .enum(["done", "unchanged", "planned", "refused"])
+      .describe("The outcome. `planned`: the topic would be switched, but nothing was changed."),
     problem: z.union([LinkProblem, z.null()]),
-    pauseMs: z.number().nullable().describe("Of a promotion: how long producers have waited."),
-    lossSeconds: z.number().nullable().describe("Of a failover: the loss window. Null: not known."),
-    lostRecords: Int64OrNull.describe("Of a failover: the records that the source is known to have beyond the copy."),
+    pauseMs: z.number().nullable().describe("How long producers waited during a promotion."),
+    lossSeconds: z.number().nullable().describe("The loss window of a failover. Null: not known."),
+    lostRecords: Int64OrNull.describe("The number of records that a failover loses, as far as it is known."),
   })
   .openapi("SwitchedTopic");
 export type SwitchedTopic = z.infer<typeof SwitchedTopic>;
@@ -184,6 +200,8 @@ export const SwitchResult = z.object({ topics: z.array(SwitchedTopic) }).openapi
 export type SwitchResult = z.infer<typeof SwitchResult>;
 
 export const LinkDeletionQuery = z.object({
-  deleteTopics: Flag.default("false").describe("Also delete the topics that are still copies."),
-  acceptDataLoss: Flag.default("false").describe("Also if they cannot be undeleted, and the source may lack their records."),
+  deleteTopics: Flag.default("false").describe("Whether to delete the topics that are still copies."),
+  acceptDataLoss: Flag.default("false").describe(
+    "Whether to delete copies even if they cannot be undeleted, and the source may lack their records.",
+  ),
 });

@@ -18,9 +18,9 @@ export function addAccessRoutes(api: ApiRouter): void {
       method: "get",
       path: "/access",
       operationId: "describeAccess",
-      summary: "Say whether ACLs are in force, which roles exist, and what the user may change",
+      summary: "Show whether ACLs are enforced, which roles exist, and what the user may change",
       tags: TAGS,
-      responses: { 200: answers(AccessRules, "By the settings of the broker that answers."), ...PROBLEMS },
+      responses: { 200: answers(AccessRules, "The access rules, by the settings of the responding broker."), ...PROBLEMS },
     }),
     (context) => {
       const { config, authorizer } = context.var.services;

@@ -20,7 +20,7 @@ export function addAclRoutes(api: ApiRouter): void {
       summary: "List ACLs",
       tags: TAGS,
       request: { query: AclQuery },
-      responses: { 200: answers(pageOf(AclRow), "By principal and resource."), ...PROBLEMS },
+      responses: { 200: answers(pageOf(AclRow), "One page of ACLs, in order of principal and resource."), ...PROBLEMS },
     }),
     async (context) => {
       const query = context.req.valid("query");
@@ -46,7 +46,7 @@ export function addAclRoutes(api: ApiRouter): void {
       operationId: "addAcl",
       summary: "Add an ACL",
       tags: TAGS,
-      request: { body: body(AclEdit, "An ACL that exists already is no error.") },
+      request: { body: body(AclEdit, "The ACL to add. It is no error if it already exists.") },
       responses: { 200: answers(AclChange, "The ACL is stored, unless this is a dry run."), ...PROBLEMS },
     }),
     async (context) => {
@@ -66,8 +66,8 @@ export function addAclRoutes(api: ApiRouter): void {
       operationId: "removeAcl",
       summary: "Remove exactly one ACL",
       tags: TAGS,
-      request: { body: body(AclEdit, "Each field is compared as text. `*` matches only `*`.") },
-      responses: { 200: answers(AclChange, "All running brokers have applied it, unless this is a dry run."), ...PROBLEMS },
+      request: { body: body(AclEdit, "The ACL to remove. Each field is compared as text. `*` matches only `*`.") },
+      responses: { 200: answers(AclChange, "All running brokers have removed the ACL, unless this is a dry run."), ...PROBLEMS },
     }),
     async (context) => {
       const edit = context.req.valid("json");

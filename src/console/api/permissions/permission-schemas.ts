@@ -8,7 +8,11 @@ const NAME_LENGTH_MAX = 2000;
 const Name = z.string().min(1).max(NAME_LENGTH_MAX);
 const UserName = Name.openapi({ example: "billing" });
 export const Principal = Name.regex(/^[^:]+:[\s\S]/, "a principal is TYPE:NAME, as in User:alice").openapi({ example: "User:billing" });
-const Password = z.string().min(1).max(1000).openapi({ format: "password", description: "Only SCRAM keys made from it are stored." });
+const Password = z
+  .string()
+  .min(1)
+  .max(1000)
+  .openapi({ format: "password", description: "The password. Only the SCRAM keys that are derived from it are stored." });
 const Mechanism = z.enum(["SCRAM-SHA-256", "SCRAM-SHA-512"]);
 const RoleName = z.enum(["admin", "operator", "producer", "consumer", "viewer"]);
 const Resource = z.enum(["TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"]);
@@ -30,15 +34,17 @@ const Operation = z.enum([
   "DESCRIBE_TOKENS",
   "TWO_PHASE_COMMIT",
 ]);
-const DryRun = z.boolean().default(false).describe("Only say what would change.");
+const DryRun = z.boolean().default(false).describe("Only report what would change.");
 
 export const AccessRules = z
   .object({
-    principal: z.string().describe("Of the user."),
-    acls: z.enum(["off", "log-only", "enforced"]).describe("By `authorizer.class.name` and `authorizer.log.only`."),
-    isAllowedWithoutAcl: z.boolean().describe("A resource without any ACL is open to everybody."),
-    hasLogins: z.boolean().describe("A Kafka listener of this broker asks for a login by SASL."),
-    mayChangeRights: z.boolean().describe("The user may change users, roles and ACLs, at least those of a tenant."),
+    principal: z.string().describe("The principal of the user."),
+    acls: z
+      .enum(["off", "log-only", "enforced"])
+      .describe("Whether ACLs are enforced, as set by `authorizer.class.name` and `authorizer.log.only`."),
+    isAllowedWithoutAcl: z.boolean().describe("Whether a resource without any ACL is open to everybody."),
+    hasLogins: z.boolean().describe("Whether a Kafka listener of this broker requires SASL authentication."),
+    mayChangeRights: z.boolean().describe("Whether the user may change users, roles and ACLs, at least those of a tenant."),
     mayChangeQuotas: z.boolean(),
     roles: z.array(z.object({ name: RoleName, summary: z.string(), takes: z.array(Resource), needs: z.array(Resource) })),
   })
@@ -52,7 +58,7 @@ export type User = z.infer<typeof User>;
 
 export const UserRow = User.extend({
   roles: z.array(RoleName),
-  isSuperUser: z.boolean().optional().describe("Only for users who may describe the settings of the cluster."),
+  isSuperUser: z.boolean().optional().describe("Whether the user is a super user. It needs DESCRIBE_CONFIGS on the cluster."),
 }).openapi("UserRow");
 export type UserRow = z.infer<typeof UserRow>;
 
@@ -82,10 +88,13 @@ export type AclRow = z.infer<typeof AclRow>;
 export const AclEdit = z
   .strictObject({
     resource: Resource,
-    name: Name.openapi({ description: "`*` stands for all. The cluster's name is `kafka-cluster`.", example: "orders" }),
+    name: Name.openapi({
+      description: "The name of the resource. `*` stands for all. The cluster's name is `kafka-cluster`.",
+      example: "orders",
+    }),
     pattern: Pattern.default("LITERAL"),
     principal: Principal,
-    host: Name.default("*").describe("`*`, an IP address or a network such as 10.0.0.0/8."),
+    host: Name.default("*").describe("The client's host: `*`, an IP address or a network such as 10.0.0.0/8."),
     operation: Operation,
     permission: Permission.default("ALLOW"),
     dryRun: DryRun,
@@ -94,7 +103,7 @@ export const AclEdit = z
 
 export const AclQuery = PageQuery.extend({
   resource: Resource.optional(),
-  name: Name.optional().describe("Only ACLs that apply to the resource of this name, also by a prefix or `*`."),
+  name: Name.optional().describe("Lists only the ACLs that apply to the resource of this name, including prefixed and wildcard ACLs."),
   principal: Name.optional(),
   operation: Operation.optional(),
   permission: Permission.optional(),
@@ -102,7 +111,7 @@ export const AclQuery = PageQuery.extend({
 
 export const AclChange = z
   .object({
-    acls: z.array(AclRow).describe("Those that are added or removed."),
+    acls: z.array(AclRow).describe("The ACLs that are added or removed."),
     ownLoss: z
       .enum(["none", "some", "control"])
       .describe("What the user loses: nothing, some permission, or the permission to change ACLs, and so to undo this."),
@@ -111,11 +120,11 @@ export const AclChange = z
   .openapi("AclChange");
 export type AclChange = z.infer<typeof AclChange>;
 
-const Names = z.array(z.string()).describe("A prefix ends with `*`.");
+const Names = z.array(z.string()).describe("Resource names. A prefix ends with `*`.");
 export const RoleRow = z
   .object({
     principal: z.string(),
-    role: z.union([RoleName, z.null()]).describe("null: ACLs that no role explains."),
+    role: z.union([RoleName, z.null()]).describe("The role. Null stands for ACLs that belong to no role."),
     topics: Names,
     groups: Names,
     transactionalIds: Names,
@@ -131,7 +140,7 @@ export const RoleEdit = z
       .array(z.strictObject({ resource: z.enum(["TOPIC", "GROUP", "TRANSACTIONAL_ID"]), name: Name, pattern: Pattern.default("LITERAL") }))
       .max(100)
       .default([])
-      .describe("If empty, a role is granted for the whole cluster, and revoked wherever the principal has it."),
+      .describe("The role's resources. If empty, the role is granted for the whole cluster, or revoked wherever the principal has it."),
     dryRun: DryRun,
   })
   .openapi("RoleEdit");
@@ -150,14 +159,16 @@ const NewValues = z.strictObject({
   consumer_byte_rate: wholeUpTo(Number.MAX_SAFE_INTEGER),
   request_percentage: Rate,
   controller_mutation_rate: Rate,
-  connection_creation_rate: wholeUpTo(INT32_MAX).describe("The only quota of an address, and of nothing else."),
+  connection_creation_rate: wholeUpTo(INT32_MAX).describe(
+    "New connections per second. It is the only quota for an IP address, and applies to nothing else.",
+  ),
 });
 export type QuotaName = keyof z.infer<typeof NewValues>;
 
 export const Quota = z
   .object({
     entity: entityOf(z.string()),
-    values: z.record(z.string(), z.number()).describe("By Kafka's names. Kafka's protocol has them as doubles too."),
+    values: z.record(z.string(), z.number()).describe("The quota values, by Kafka's names. They are doubles, as in Kafka's protocol."),
   })
   .openapi("Quota");
 export type Quota = z.infer<typeof Quota>;

@@ -29,7 +29,7 @@ export function addQuotaRoutes(api: ApiRouter): void {
       summary: "List quotas, with the defaults",
       tags: TAGS,
       request: { query: PageQuery },
-      responses: { 200: answers(pageOf(Quota), "By name. Defaults come first."), ...PROBLEMS },
+      responses: { 200: answers(pageOf(Quota), "One page of quotas, in order of name. Defaults come first."), ...PROBLEMS },
     }),
     async (context) => {
       const namesOf = ({ entity }: Quota) => Object.values(entity).map((name) => name ?? "");
@@ -44,8 +44,8 @@ export function addQuotaRoutes(api: ApiRouter): void {
       operationId: "setQuota",
       summary: "Set the quotas of a user, a client id or an address",
       tags: TAGS,
-      request: { body: body(NewQuota, "Quotas of the entity that are not named are removed.") },
-      responses: { 200: answers(Quota, "What is stored."), ...PROBLEMS },
+      request: { body: body(NewQuota, "The entity and its quotas. Quotas that are not named are removed.") },
+      responses: { 200: answers(Quota, "The stored quotas."), ...PROBLEMS },
     }),
     async (context) => {
       const { entity, values } = context.req.valid("json");
@@ -62,8 +62,8 @@ export function addQuotaRoutes(api: ApiRouter): void {
       operationId: "removeQuota",
       summary: "Remove all quotas of a user, a client id or an address",
       tags: TAGS,
-      request: { body: body(QuotaRemoval, "An entity without quotas is no error.") },
-      responses: { 200: answers(Quota, "It has no values."), ...PROBLEMS },
+      request: { body: body(QuotaRemoval, "The entity whose quotas are removed. It is no error if it has none.") },
+      responses: { 200: answers(Quota, "The entity, now without quotas."), ...PROBLEMS },
     }),
     async (context) => {
       const quota = { entity: context.req.valid("json").entity, values: {} };

@@ -17,10 +17,10 @@ export function addRoleRoutes(api: ApiRouter): void {
       method: "get",
       path: "/access/roles",
       operationId: "listRoles",
-      summary: "List who has which role",
+      summary: "List the roles of each principal",
       tags: TAGS,
       request: { query: PageQuery },
-      responses: { 200: answers(pageOf(RoleRow), "By principal and role."), ...PROBLEMS },
+      responses: { 200: answers(pageOf(RoleRow), "One page of roles, in order of principal and role."), ...PROBLEMS },
     }),
     async (context) => {
       const rows = summarizeRoles(await findAcls(context.var.kafka, [everythingOf(null)]));
@@ -36,7 +36,9 @@ export function addRoleRoutes(api: ApiRouter): void {
       operationId: "grantRole",
       summary: "Grant a role",
       tags: TAGS,
-      request: { body: body(RoleEdit, "A producer needs topics. A consumer needs topics and groups. An admin has no scope.") },
+      request: {
+        body: body(RoleEdit, "The role to grant. A producer needs topics. A consumer needs topics and groups. An admin has no scope."),
+      },
       responses: { 200: answers(AclChange, "The ACLs that the role stands for."), ...PROBLEMS },
     }),
     async (context) => {
@@ -59,8 +61,8 @@ export function addRoleRoutes(api: ApiRouter): void {
       operationId: "revokeRole",
       summary: "Revoke a role",
       tags: TAGS,
-      request: { body: body(RoleEdit, "ACLs that another role of the principal needs are kept.") },
-      responses: { 200: answers(AclChange, "No ACLs if the principal does not have the role."), ...PROBLEMS },
+      request: { body: body(RoleEdit, "The role to revoke. ACLs that another role of the principal needs are kept.") },
+      responses: { 200: answers(AclChange, "The removed ACLs. There are none if the principal does not have the role."), ...PROBLEMS },
     }),
     async (context) => {
       const edit = context.req.valid("json");

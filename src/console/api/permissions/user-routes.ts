@@ -26,7 +26,7 @@ export function addUserRoutes(api: ApiRouter): void {
       summary: "List the users that have a password",
       tags: TAGS,
       request: { query: PageQuery },
-      responses: { 200: answers(pageOf(UserRow), "By name."), ...PROBLEMS },
+      responses: { 200: answers(pageOf(UserRow), "One page of results, in order of name."), ...PROBLEMS },
     }),
     async (context) => {
       const { items, total } = searchPage(await readUsers(context.var.kafka, null), context.req.valid("query"), ({ name }) => [name]);
@@ -41,7 +41,7 @@ export function addUserRoutes(api: ApiRouter): void {
       operationId: "createUser",
       summary: "Create a user",
       tags: TAGS,
-      request: { body: body(NewUser, "The name must be new.") },
+      request: { body: body(NewUser, "The user to create. The name must be new.") },
       responses: { 201: answers(User, "All running brokers know the user."), ...PROBLEMS },
     }),
     async (context) => {
@@ -61,7 +61,7 @@ export function addUserRoutes(api: ApiRouter): void {
       operationId: "changePassword",
       summary: "Change the password of a user",
       tags: TAGS,
-      request: { body: body(NewPassword, "It replaces the password of every mechanism that the user has.") },
+      request: { body: body(NewPassword, "The new password. It replaces the password of every SCRAM mechanism that the user has.") },
       responses: { 200: answers(User, "No running broker accepts the old password."), ...PROBLEMS },
     }),
     async (context) => {
@@ -79,8 +79,8 @@ export function addUserRoutes(api: ApiRouter): void {
       operationId: "deleteUser",
       summary: "Delete a user",
       tags: TAGS,
-      request: { body: body(UserRemoval, "The user's connections and delegation tokens end. ACLs and quotas stay.") },
-      responses: { 200: answers(User, "What was deleted."), ...PROBLEMS },
+      request: { body: body(UserRemoval, "The user to delete. The user's connections and delegation tokens end. ACLs and quotas stay.") },
+      responses: { 200: answers(User, "The deleted user."), ...PROBLEMS },
     }),
     async (context) => {
       const { name } = context.req.valid("json");

@@ -50,6 +50,6 @@ export function parseCursor(text: string): Cursor {
     return { topicId, isOfAll: format === ALL, offsets };
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    throw new ApiProblem(400, "invalid-cursor", "the cursor is damaged", { remedy: "send the cursor of an answer unchanged" });
+    throw new ApiProblem(400, "invalid-cursor", "the cursor is damaged", { remedy: "send the cursor of a response unchanged" });
   }
 }

@@ -41,9 +41,9 @@ interface Opened {
   readonly sinceMs: number;
 }
 
-const SLOW_REGISTRY = answerError(RegistryErrorCodes.TIMEOUT, `The schema registry gave no answer within ${REGISTRY_WITHIN_MS} ms.`);
+const SLOW_REGISTRY = answerError(RegistryErrorCodes.TIMEOUT, `The schema registry did not respond within ${REGISTRY_WITHIN_MS} ms.`);
 const LATE = `decoding took more than ${DECODED_WITHIN_MS} ms`;
-const FULL = "the decoded records are too large for one answer; ask for fewer";
+const FULL = "the decoded records are too large for one response; request fewer";
 
 function readChoice(query: OneRecordQuery, part: RecordPart): SubjectChoice | undefined {
   const [subject, version, message] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];

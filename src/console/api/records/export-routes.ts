@@ -38,7 +38,7 @@ const EXPORT = createRoute({
   request: { params: TopicPath, query: ExportQuery },
   responses: {
     200: {
-      description: "The records up to the present end, oldest first. If the export breaks off, so does the connection.",
+      description: "The records up to the current end, oldest first. If the export fails, the connection is reset.",
       content: { [LINES_TYPE]: { schema: { type: "string" } }, "text/csv": { schema: { type: "string" } } },
     },
     ...PROBLEMS,
@@ -130,7 +130,7 @@ async function* readSelection(
     stuckPages = next === cursor ? stuckPages + 1 : 0;
     cursor = next;
   }
-  throw new ApiProblem(503, "broker-busy", "the topic does not deliver its next records");
+  throw new ApiProblem(503, "broker-busy", "the export made no progress, because fetches from the topic return no records");
 }
 
 function expectWhole({ skipped, scanned }: RawPage, isWanted: (partition: number, offset: bigint) => boolean): void {

@@ -55,7 +55,8 @@ export async function findStart(kafka: KafkaClient, name: string, query: ReadQue
     const wanted = query.offset === undefined ? (byTime?.get(partition) ?? (isFromEnd ? end : start)) : BigInt(query.offset);
     return { partition, start, end, logEnd, position: wanted < 0n ? end : earlierOf(laterOf(wanted, start), end) };
   });
-  if (isOfOtherTopic) throw new GoneProblem("cursor-of-other-topic", `the cursor is of another topic, or of an earlier ${name}`, places);
+  if (isOfOtherTopic)
+    throw new GoneProblem("cursor-of-other-topic", `the cursor belongs to another topic, or to an earlier ${name}`, places);
   for (const { partition, start, end, logEnd, position } of places) {
     // Whoever reads backwards, or allows skipping, has no use for the deleted records.
     const isBelow = position < start && query.order === "oldest" && query.maxLag === undefined;

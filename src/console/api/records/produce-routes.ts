@@ -32,7 +32,7 @@ const PRODUCE = createRoute({
     headers: ProduceHeaders,
     body: {
       description:
-        "A body of any other type, also `application/json`, is the value of one record. Those of Confluent's REST Proxy belong to `/topics/{topic}` at the listener's root.",
+        "A body of any other type, also `application/json`, is the value of one record. Requests for Confluent's REST Proxy go to `/topics/{topic}` at the listener's root.",
       content: {
         "application/octet-stream": { schema: { type: "string", format: "binary" } },
         [LINES_TYPE]: { schema: { type: "string", description: "One NewRecord on each line." } },
@@ -43,7 +43,7 @@ const PRODUCE = createRoute({
   responses: {
     200: answers(Produced, "All records are durable."),
     ...PROBLEMS,
-    "4XX": answers(NotProduced, "The request or a record is wrong, too large, above a quota or not allowed."),
+    "4XX": answers(NotProduced, "The request or a record is invalid, too large, above a quota or not allowed."),
     503: answers(NotProduced, "A broker is unavailable or busy. Try again."),
   },
 });
@@ -54,7 +54,7 @@ const CREATE_PRODUCER = createRoute({
   operationId: "createProducer",
   summary: "Get a producer id, for retries without duplicates",
   tags: ["Records"],
-  responses: { 200: answers(NewProducer, "It is valid at every broker."), ...PROBLEMS },
+  responses: { 200: answers(NewProducer, "A producer id that is valid at every broker."), ...PROBLEMS },
 });
 
 export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limits: RecordLimits): void {
@@ -132,7 +132,7 @@ function readShared(query: ProduceQuery, known: ProduceHeaders, all: Headers): S
     throw contradiction("partition", "Weir-Partition");
   const { keepPartitions, keepTimestamps, partitioner, partition = known["weir-partition"] } = query;
   if (partition !== undefined && partitioner !== undefined)
-    throw new ApiProblem(400, "invalid-record", "partitioner has no use with a partition", { remedy: "send one of them" });
+    throw new ApiProblem(400, "invalid-record", "partitioner cannot be combined with a partition", { remedy: "send one of them" });
   return { key, partition, headers, keepPartitions, keepTimestamps, partitioner };
 }
 

@@ -4,12 +4,14 @@ import type { Clock } from "../../../base/clock.ts";
 import { ApiProblem } from "../problems.ts";
 
 export function busy(what: string): ApiProblem {
-  return new ApiProblem(503, "broker-busy", what, { remedy: "try again, or ask another broker", headers: { "retry-after": "1" } });
+  return new ApiProblem(503, "broker-busy", what, { remedy: "try again, or use another broker", headers: { "retry-after": "1" } });
 }
 
 export function throttled(waitMs: number): ApiProblem {
   const headers = { "retry-after": `${Math.ceil(waitMs / 1000)}` };
-  return new ApiProblem(429, "quota-exceeded", `this user is above a quota for another ${Math.ceil(waitMs)} ms`, { headers });
+  return new ApiProblem(429, "quota-exceeded", `this user exceeded a quota, and is throttled for another ${Math.ceil(waitMs)} ms`, {
+    headers,
+  });
 }
 
 /** One request's part of a budget. */

@@ -31,7 +31,7 @@ const READ = createRoute({
       description: `With \`Accept: ${EVENTS_TYPE}\`, each event is a page, and its id is the cursor.`,
       content: { "application/json": { schema: RecordPage }, [EVENTS_TYPE]: { schema: StreamEvent } },
     },
-    410: answers(CursorGone, "The cursor is out of range, or of another topic."),
+    410: answers(CursorGone, "The cursor is out of range, or belongs to another topic."),
     ...PROBLEMS,
   },
 });
@@ -57,8 +57,11 @@ const DOWNLOAD = createRoute({
     query: OneRecordQuery.pick({ isolation: true }),
   },
   responses: {
-    200: { description: "The bytes.", content: { "application/octet-stream": { schema: { type: "string", format: "binary" } } } },
-    204: { description: "It is null." },
+    200: {
+      description: "The bytes of the key or value.",
+      content: { "application/octet-stream": { schema: { type: "string", format: "binary" } } },
+    },
+    204: { description: "The key or value is null." },
     ...PROBLEMS,
   },
 });
@@ -86,7 +89,7 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
     const reading = await beginReading(context, topic, ended, query);
     const { records, scanned, remaining } = await readRecords(reading, query).finally(() => ended.abort());
     if (records[0]?.offset === BigInt(offset)) return records[0];
-    if (scanned.bytes === 0 && remaining !== "0") throw busy(`partition ${topic}-${partition} did not deliver the record in time`);
+    if (scanned.bytes === 0 && remaining !== "0") throw busy(`partition ${topic}-${partition} did not return the record in time`);
     throw new ApiProblem(404, "record-not-found", `partition ${topic}-${partition} has no record at offset ${offset}`);
   };
 
@@ -137,5 +140,5 @@ function expectOneStart(query: ReadQuery, isStream: boolean): void {
   const starts = (["from", "last", "offset", "time"] as const).filter((name) => query[name] !== undefined);
   if (starts.length > 1) throw new ApiProblem(400, "invalid-start", `${starts.join(" and ")} exclude each other`);
   if (query.order === "newest" && (isStream || query.last !== undefined))
-    throw new ApiProblem(400, "invalid-start", `order=newest does not go with ${isStream ? "a stream" : "last"}`);
+    throw new ApiProblem(400, "invalid-start", `order=newest cannot be combined with ${isStream ? "a stream" : "last"}`);
 }

@@ -15,7 +15,7 @@ export function makeFilter(query: ReadQuery): SearchFilter | undefined {
   if (name !== undefined && !hasName) throw refuse("filterName needs filterType=field or filterType=header");
   if (decoder !== "auto" && type !== "key" && type !== "header") throw refuse("filterDecoder needs filterType=key or filterType=header");
   if ((type === "key" && place !== "all" && place !== "key") || (type === "header" && place !== "all" && place !== "headers"))
-    throw refuse(`filterIn=${place} does not go with filterType=${type}`);
+    throw refuse(`filterIn=${place} cannot be combined with filterType=${type}`);
   if (type === "key" && query.filter === undefined) throw refuse("filterType=key needs the key as filter");
   if (text === "" && !hasName && type !== "key") return undefined;
   const search = { type, text, name, place, decoder };

@@ -40,7 +40,7 @@ const LIST = createRoute({
   description: "Changes go to the registry's own API at /registry.",
   tags,
   request: { query: SubjectQuery },
-  responses: { 200: answers(SubjectList, "Those that the user may describe, by name."), ...PROBLEMS },
+  responses: { 200: answers(SubjectList, "The subjects that the user may describe, in order of name."), ...PROBLEMS },
 });
 
 const DESCRIBE = createRoute({
@@ -50,7 +50,7 @@ const DESCRIBE = createRoute({
   summary: "Describe a subject",
   tags,
   request: { params: SubjectPath },
-  responses: { 200: answers(SubjectDetail, "Its versions and settings. It may be soft-deleted."), ...PROBLEMS },
+  responses: { 200: answers(SubjectDetail, "The subject's versions and settings. It may be soft-deleted."), ...PROBLEMS },
 });
 
 const READ_VERSION = createRoute({
@@ -77,10 +77,10 @@ const EXAMPLE = createRoute({
   method: "get",
   path: "/subjects/{subject}/example",
   operationId: "getRecordExample",
-  summary: "Get a record of a subject to fill in",
+  summary: "Get an example record of a subject",
   tags,
   request: { params: SubjectPath, query: ExampleQuery },
-  responses: { 200: answers(RecordExample, "JSON as text, with a placeholder in each field."), ...PROBLEMS },
+  responses: { 200: answers(RecordExample, "An example record as JSON text, with a placeholder in each field."), ...PROBLEMS },
 });
 
 const openRegistry = (scope: UserScope): RegistryClient => new RegistryClient(askAsUser(scope));

@@ -10,31 +10,37 @@ export const VersionPath = SubjectPath.extend({ version: VersionNumber });
 export const DiffQuery = z.object({ from: VersionNumber, to: VersionNumber });
 
 export const ExampleQuery = z.object({
-  version: VersionNumber.optional().describe("The default is the latest."),
-  message: z.string().min(1).max(1000).optional().describe("Of Protobuf. The default is the first."),
+  version: VersionNumber.optional().describe("The version of the subject. The default is the latest."),
+  message: z.string().min(1).max(1000).optional().describe("The name of a Protobuf message. The default is the first."),
 });
 export const RecordExample = z.object({ json: z.string() }).openapi("RecordExample");
 export type RecordExample = z.infer<typeof RecordExample>;
 
 export const SubjectQuery = PageQuery.extend({
   limit: wholeNumber(1, 200).default(50),
-  topic: TopicName.optional().describe("Only TOPIC-key and TOPIC-value."),
+  topic: TopicName.optional().describe("Lists only the subjects TOPIC-key and TOPIC-value."),
   deleted: Flag.default("false").describe("Lists the soft-deleted subjects instead."),
 });
 export type SubjectQuery = z.infer<typeof SubjectQuery>;
 
 const RegistryState = z.enum(["writable", "foreign", "old-format"]).openapi("RegistryState", {
-  description: "`foreign`: read-only, because another registry writes `_schemas`. `old-format`: the cluster's format needs an upgrade.",
+  description:
+    "The registry's state. `foreign`: read-only, because another registry writes `_schemas`. `old-format`: the cluster format is too old.",
 });
 export type RegistryState = z.infer<typeof RegistryState>;
 
-const Setting = z.object({ value: z.string(), isOwn: z.boolean().describe("False: it is inherited.") }).openapi("SubjectSetting");
+const Setting = z
+  .object({ value: z.string(), isOwn: z.boolean().describe("Whether the subject has its own value. If not, the value is inherited.") })
+  .openapi("SubjectSetting");
 export type Setting = z.infer<typeof Setting>;
 
 const SubjectRow = z
   .object({
     subject: z.string(),
-    latest: z.object({ version: Count, id: Count, type: z.string() }).nullable().describe("Null if the user may not read it."),
+    latest: z
+      .object({ version: Count, id: Count, type: z.string() })
+      .nullable()
+      .describe("The latest version. Null: the user may not read it."),
     level: z.string().nullable(),
   })
   .openapi("SubjectRow");
@@ -43,7 +49,7 @@ export type SubjectRow = z.infer<typeof SubjectRow>;
 export const SubjectList = pageOf(SubjectRow)
   .extend({
     state: RegistryState,
-    level: z.string().describe("Of the whole registry."),
+    level: z.string().describe("The compatibility level of the whole registry."),
     mode: z.string(),
     allowed: z.object({ configure: z.boolean() }),
   })
@@ -57,7 +63,7 @@ export const SubjectDetail = z
     versions: z.array(z.object({ version: Count, isDeleted: z.boolean() })),
     level: Setting,
     mode: Setting,
-    topic: z.string().nullable().describe("The topic that the name stands for, if it exists."),
+    topic: z.string().nullable().describe("The topic to which the subject's name refers, if it exists."),
     allowed: z.object({ register: z.boolean(), delete: z.boolean(), configure: z.boolean() }),
   })
   .openapi("SubjectDetail");
@@ -68,7 +74,7 @@ const Place = z.object({ subject: z.string(), version: Count });
 export const SchemaVersion = Place.extend({
   id: Count,
   type: z.string(),
-  text: z.string().describe("Indented. No number is rounded."),
+  text: z.string().describe("The indented text of the schema. No number is rounded."),
   references: z.array(Place.extend({ name: z.string() })),
   referrers: z.array(Place),
   hasMoreReferrers: z.boolean(),

@@ -44,8 +44,8 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       ...COMMON,
       method: "get",
       operationId: "getSession",
-      summary: "Who is logged in, and whether a login is needed",
-      responses: { 200: answers(Session, "Also for a user without a login."), ...PROBLEMS },
+      summary: "Show who is logged in, and whether a login is needed",
+      responses: { 200: answers(Session, "The session. A user who is not logged in receives it too."), ...PROBLEMS },
     }),
     (context) => context.json(describe(logins, context.var, context.var.user as Login), 200),
   );
@@ -57,7 +57,7 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       operationId: "logIn",
       summary: "Log in with a password",
       description: "Sets a cookie that every broker accepts. It ends after `console.session.ms`, or when its user changes or is deleted.",
-      request: { body: body(Credentials, "Of a user of the cluster.") },
+      request: { body: body(Credentials, "The name and password of a user of the cluster.") },
       responses: { 200: answers(Session, "The new session."), ...PROBLEMS },
     }),
     async (context) => {
@@ -74,8 +74,8 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       method: "delete",
       operationId: "logOut",
       summary: "Log out",
-      description: "Removes the cookie from the browser. The brokers that run now refuse copies of it, until they restart.",
-      responses: { 204: { description: "Also if nobody was logged in." }, ...PROBLEMS },
+      description: "Removes the cookie from the browser. The running brokers reject that cookie until they restart.",
+      responses: { 204: { description: "The session has ended, or nobody was logged in." }, ...PROBLEMS },
     }),
     async (context) => {
       context.header("set-cookie", await logins.logOut(context.req.raw, context.var.user as Login));
@@ -125,9 +125,13 @@ function addSingleSignOnRoutes(api: ApiRouter, logins: Logins): void {
 /** Returns the `security` of the OpenAPI document. */
 export function addSecuritySchemes({ openAPIRegistry }: ApiRouter, logins: Logins): Record<string, string[]>[] {
   const schemes = {
-    password: { type: "http", scheme: "basic", description: "A user of the cluster. With https, a client certificate works too." },
+    password: {
+      type: "http",
+      scheme: "basic",
+      description: "The name and password of a user of the cluster. With HTTPS, a client certificate works too.",
+    },
     token: { type: "http", scheme: "bearer", bearerFormat: "JWT", description: "A token that a listener accepts by OAUTHBEARER." },
-    cookie: { type: "apiKey", in: "cookie", name: logins.cookieName, description: "From POST /session." },
+    cookie: { type: "apiKey", in: "cookie", name: logins.cookieName, description: "The session cookie from POST /session." },
   } as const;
   for (const [name, scheme] of Object.entries(schemes)) openAPIRegistry.registerComponent("securitySchemes", name, scheme);
   if (!logins.takesLogins) return [];

@@ -8,23 +8,27 @@ export type SingleSignOnInfo = z.infer<typeof SingleSignOnInfo>;
 
 export const Session = z
   .object({
-    access: z.enum(["open", "login"]).describe("What `console.access` means at this broker."),
-    reason: z.string().openapi({ description: "Why.", example: "console.access=auto, and the broker has an authorizer" }),
-    principal: z.string().nullable().openapi({ description: "Null: not logged in.", example: "User:alice" }),
-    groups: z.array(z.string()).openapi({ description: "Of a token, or of single sign-on.", example: ["Group:kafka-admins"] }),
+    access: z.enum(["open", "login"]).describe("The effective value of `console.access` at this broker."),
+    reason: z
+      .string()
+      .openapi({ description: "The reason for the value of `access`.", example: "console.access=auto, and the broker has an authorizer" }),
+    principal: z.string().nullable().openapi({ description: "The user's principal. Null: not logged in.", example: "User:alice" }),
+    groups: z
+      .array(z.string())
+      .openapi({ description: "The groups from the user's token or single sign-on.", example: ["Group:kafka-admins"] }),
     groupsWarning: z.string().nullable().describe("Why groups are missing or have no effect. Null: all of them count."),
-    tenant: z.string().nullable().openapi({ description: "The tenant whose member the user is.", example: "shop" }),
+    tenant: z.string().nullable().openapi({ description: "The tenant of which the user is a member.", example: "shop" }),
     administers: z.array(z.string()).describe("The tenants whose administrator the user is."),
     allowed: z
       .object({ createTopics: z.boolean(), writeTopics: z.boolean() })
       .describe("What the ACLs allow this user for at least one topic name."),
     showsConnectors: z.boolean().describe("Whether `console.connect.urls` is set, and the user may list connectors."),
-    by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).describe("How this request has logged in."),
+    by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).describe("How this request was authenticated."),
     endsAtMs: z.number().nullable().describe("When the cookie expires."),
-    takesLogins: z.boolean().describe("False: everybody may do everything without one."),
-    takesPasswords: z.boolean().describe("By `http.passwords.enable`."),
+    takesLogins: z.boolean().describe("Whether the broker accepts logins. If not, everybody may do everything."),
+    takesPasswords: z.boolean().describe("Whether passwords are accepted, as set by `http.passwords.enable`."),
     hasUsers: z.boolean().describe("Whether the cluster has a user with a password."),
-    singleSignOn: SingleSignOnInfo.nullable().describe("Null: this broker has no OpenID provider."),
+    singleSignOn: SingleSignOnInfo.nullable().describe("The settings of single sign-on. Null: this broker has no OpenID provider."),
   })
   .openapi("Session");
 export type Session = z.infer<typeof Session>;
@@ -34,7 +38,7 @@ export const Credentials = z
   .openapi("Credentials");
 export type Credentials = z.infer<typeof Credentials>;
 
-export const ProviderPage = z.object({ url: z.string().describe("Where the browser must go.") }).openapi("ProviderPage");
+export const ProviderPage = z.object({ url: z.string().describe("The URL to which the browser must go.") }).openapi("ProviderPage");
 
 export const ProviderAnswer = z
   .strictObject({ query: z.string().max(12_000).openapi({ example: "code=a1b2&state=c3d4" }) })

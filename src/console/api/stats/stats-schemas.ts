@@ -2,12 +2,12 @@
 import { z } from "@hono/zod-openapi";
 import { Count, TopicName } from "../api-router.ts";
 
-const rate = z.number().describe("A second, as the mean of the last 10 seconds.");
+const rate = z.number().describe("A rate per second, averaged over the last 10 seconds.");
 
 export const Rates = z.object({ producedBytes: rate, producedRecords: rate, fetchedBytes: rate, fetchedRecords: rate }).openapi("Rates");
 export type Rates = z.infer<typeof Rates>;
 
-const storedBytes = z.number().describe("Of record batches in the object store and in WALs, before Weir's compression.");
+const storedBytes = z.number().describe("The size of the record batches in the object store and in WALs, before Weir's compression.");
 
 export const TopicStats = z.object({ ...Rates.shape, storedBytes }).openapi("TopicStats");
 export type TopicStats = z.infer<typeof TopicStats>;
@@ -17,15 +17,18 @@ export type NamedTopicStats = z.infer<typeof NamedTopicStats>;
 
 export const MissingBroker = z
   .object({ id: Count, reason: z.string() })
-  .openapi("MissingBroker", { description: "A broker whose share the stats lack." });
+  .openapi("MissingBroker", { description: "A broker whose data is missing from the stats." });
 export type MissingBroker = z.infer<typeof MissingBroker>;
 
 export const Latency = z
   .object({ p50Ms: z.number(), p99Ms: z.number() })
-  .describe("Of the Produce requests of the last 10 seconds, estimated from the buckets of weir_request_seconds.");
+  .describe("The latency of Produce requests in the last 10 seconds, estimated from the buckets of weir_request_seconds.");
 export type Latency = z.infer<typeof Latency>;
 
-export const HistoryRange = z.enum(["hour", "day"]).default("hour").describe("An hour has steps of 10 s, and a day of 5 minutes.");
+export const HistoryRange = z
+  .enum(["hour", "day"])
+  .default("hour")
+  .describe("The time range. An hour has steps of 10 s, and a day has steps of 5 minutes.");
 export type HistoryRange = z.infer<typeof HistoryRange>;
 
 const column = z.array(z.number().nullable());
@@ -40,23 +43,23 @@ export const History = z
     fetchedRecords: column,
     produceP50Ms: column,
     produceP99Ms: column,
-    isPartial: z.array(z.boolean()).describe("The step lacks the share of a broker that has restarted or is lost."),
+    isPartial: z.array(z.boolean()).describe("For each step, whether it lacks the data of a broker that has restarted or failed."),
     missing: z.array(MissingBroker),
   })
-  .openapi("History", { description: "Columns of equal length. Rates are a second. Null stands for an unknown value." });
+  .openapi("History", { description: "Time series of equal length. Rates are per second. Null stands for an unknown value." });
 export type History = z.infer<typeof History>;
 
 export const LagHistory = z
   .object({
     stepMs: z.number(),
     timesMs: z.array(z.number()).describe("When the last sample of each step was due."),
-    lag: column.describe("Unread records."),
-    lagMs: column.describe("For how long the oldest unread record had waited."),
-    isPartial: z.array(z.boolean()).describe("The step lacks a topic whose lag could not be measured."),
+    lag: column.describe("The number of unread records."),
+    lagMs: column.describe("How long the oldest unread record had waited."),
+    isPartial: z.array(z.boolean()).describe("For each step, whether it lacks a topic whose lag could not be measured."),
     missing: z.array(MissingBroker),
   })
   .openapi("LagHistory", {
-    description: "Columns of equal length, with the highest samples of each step. Null stands for an unknown value.",
+    description: "Time series of equal length, with the highest samples of each step. Null stands for an unknown value.",
   });
 export type LagHistory = z.infer<typeof LagHistory>;
 

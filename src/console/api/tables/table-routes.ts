@@ -43,7 +43,7 @@ function addList(api: ApiRouter): void {
       summary: "List the Iceberg tables of the topics that the user may describe",
       tags,
       request: { query: PageQuery },
-      responses: { 200: answers(TableList, "In order of topic."), ...PROBLEMS },
+      responses: { 200: answers(TableList, "One page of Iceberg tables, in order of topic."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;
@@ -63,10 +63,10 @@ function addDescription(api: ApiRouter): void {
       path: "/topics/{topic}/table",
       operationId: "getTopicTable",
       summary: "Describe the Iceberg table of a topic, and how to read it",
-      description: "The topic's setting `weir.table` turns it on.",
+      description: "The topic setting `weir.table` turns the table on.",
       tags,
       request: { params: TopicPath, query: TableQuery },
-      responses: { 200: answers(TopicTable, "Also for a topic without a table."), ...PROBLEMS },
+      responses: { 200: answers(TopicTable, "The topic's Iceberg table. The fields are null for a topic without one."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka, services } = context.var;
@@ -93,10 +93,10 @@ function addDrop(api: ApiRouter): void {
       operationId: "dropTopicTable",
       summary: "Drop the Iceberg table of a topic",
       description:
-        "It needs DELETE on the topic. If rows cannot be rebuilt, because records or schemas were deleted, it needs `acceptDataLoss`.",
+        "Requires DELETE on the topic. If rows cannot be rebuilt, because records or schemas were deleted, it requires `acceptDataLoss`.",
       tags,
       request: { params: TopicPath, query: DropQuery },
-      responses: { 200: answers(DroppedTable, "What was done. A dry run says what would be done."), ...PROBLEMS },
+      responses: { 200: answers(DroppedTable, "The dropped table. A dry run reports what would be done."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;

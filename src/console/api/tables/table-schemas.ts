@@ -3,7 +3,7 @@ import { z } from "@hono/zod-openapi";
 import { TABLE_STATES } from "../../../protocol/tables/table-report.ts";
 import { Count, Flag, Int64, Int64OrNull, pageOf, TopicName } from "../api-router.ts";
 
-const obstacle = z.string().nullable().describe("Why no table can be turned on, with the remedy.");
+const obstacle = z.string().nullable().describe("The reason why no Iceberg table can be turned on, with the remedy.");
 
 export const TableRow = z
   .object({
@@ -16,16 +16,16 @@ export const TableRow = z
     committer: Count.nullable().describe("The broker that commits to the table."),
     committedAtMs: Count.nullable(),
     lagOffsets: Int64OrNull.describe("Uploaded offsets that the table lacks."),
-    lagMs: z.number().nullable().describe("For how long the oldest of them has been waiting."),
-    rows: Int64OrNull.describe("Without replaced and deleted ones."),
-    errorRows: Int64OrNull.describe("All that were ever written, also those that were replaced or deleted since."),
+    lagMs: z.number().nullable().describe("How long the oldest offset that the table lacks has been waiting."),
+    rows: Int64OrNull.describe("The number of rows, without replaced and deleted ones."),
+    errorRows: Int64OrNull.describe("The number of error rows ever written, including those that were replaced or deleted since."),
     files: Count.nullable(),
     bytes: Count.nullable(),
     gaps: z
       .array(z.object({ partition: Count, from: Int64, to: Int64, atMs: Count.optional() }))
       .describe("The offsets from `from` and below `to` were deleted or compacted before the table had them."),
   })
-  .openapi("TableRow", { description: "Null: it is not known." });
+  .openapi("TableRow", { description: "The Iceberg table of a topic. Null stands for an unknown value." });
 export type TableRow = z.infer<typeof TableRow>;
 
 export const TableList = pageOf(TableRow).extend({ obstacle }).openapi("TableList");
@@ -38,31 +38,33 @@ export const TableQuery = z.object({
     .regex(/^https?:\/\/[\w.:[\]-]+(?:\/[\w.~-]+)*\/?$/, "it must be an https: or http: URL without parameters")
     .optional()
     .openapi({
-      description: "Where readers reach the console. Default: `console.url`, or the address of this request.",
+      description: "The URL at which query engines reach the console. Default: `console.url`, or the address of this request.",
       example: "https://tools.example.com/weir",
     }),
 });
 
 export const TopicTable = z
   .object({
-    table: z.union([TableRow, z.null()]).describe("Null: the topic has none."),
+    table: z.union([TableRow, z.null()]).describe("The topic's Iceberg table. Null: the topic has none."),
     detail: z
       .object({
-        catalogUri: z.string().nullable().describe("Null: the built-in catalog."),
+        catalogUri: z.string().nullable().describe("The URI of the external catalog. Null: the built-in catalog."),
         warehouse: z.string().nullable(),
         location: z.string().nullable(),
-        lastError: z.string().nullable().describe("Of the newest error row since the committer began."),
+        lastError: z.string().nullable().describe("The error of the newest error row since the committing broker started."),
         columns: z.array(z.object({ name: z.string(), type: z.string() })),
         unfitValues: Int64OrNull.describe("Values that were ever written as null, because their columns could not hold them."),
-        warnings: z.array(z.string()).describe("Why a query may give a wrong result, such as a field with several columns."),
+        warnings: z.array(z.string()).describe("Reasons why a query may give a wrong result, such as a field with several columns."),
         partitions: z.array(z.object({ partition: Count, offset: Int64OrNull, end: Int64 })),
       })
       .nullable()
-      .describe("Null also if the committer has not answered. Location, last error, columns and warnings need READ."),
+      .describe(
+        "The table's details. Null if the committing broker did not respond. Location, last error, columns and warnings need READ.",
+      ),
     readers: z
       .object({ duckdb: z.string(), pyiceberg: z.string(), spark: z.string() })
       .nullable()
-      .describe("The lines that read the table. Capitals stand for secrets."),
+      .describe("Code that reads the table, by query engine. Words in capitals are placeholders for secrets."),
     obstacle,
   })
   .openapi("TopicTable");
@@ -73,12 +75,15 @@ export const DropQuery = z.object({ dryRun: Flag.default("false"), acceptDataLos
 export const DroppedTable = z
   .object({
     table: z.string().openapi({ example: "kafka.orders" }),
-    isOutside: z.boolean().describe("The table stays in an outside catalog. Weir only forgets it."),
-    isRebuilt: z.boolean().describe("`weir.table` is on, so a new table is built from the topic."),
-    deletedOffsets: Int64.describe("So many offsets are no longer in the topic."),
-    isCompacted: z.boolean().describe("Log compaction has removed records of the topic."),
-    mayLackSchemas: z.boolean().optional().describe("A schema was deleted permanently after the table began. Its rows may use it."),
-    summary: z.string().describe("The same in sentences."),
+    isOutside: z.boolean().describe("Whether the table stays in an external catalog. Weir then only forgets it."),
+    isRebuilt: z.boolean().describe("Whether a new table is built from the topic, because `weir.table` is on."),
+    deletedOffsets: Int64.describe("The number of offsets that are no longer in the topic."),
+    isCompacted: z.boolean().describe("Whether log compaction has removed records of the topic."),
+    mayLackSchemas: z
+      .boolean()
+      .optional()
+      .describe("Whether a schema was deleted permanently after the table was created. Its rows may use that schema."),
+    summary: z.string().describe("A summary of the result for people."),
   })
   .openapi("DroppedTable");
 export type DroppedTable = z.infer<typeof DroppedTable>;

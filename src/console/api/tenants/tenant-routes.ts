@@ -15,7 +15,7 @@ import { readTenantStats } from "../stats/read-stats.ts";
 import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 
 const tags = ["Tenants"];
-const CHANGED = { 200: answers(Tenant, "All running brokers have applied it."), ...PROBLEMS };
+const CHANGED = { 200: answers(Tenant, "All running brokers have applied the change."), ...PROBLEMS };
 
 export function addTenantRoutes(api: ApiRouter): void {
   addList(api);
@@ -28,11 +28,11 @@ function addList(api: ApiRouter): void {
       method: "get",
       path: "/tenants",
       operationId: "listTenants",
-      summary: "List the tenants with their use, limits and cost",
-      description: "All with DESCRIBE on the cluster. Otherwise those that the user is a member or an administrator of.",
+      summary: "List the tenants with their usage, limits and cost",
+      description: "DESCRIBE on the cluster lists all tenants. Other users see the tenants of which they are a member or an administrator.",
       tags,
       request: { query: PageQuery },
-      responses: { 200: answers(TenantList, "By name."), ...PROBLEMS },
+      responses: { 200: answers(TenantList, "One page of results, in order of name."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka, services } = context.var;
@@ -62,7 +62,7 @@ function addChanges(api: ApiRouter): void {
       summary: "Create a tenant",
       description: "Each change of a tenant needs ALTER on the cluster. A tenant can be closed, but not removed.",
       tags,
-      request: { body: body(NewTenant, "The name and a dot become the prefix of its topics, groups and users.") },
+      request: { body: body(NewTenant, "The tenant to create. Its name and a dot become the prefix of its topics, groups and users.") },
       responses: { 201: answers(Tenant, "All running brokers know the tenant."), ...PROBLEMS },
     }),
     async (context) => {
@@ -78,7 +78,7 @@ function addChanges(api: ApiRouter): void {
       operationId: "changeTenant",
       summary: "Change the administrators or the limits of a tenant",
       tags,
-      request: { params: TenantPath, body: body(TenantChange, "What is not named stays.") },
+      request: { params: TenantPath, body: body(TenantChange, "The changes. Fields that are not named stay as they are.") },
       responses: CHANGED,
     }),
     async (context) => {
@@ -87,8 +87,8 @@ function addChanges(api: ApiRouter): void {
     },
   );
   const summaries = {
-    close: "Close a tenant, and end the logins of its members",
-    reopen: "Let the members of a closed tenant log in again",
+    close: "Close a tenant, and disconnect its members",
+    reopen: "Reopen a closed tenant",
   };
   for (const [verb, summary] of Object.entries(summaries)) {
     const route = { path: `/tenants/{tenant}/${verb}`, operationId: `${verb}Tenant`, summary, tags };

@@ -15,30 +15,35 @@ const LIMITS = {
   fetchBytesPerSecond: Limit,
   requestPercentage: Limit,
 };
-const ABOUT_LIMITS = { description: "Null: no limit. The rates and the request time hold for each broker." };
+const ABOUT_LIMITS = { description: "The tenant's limits. Null: no limit. The rates and the request time apply to each broker." };
 
 export const Tenant = z
   .object({
     name: TenantName,
-    admins: z.array(z.string()).describe("Principals. They may do everything inside the tenant."),
-    isClosed: z.boolean().describe("Its members cannot log in. Its data stays."),
+    admins: z.array(z.string()).describe("The principals of the administrators. They may do everything inside the tenant."),
+    isClosed: z.boolean().describe("Whether the tenant is closed. Its members then cannot authenticate. Its data stays."),
     limits: z.object(LIMITS).openapi(ABOUT_LIMITS),
     topics: Count,
     partitions: Count,
-    users: Count.describe("Those with a password."),
+    users: Count.describe("The number of the tenant's users that have a password."),
   })
   .openapi("Tenant");
 export type Tenant = z.infer<typeof Tenant>;
 
 export const TenantRow = Tenant.extend({
   ...TopicStats.shape,
-  dollarsPerMonth: z.number().nullable().describe("As `weir cluster cost --by tenant` has it. Null if a broker does not answer."),
-}).openapi("TenantRow", { description: "The rates and the size are those of the topics that the user may describe." });
+  dollarsPerMonth: z
+    .number()
+    .nullable()
+    .describe("The monthly cost, as in `weir cluster cost --by tenant`. Null: a broker does not respond."),
+}).openapi("TenantRow", {
+  description: "A tenant with its usage. The rates and the size count only the topics that the user may describe.",
+});
 export type TenantRow = z.infer<typeof TenantRow>;
 
 export const TenantList = pageOf(TenantRow)
   .extend({
-    mayChange: z.boolean().describe("The user may create and change tenants."),
+    mayChange: z.boolean().describe("Whether the user may create and change tenants."),
     missing: z.array(MissingBroker),
   })
   .openapi("TenantList");
@@ -53,7 +58,7 @@ export const NewTenant = z
     name: TenantName,
     admins: Admins.default([]),
     limits: SomeLimits.default({}),
-    adopt: z.boolean().default(false).describe("Topics and groups that have the prefix already become the tenant's."),
+    adopt: z.boolean().default(false).describe("Whether existing topics and groups with the prefix become the tenant's."),
   })
   .openapi("NewTenant");
 

@@ -24,10 +24,10 @@ export function addDeletedRoutes(api: ApiRouter): void {
       method: "get",
       path: "/deleted-topics",
       operationId: "listDeletedTopics",
-      summary: "List what can be undeleted, of the topics that the user may describe",
+      summary: "List the deleted topics that can be undeleted",
       tags,
       request: { query: PageQuery },
-      responses: { 200: answers(DeletedTopicList, "The newest first."), ...PROBLEMS },
+      responses: { 200: answers(DeletedTopicList, "The events, newest first."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;
@@ -50,10 +50,13 @@ export function addDeletedRoutes(api: ApiRouter): void {
       method: "post",
       path: "/deleted-topics/{topic}/{id}/undelete",
       operationId: "undeleteTopic",
-      summary: "Bring a deleted topic back, or the records from before a shorter retention",
+      summary: "Restore a deleted topic, or the records from before retention was shortened",
       description: "The topic has a new id. Records that were not uploaded at the deletion are lost, and so are the offsets of groups.",
       tags,
-      request: { params: DeletedTopicPath, body: body(Undeletion, "Its settings go before those that the topic had.") },
+      request: {
+        params: DeletedTopicPath,
+        body: body(Undeletion, "The name and settings of the restored topic. These settings override its former ones."),
+      },
       responses: { 201: answers(CreatedTopic, "The topic exists."), ...PROBLEMS },
     }),
     async (context) => {
@@ -72,10 +75,10 @@ export function addDeletedRoutes(api: ApiRouter): void {
       method: "delete",
       path: "/deleted-topics/{topic}/{id}",
       operationId: "purgeDeletedTopic",
-      summary: "Remove a deleted topic for good",
+      summary: "Purge a deleted topic permanently",
       tags,
       request: { params: DeletedTopicPath, query: PurgeQuery },
-      responses: { 204: { description: "It can no longer be undeleted. A live topic of that name stays." }, ...PROBLEMS },
+      responses: { 204: { description: "The topic can no longer be undeleted. A live topic of that name stays." }, ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;

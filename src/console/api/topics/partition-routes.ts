@@ -38,10 +38,10 @@ export function addPartitionRoutes(api: ApiRouter): void {
       method: "get",
       path: "/topics/{topic}/partitions",
       operationId: "listPartitions",
-      summary: "List the partitions of a topic with their owners and offsets",
+      summary: "List the partitions of a topic with their leaders and offsets",
       tags,
       request: { params: TopicPath, query: PartitionQuery },
-      responses: { 200: answers(PartitionList, "In order of number."), ...PROBLEMS },
+      responses: { 200: answers(PartitionList, "One page of partitions, in order of number."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;
@@ -88,8 +88,11 @@ export function addPartitionRoutes(api: ApiRouter): void {
       summary: "Delete the records of a partition before an offset",
       description: "This cannot be undone, and does not wait for the topic's table. A fork that was made before keeps the records.",
       tags,
-      request: { params: PartitionPath, body: body(RecordDeletion, "The end offset deletes all records.") },
-      responses: { 200: answers(PartitionStart, "Where the partition starts now, and how much was deleted."), ...PROBLEMS },
+      request: {
+        params: PartitionPath,
+        body: body(RecordDeletion, "The offset before which records are deleted. The end offset deletes all records."),
+      },
+      responses: { 200: answers(PartitionStart, "The new log start offset, and the number of deleted offsets."), ...PROBLEMS },
     }),
     async (context) => {
       const { topic, partition } = context.req.valid("param");
@@ -114,8 +117,8 @@ export function addEmptyingRoute(api: ApiRouter): void {
       summary: "Delete all records of a topic",
       description: "This cannot be undone. It also empties a compacted topic. A fork that was made before keeps the records.",
       tags,
-      request: { params: TopicPath, body: body(Emptying, "An empty object deletes the records.") },
-      responses: { 200: answers(EmptiedTopic, "What was deleted, or would be."), ...PROBLEMS },
+      request: { params: TopicPath, body: body(Emptying, "The options. An empty object deletes the records.") },
+      responses: { 200: answers(EmptiedTopic, "The records that were deleted, or would be in a dry run."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;

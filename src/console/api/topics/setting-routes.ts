@@ -25,7 +25,7 @@ export function addSettingRoutes(api: ApiRouter): void {
       operationId: "listTopicSettingKinds",
       summary: "List the settings that a topic can have",
       tags,
-      responses: { 200: answers(SettingKinds, "In order of name."), ...PROBLEMS },
+      responses: { 200: answers(SettingKinds, "The topic settings, in order of name."), ...PROBLEMS },
     }),
     (context) => {
       const names = TOPIC_SETTINGS.map(({ name }) => name).filter((name) => !name.startsWith("internal."));
@@ -42,7 +42,10 @@ export function addSettingRoutes(api: ApiRouter): void {
       tags,
       request: { params: TopicPath },
       responses: {
-        200: answers(TopicSettings, "In order of name. Those that begin with `weir.` are listed only where they are set."),
+        200: answers(
+          TopicSettings,
+          "The topic's settings, in order of name. Those that begin with `weir.` are listed only where they are set.",
+        ),
         ...PROBLEMS,
       },
     }),
@@ -66,7 +69,10 @@ export function addSettingRoutes(api: ApiRouter): void {
       operationId: "changeTopicSettings",
       summary: "Change or reset settings of a topic",
       tags,
-      request: { params: TopicPath, body: body(SettingChanges, "Null resets a setting. Settings that are not named stay.") },
+      request: {
+        params: TopicPath,
+        body: body(SettingChanges, "The settings to change. Null resets a setting. Settings that are not named stay."),
+      },
       responses: {
         200: answers(
           ChangedSettings,

@@ -61,7 +61,7 @@ function addReads(api: ApiRouter): void {
       summary: "List the topics that the user may describe",
       tags,
       request: { query: TopicQuery },
-      responses: { 200: answers(TopicList, "Topics with equal stats are in order of name."), ...PROBLEMS },
+      responses: { 200: answers(TopicList, "One page of topics. Topics with equal stats are in order of name."), ...PROBLEMS },
     }),
     async (context) => context.json(await listTopics(context.var, context.req.valid("query")), 200),
   );
@@ -74,7 +74,7 @@ function addReads(api: ApiRouter): void {
       summary: "Describe a topic",
       tags,
       request: { params: TopicPath },
-      responses: { 200: answers(TopicDetail, "Its size, its rates, and what the user may do with it."), ...PROBLEMS },
+      responses: { 200: answers(TopicDetail, "The topic's size and rates, and what the user may do with it."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;
@@ -118,10 +118,10 @@ function addReads(api: ApiRouter): void {
       path: "/topics/{topic}/price",
       operationId: "getTopicPrice",
       summary: "Estimate what a topic costs in the object store for a month",
-      description: "It needs DESCRIBE on the cluster.",
+      description: "Requires DESCRIBE on the cluster.",
       tags,
       request: { params: TopicPath },
-      responses: { 200: answers(TopicPrice, "As `weir cluster cost` has it."), ...PROBLEMS },
+      responses: { 200: answers(TopicPrice, "The estimated cost, as in `weir cluster cost`."), ...PROBLEMS },
     }),
     async (context) => {
       const { kafka } = context.var;
@@ -141,7 +141,7 @@ function addChanges(api: ApiRouter): void {
       operationId: "createTopic",
       summary: "Create a topic",
       tags,
-      request: { body: body(NewTopic, "Settings have Kafka's names, and text as values.") },
+      request: { body: body(NewTopic, "The topic to create. Its settings have Kafka's names, and text as values.") },
       responses: { 201: answers(CreatedTopic, "The topic exists."), ...PROBLEMS },
     }),
     async (context) => {
@@ -165,7 +165,7 @@ function addChanges(api: ApiRouter): void {
       summary: "Create a topic that begins with the records of this one",
       description: "No record is copied. The fork has the partitions and the settings of its source, except those of its table.",
       tags,
-      request: { params: TopicPath, body: body(NewFork, "Its settings go before those of the source.") },
+      request: { params: TopicPath, body: body(NewFork, "The fork to create. Its settings override those of the source.") },
       responses: { 201: answers(CreatedFork, "The fork exists."), ...PROBLEMS },
     }),
     async (context) => {
@@ -197,7 +197,7 @@ function addChanges(api: ApiRouter): void {
       responses: {
         204: {
           description:
-            "The topic is gone. Its forks stay. The header `Weir-Undelete-Ms` says for how long it can be undeleted. 0: its records are lost for good.",
+            "The topic is deleted. Its forks stay. The header `Weir-Undelete-Ms` says how long it can be undeleted. 0 means not at all.",
         },
         ...PROBLEMS,
       },

@@ -11,20 +11,23 @@ const VALUE_LENGTH_MAX = 8_000;
 const TIME_MAX_MS = 8.64e15;
 
 const PartitionCount = z.number().int().min(1).max(PARTITIONS_MAX);
-const SettingValue = z.string().max(VALUE_LENGTH_MAX).describe("A duration or a size can have a unit: `3 days`, `50GB`.");
+const SettingValue = z
+  .string()
+  .max(VALUE_LENGTH_MAX)
+  .describe("The setting's value. A duration or a size can have a unit: `3 days`, `50GB`.");
 const settingsOf = <Value extends z.ZodType>(value: Value) =>
   z
     .record(z.string().max(249), value)
     .refine((settings) => Object.keys(settings).length <= SETTINGS_MAX, `at most ${SETTINGS_MAX} settings`)
     .openapi({ maxProperties: SETTINGS_MAX, example: { "retention.ms": "86400000" } });
-const missing = z.array(MissingBroker).describe("The stats lack the partitions of these brokers.");
+const missing = z.array(MissingBroker).describe("The brokers whose partitions are missing from the stats.");
 
 export const PartitionPath = TopicPath.extend({ partition: wholeNumber(0, PARTITIONS_MAX) });
 
 export const TopicQuery = PageQuery.extend({
   sort: z.enum(["name", "partitions", "records", "storedBytes", "producedBytes", "fetchedBytes"]).default("name"),
   order: Order,
-  internal: Flag.default("false").describe("Also the topics of the coordinators."),
+  internal: Flag.default("false").describe("Whether to include internal topics."),
 });
 export type TopicQuery = z.infer<typeof TopicQuery>;
 
@@ -35,7 +38,10 @@ export const TopicRow = z
     isInternal: z.boolean(),
     ...TopicStats.shape,
     records: Int64OrNull.describe("End offsets minus start offsets, so a compacted topic may have fewer. Null: a leader has not reported."),
-    cleanupPolicy: z.string().nullable().openapi({ description: "Null without DESCRIBE_CONFIGS on the topic.", example: "delete" }),
+    cleanupPolicy: z
+      .string()
+      .nullable()
+      .openapi({ description: "The topic's `cleanup.policy`. It is null without DESCRIBE_CONFIGS on the topic.", example: "delete" }),
   })
   .openapi("TopicRow");
 export type TopicRow = z.infer<typeof TopicRow>;
@@ -47,11 +53,11 @@ export const TopicDetail = z
   .object({
     ...TopicRow.shape,
     id: z.string(),
-    tenant: z.string().nullable().describe("The tenant whose prefix it has."),
+    tenant: z.string().nullable().describe("The tenant to which the topic belongs."),
     copy: z
       .object({ link: z.string(), forwards: z.boolean(), isStopped: z.boolean() })
       .nullable()
-      .describe("The link that writes the topic. Its name is empty for a member of a tenant. Null: it is an ordinary topic."),
+      .describe("The cluster link that writes the topic. Its name is empty for a member of a tenant. Null: it is an ordinary topic."),
     allowed: z
       .object({
         read: z.boolean(),
@@ -74,19 +80,19 @@ export type TopicDetail = z.infer<typeof TopicDetail>;
 export const NewTopic = z
   .strictObject({
     name: TopicName.openapi({ example: "payments" }),
-    partitions: PartitionCount.optional().openapi({ description: "Without it, `num.partitions`.", example: 3 }),
+    partitions: PartitionCount.optional().openapi({ description: "The number of partitions. Default: `num.partitions`.", example: 3 }),
     settings: settingsOf(SettingValue).optional(),
   })
   .openapi("NewTopic");
 export type NewTopic = z.infer<typeof NewTopic>;
 
-const warning = z.string().nullable().describe("The change was made, but may not do what was meant.");
+const warning = z.string().nullable().describe("A warning that the change was made, but may not have the intended effect.");
 
 export const CreatedTopic = z
   .object({
     name: TopicName,
     id: z.string(),
-    partitions: Count.nullable().describe("Null: the default, which the user may not see."),
+    partitions: Count.nullable().describe("The number of partitions. Null: the broker's default, which the user may not see."),
     warning,
   })
   .openapi("CreatedTopic");
@@ -97,9 +103,9 @@ export const PartitionQuery = PageQuery.omit({ search: true });
 export const PartitionRow = z
   .object({
     partition: Count,
-    owner: Count.nullable().describe("A node id. Null: the partition is offline."),
+    owner: Count.nullable().describe("The node id of the partition's leader. Null: the partition is offline."),
     leaderEpoch: Count,
-    startOffset: Int64OrNull.describe("Null: the owner does not answer."),
+    startOffset: Int64OrNull.describe("The log start offset. Null: the leader does not respond."),
     endOffset: Int64OrNull,
   })
   .openapi("PartitionRow");
@@ -124,7 +130,7 @@ export type RecordDeletion = z.infer<typeof RecordDeletion>;
 export const PartitionStart = z
   .object({
     startOffset: Int64,
-    deleted: Int64.nullable().describe("The offsets that are gone for good. Null: they were not counted."),
+    deleted: Int64.nullable().describe("The number of offsets that were deleted permanently. Null: they were not counted."),
   })
   .openapi("PartitionStart");
 export type PartitionStart = z.infer<typeof PartitionStart>;
@@ -132,14 +138,14 @@ export type PartitionStart = z.infer<typeof PartitionStart>;
 export const Emptying = z
   .strictObject({
     dryRun: z.boolean().optional().describe("Only count the records."),
-    acceptDataLoss: z.boolean().optional().describe("A topic with a table needs it."),
+    acceptDataLoss: z.boolean().optional().describe("Confirms the loss of data. It is required for a topic with an Iceberg table."),
   })
   .openapi("Emptying");
 
 export const EmptiedTopic = z
   .object({
     deleted: Int64.describe("The number of deleted offsets."),
-    kept: Int64.describe("The offsets from an open transaction on. They are not deleted."),
+    kept: Int64.describe("The number of offsets that are not deleted, because an open transaction precedes them."),
     tableLoss: z.string().optional().describe("A sentence about what happens to the topic's table."),
   })
   .openapi("EmptiedTopic");
@@ -149,8 +155,8 @@ export const SettingKind = z
   .object({
     name: z.string(),
     type: z.string().openapi({ description: "Kafka's name of the type.", example: "long" }),
-    documentation: z.string().describe("Plain text."),
-    hasEffect: z.boolean().describe("False: Weir stores the setting, and does not need it."),
+    documentation: z.string().describe("The setting's documentation, as plain text."),
+    hasEffect: z.boolean().describe("Whether the setting has an effect. If not, Weir only stores it."),
     note: z.string().describe("What the setting does in Weir."),
   })
   .openapi("SettingKind");
@@ -161,7 +167,10 @@ export type SettingKinds = z.infer<typeof SettingKinds>;
 
 export const TopicSetting = SettingKind.extend({
   value: z.string().nullable(),
-  source: z.string().openapi({ description: "topic, dynamic broker, dynamic default, static broker or default.", example: "topic" }),
+  source: z.string().openapi({
+    description: "The source of the value: topic, dynamic broker, dynamic default, static broker or default.",
+    example: "topic",
+  }),
   default: z.string().nullable().describe("The value after a reset."),
 }).openapi("TopicSetting");
 export type TopicSetting = z.infer<typeof TopicSetting>;
@@ -173,16 +182,21 @@ export const SettingChanges = z
   .strictObject({
     settings: settingsOf(SettingValue.nullable()),
     dryRun: z.boolean().optional().describe("Only check the change, and count the records that it deletes."),
-    acceptDataLoss: z.boolean().optional().describe("A shorter `weir.table.retention.ms` of a table with rows needs it."),
+    acceptDataLoss: z
+      .boolean()
+      .optional()
+      .describe("Confirms the loss of data. It is required to shorten `weir.table.retention.ms` of a table with rows."),
   })
   .openapi("SettingChanges");
 export type SettingChanges = z.infer<typeof SettingChanges>;
 
 export const RecordLoss = z
   .object({
-    isCounted: z.boolean().describe("False: records may be deleted, and the numbers are 0 because they are not known."),
-    deleted: Int64.describe("About so many records are beyond the new retention."),
-    compacted: Int64.describe("Of so many other records, log compaction begins to keep only the newest of each key."),
+    isCounted: z.boolean().describe("Whether the records were counted. If not, the numbers are 0, although records may be deleted."),
+    deleted: Int64.describe("The approximate number of records that are beyond the new retention."),
+    compacted: Int64.describe(
+      "The number of other records to which log compaction begins to apply. It keeps only the newest record of each key.",
+    ),
     total: Int64,
   })
   .openapi("RecordLoss");
@@ -192,14 +206,14 @@ export const ChangedSettings = z
   .object({
     warning,
     loss: RecordLoss.optional(),
-    tableLoss: z.string().optional().describe("The rows that its table loses, as a sentence."),
+    tableLoss: z.string().optional().describe("A sentence about the rows that the topic's Iceberg table loses."),
   })
   .openapi("ChangedSettings");
 export type ChangedSettings = z.infer<typeof ChangedSettings>;
 
 export const TopicPrice = z
   .object({
-    dollarsPerMonth: z.number().describe("Its objects, and its share of the requests at the present rate."),
+    dollarsPerMonth: z.number().describe("The monthly cost of the topic's objects, and of its share of the requests at the current rate."),
     service: z.string().optional().describe("The object store whose prices are the default, such as S3."),
     objectBytes: z.number(),
     measuredSeconds: z.number().describe("The uptime of the broker that started last."),
@@ -216,7 +230,7 @@ export const NewFork = z
       .min(0)
       .max(TIME_MAX_MS)
       .optional()
-      .describe("Each partition ends before its first batch with a record of this time or later. Without it, at its end."),
+      .describe("The time of the fork. Each partition ends before its first batch with a record of this time or later. Default: now."),
     settings: settingsOf(SettingValue).optional(),
   })
   .openapi("NewFork");
@@ -225,18 +239,23 @@ export type NewFork = z.infer<typeof NewFork>;
 export const CreatedFork = z
   .object({
     name: TopicName,
-    forkedAt: z.array(Int64).nullable().describe("By partition. Null: the user may not describe the fork's settings."),
+    forkedAt: z
+      .array(Int64)
+      .nullable()
+      .describe("The offset at which each partition was forked. Null: the user may not describe the fork's settings."),
     warning,
   })
   .openapi("CreatedFork");
 export type CreatedFork = z.infer<typeof CreatedFork>;
 
 export const PurgeQuery = z.object({
-  acceptDataLoss: Flag.default("false").describe("It is needed if a table has the only copy of rows, and the deletion cannot be undone."),
+  acceptDataLoss: Flag.default("false").describe(
+    "Confirms the loss of data. It is required if an Iceberg table has rows that cannot be rebuilt, and the deletion cannot be undone.",
+  ),
 });
 
 export const DeletionQuery = PurgeQuery.extend({
-  purge: Flag.default("false").describe("Keep nothing, and remove the deleted topics of this name too."),
+  purge: Flag.default("false").describe("Deletes the topic permanently, and purges earlier deleted topics of this name too."),
 });
 
 export const DeletedTopicPath = TopicPath.extend({
@@ -250,13 +269,18 @@ export const DeletedTopicRow = z
   .object({
     name: TopicName,
     id: z.string(),
-    cause: z.string().openapi({ description: "deletion, or retention for a copy from before a shorter retention.", example: "deletion" }),
+    cause: z.string().openapi({
+      description: "The cause: `deletion`, or `retention` for the records from before retention was shortened.",
+      example: "deletion",
+    }),
     partitions: Count,
-    sizeBytes: z.number().describe("Before Weir's compression."),
+    sizeBytes: z.number().describe("The size before Weir's compression."),
     deletedAtMs: z.number(),
     expiresAtMs: z.number(),
-    holdsTableRows: z.boolean().optional().describe("Its table may have the only copy of rows."),
-    allowed: z.object({ undelete: z.boolean(), purge: z.boolean() }).describe("An undeletion also needs CREATE for its name."),
+    holdsTableRows: z.boolean().optional().describe("Whether the topic's Iceberg table may have rows that cannot be rebuilt."),
+    allowed: z
+      .object({ undelete: z.boolean(), purge: z.boolean() })
+      .describe("What the ACLs allow this user. An undeletion also needs CREATE for the topic's name."),
   })
   .openapi("DeletedTopicRow");
 export type DeletedTopicRow = z.infer<typeof DeletedTopicRow>;
@@ -264,14 +288,14 @@ export type DeletedTopicRow = z.infer<typeof DeletedTopicRow>;
 export const DeletedTopicList = pageOf(DeletedTopicRow)
   .extend({
     undeleteMs: z.number().describe("How long a topic that is deleted now can be undeleted."),
-    obstacle: z.string().nullable().describe("Why that time is 0."),
+    obstacle: z.string().nullable().describe("The reason why `undeleteMs` is 0."),
   })
   .openapi("DeletedTopicList");
 export type DeletedTopicList = z.infer<typeof DeletedTopicList>;
 
 export const Undeletion = z
   .strictObject({
-    name: TopicName.optional().describe("Without it, the name that the topic had."),
+    name: TopicName.optional().describe("The name of the restored topic. Default: its former name."),
     settings: settingsOf(SettingValue).optional(),
   })
   .openapi("Undeletion");

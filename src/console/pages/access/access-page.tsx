@@ -31,7 +31,7 @@ export function AccessPage({ section = "users" }: { section?: string }) {
     <>
       <PageHeader
         title="Access"
-        description="Who can log in, what they may do, and how much."
+        description="Users, their permissions and their quotas."
         badges={state && <StatusBadge look={state} />}
         tabs={sections.map(({ name, label }) => ({ href: `/access/${name}`, label, isCurrent: name === section }))}
       />
@@ -55,8 +55,8 @@ function Exceptions({ rules }: { rules: AccessRules }) {
   return (
     <>
       {rules.acls === "log-only" && (
-        <Notice tone="warning" title="Nothing is refused">
-          With <code>authorizer.log.only</code>, the log has <code>acl.would-refuse</code> for whatever ACLs would refuse.
+        <Notice tone="warning" title="Nothing is denied">
+          With <code>authorizer.log.only</code>, the log has <code>acl.would-refuse</code> for each request that ACLs would deny.
         </Notice>
       )}
       {rules.isAllowedWithoutAcl && (
@@ -72,7 +72,7 @@ function WithoutAcls({ rules }: { rules: AccessRules }) {
   return (
     <Card
       title="Everybody may do everything"
-      description={`This broker has no authorizer. Whoever ${rules.hasLogins ? "has logged in" : "reaches a listener"} can read, write and delete all topics and groups.`}
+      description={`This broker has no authorizer. Whoever ${rules.hasLogins ? "has authenticated" : "reaches a listener"} can read, write and delete all topics and groups.`}
     >
       <ol class="access-steps">
         <li>
@@ -80,12 +80,12 @@ function WithoutAcls({ rules }: { rules: AccessRules }) {
         </li>
         {!rules.hasLogins && (
           <li>
-            Give the brokers a listener with a login, such as <code>SASL_SSL</code>. Without a login, a client is{" "}
+            Give the brokers a listener with authentication, such as <code>SASL_SSL</code>. Without it, a client is{" "}
             <code>User:ANONYMOUS</code>.
           </li>
         )}
         <li>
-          Restart each broker with these settings. Nothing is refused yet.
+          Restart each broker with these settings. Nothing is denied yet.
           <Command text="authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer" />
           <Command text="super.users=User:admin" />
           <Command text="authorizer.log.only=true" />

@@ -173,7 +173,7 @@ function QuotaDialog({ quota, onDone, onClose }: { quota: Quota | undefined; onD
             </div>
           ),
       )}
-      <p class="small muted">Each broker counts for itself. These values replace all earlier ones for the same name.</p>
+      <p class="small muted">Each broker enforces the quota separately. These values replace all earlier ones for the same name.</p>
     </FormDialog>
   );
 }

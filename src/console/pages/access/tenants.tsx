@@ -136,7 +136,7 @@ function CloseDialog({ tenant: { name, isClosed }, onDone, onClose }: DialogProp
   const send = (verb: string, done: string) => api(`/tenants/${name}/${verb}`, { method: "POST" }).then(() => onDone(done));
   return isClosed ? (
     <FormDialog title={`Reopen ${name}?`} submitLabel="Reopen" onSubmit={() => send("reopen", `Reopened ${name}`)} onClose={onClose}>
-      <p>Its members can log in again, and have their earlier permissions.</p>
+      <p>Its members can authenticate again, and have their earlier permissions.</p>
     </FormDialog>
   ) : (
     <ConfirmDialog
@@ -146,14 +146,14 @@ function CloseDialog({ tenant: { name, isClosed }, onDone, onClose }: DialogProp
       onConfirm={() => send("close", `Closed ${name}`)}
       onClose={onClose}
     >
-      <p>The logins of its members end, and all its applications stop. Its data stays, and you can reopen it.</p>
+      <p>Its members are disconnected, and all its applications stop. Its data stays, and you can reopen it.</p>
     </ConfirmDialog>
   );
 }
 
 type LimitName = keyof Tenant["limits"];
 const LIMITS: readonly { readonly name: LimitName; readonly label: string; readonly isRate: boolean; readonly hint: string }[] = [
-  { name: "partitions", label: "Partitions", isRate: false, hint: "Of all its topics." },
+  { name: "partitions", label: "Partitions", isRate: false, hint: "The total for all its topics." },
   { name: "requestPercentage", label: "Request time", isRate: false, hint: "In % of a core, at each broker." },
   { name: "produceBytesPerSecond", label: "Produce (bytes a second)", isRate: true, hint: 'At each broker, such as "5 MB".' },
   { name: "fetchBytesPerSecond", label: "Fetch (bytes a second)", isRate: true, hint: 'At each broker, such as "5 MB".' },

@@ -76,8 +76,8 @@ export function Users({ rules, onPermissionsChange }: SectionProps) {
   return (
     <>
       {!rules.hasLogins && (
-        <Notice title="No Kafka listener of this broker asks for a password">
-          Clients can log in as these users once a listener has <code>SASL_SSL</code> or <code>SASL_PLAINTEXT</code>.
+        <Notice title="No Kafka listener of this broker requires a password">
+          Clients can authenticate as these users once a listener has <code>SASL_SSL</code> or <code>SASL_PLAINTEXT</code>.
         </Notice>
       )}
       <ListCard

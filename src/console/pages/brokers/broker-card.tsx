@@ -124,7 +124,7 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
         {wal.sides.length > 0 && (
           <div class="brokers-part">
             <div class="row">
-              <h3 class="grow">Sides of the WAL</h3>
+              <h3 class="grow">WAL replicas</h3>
               {wal.survives && <WordBadge words={SURVIVALS} name={wal.survives} />}
             </div>
             <Lines lines={wal.sides.map(describeSide)} />
@@ -151,14 +151,14 @@ function Absence({ broker: { hasFailed, failure } }: { broker: Broker }) {
   if (!hasFailed || failure === null) return <p class="muted">It has left the cluster.</p>;
   return (
     <p class="muted">
-      It failed at <span class="nowrap">{formatTime(failure.atMs)}</span>, and was taken over.
+      It failed at <span class="nowrap">{formatTime(failure.atMs)}</span>, and its partitions were failed over.
       {failure.replacedBy !== null && ` Broker ${failure.replacedBy} has replaced it.`}
     </p>
   );
 }
 
 function describeSide({ kind, place, holder, holderZone }: WalSide): readonly [string, string] {
-  if (kind === "peer") return ["Copy", `broker ${holder}${holderZone === null ? "" : ` in ${holderZone}`}`];
+  if (kind === "peer") return ["Peer", `broker ${holder}${holderZone === null ? "" : ` in ${holderZone}`}`];
   return [kind === "device" ? "Device" : "Bucket", place || UNKNOWN];
 }
 
@@ -193,13 +193,13 @@ function Gauge({ label, share, text }: { label: string; share: number; text: str
 function Troubles({ broker: { problems, warnings, wal, takeover, waitingPartitions, state } }: { broker: Broker }) {
   const by = takeover?.by === null ? "A starting broker or a command" : `Broker ${takeover?.by}`;
   const errors = [
-    state === "silent" && "It does not answer",
+    state === "silent" && "It does not respond",
     waitingPartitions > 0 && `Offline until its WAL is recovered: ${formatCount(waitingPartitions, "partition")}`,
     ...problems.map((problem) => `Not ready: ${problem}`),
   ];
   const notes = [
     takeover?.phase === "suspected" && `${by} suspects that it has failed`,
-    takeover?.phase === "evacuating" && `${by} is taking it over (attempt ${takeover.attempt})`,
+    takeover?.phase === "evacuating" && `${by} is recovering its WAL (attempt ${takeover.attempt})`,
     wal.degraded && `Its WAL is degraded: ${wal.degraded}`,
     ...warnings,
   ];

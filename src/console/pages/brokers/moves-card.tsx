@@ -7,7 +7,7 @@ const MODES = {
   joins: "The balancer only gives partitions to brokers that join. Balancing by load needs a newer cluster format.",
   off: "The balancer is off.",
   single: "There is no balancer.",
-  unknown: "The balancer does not answer, so planned moves are not shown.",
+  unknown: "The balancer does not respond, so planned moves are not shown.",
 } as const;
 
 const STATES = {
@@ -40,7 +40,7 @@ export function MovesCard({ list: { moves, balance, atMs } }: { list: BrokerList
     { title: "Pause", numeric: true, wide: true, cell: ({ pauseMs }) => formatDuration(pauseMs) },
     { title: "Ended", numeric: true, wide: true, cell: (move) => formatAgo(move.atMs, atMs) },
   ];
-  const planner = balance.planner === null || balance.mode === "off" ? "" : ` Broker ${balance.planner} plans.`;
+  const planner = balance.planner === null || balance.mode === "off" ? "" : ` Broker ${balance.planner} runs it.`;
   return (
     <>
       <Card title="Moves" description={`${MODES[balance.mode]}${planner}`} flush>
@@ -57,7 +57,7 @@ export function MovesCard({ list: { moves, balance, atMs } }: { list: BrokerList
         />
       </Card>
       {balance.holds.length > 0 && (
-        <Card title="What holds moves back">
+        <Card title="What prevents moves">
           <ul class="brokers-holds">
             {balance.holds.map(({ rule, message }) => (
               <li key={message} class="row">

@@ -42,7 +42,7 @@ function describeChange({ trend, lag, isComplete }: GroupDetail): string {
 }
 
 function Summary({ detail }: { detail: GroupDetail }) {
-  const lastCommit = detail.committedAtMs === null ? "Of the oldest unread record" : `Last commit ${formatAgo(detail.committedAtMs)}`;
+  const lastCommit = detail.committedAtMs === null ? "Age of the oldest unread record" : `Last commit ${formatAgo(detail.committedAtMs)}`;
   const assignor = detail.assignor !== "" && (
     <>
       Assignor <UserText text={detail.assignor} />

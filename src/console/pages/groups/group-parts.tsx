@@ -41,7 +41,7 @@ export function TopicLink({ topic }: { topic: string }) {
 export function IncompleteNotice({ isComplete }: { isComplete: boolean | undefined }) {
   if (isComplete !== false) return null;
   return (
-    <Notice tone="warning" title="A broker has not answered">
+    <Notice tone="warning" title="A broker did not respond">
       Its groups and offsets are missing here. A lag that depends on them is shown as a dash.
     </Notice>
   );

@@ -110,7 +110,7 @@ export function GroupsPage() {
         description={
           topic && (
             <>
-              Of the topic <TopicLink topic={topic} />
+              For the topic <TopicLink topic={topic} />
             </>
           )
         }

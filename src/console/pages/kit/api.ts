@@ -47,7 +47,7 @@ export function goToLogin(): void {
 
 async function toError(response: Response): Promise<ApiError> {
   const problem = await response.json().catch(() => undefined);
-  const fallback = { code: "http-error", message: `the server answered with status ${response.status}` };
+  const fallback = { code: "http-error", message: `the server responded with status ${response.status}` };
   return new ApiError(response.status, typeof problem?.message === "string" ? { ...fallback, ...problem } : fallback);
 }
 
@@ -63,7 +63,7 @@ export async function fetchApi(path: string, options: ApiOptions = {}): Promise<
     body: body === undefined ? (rawBody ?? null) : JSON.stringify(body),
     signal: signal ?? null,
   }).catch(() => {
-    throw new ApiError(0, { code: "unreachable", message: "the broker does not answer", remedy: "check that it is running" });
+    throw new ApiError(0, { code: "unreachable", message: "the broker does not respond", remedy: "check that it is running" });
   });
   if (response.ok) return response;
   if (response.status === 401) goToLogin();

@@ -24,7 +24,7 @@ interface TimeChartProps {
   height?: number;
 }
 
-const FORGOTTEN = "Dashed lines and gaps lack the share of a broker that was restarted or lost.";
+const FORGOTTEN = "Dashed lines and gaps lack the data of a broker that was restarted or lost.";
 
 const RANGES = [
   ["hour", "Hour"],

@@ -89,7 +89,7 @@ export function CreateLinkDialog({ onClose }: { onClose: () => void }) {
           {...bind("from")}
           mono
           placeholder="HOST:9092"
-          hint="For TLS or a login, leave it empty, and put NAME.properties into each broker's link.dir."
+          hint="For TLS or SASL, leave it empty, and put NAME.properties into each broker's link.dir."
         />
       </div>
       <div class="field-row">

@@ -117,7 +117,7 @@ export function Options({ link }: { link: LinkDetail }) {
           ["Address", <UserText key="address" text={formatSource(link)} mono />],
           ["Cluster id", <UserText key="id" text={link.sourceClusterId} mono />],
           ["Chosen topics", <UserText key="topics" text={chosen} />],
-          ["Writes to copies", link.forwards ? "Forwarded" : "Refused"],
+          ["Writes to copies", link.forwards ? "Forwarded" : "Rejected"],
           ["ACLs", ACL_MODES[link.acls]],
         ]}
       />

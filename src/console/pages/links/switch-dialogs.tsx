@@ -30,7 +30,7 @@ interface SwitchProps {
 }
 
 const OUTCOMES = {
-  refused: ["danger", "Refused"],
+  refused: ["danger", "Rejected"],
   planned: ["info", "Ready"],
   done: ["ok", "Done"],
   unchanged: ["neutral", "Switched before"],
@@ -58,7 +58,7 @@ function Promoted({ result }: { result: SwitchResult }) {
     <>
       <Notice tone={refused ? "warning" : "ok"}>
         {done ? `Promoted ${formatCount(done, "topic")}.` : `${formatCount(planned ?? 0, "topic")} can be promoted.`}
-        {refused ? ` ${formatCount(refused, "topic is", "topics are")} refused.` : ""}
+        {refused ? ` ${formatCount(refused, "topic is", "topics are")} rejected.` : ""}
       </Notice>
       <PagedTopics label="Results" columns={refused ? [...COLUMNS, REASON] : COLUMNS} rows={rows} />
     </>
@@ -71,7 +71,7 @@ const lossOf = ({ outcome, lossSeconds }: SwitchedTopic): number => (outcome ===
 function Loss({ result }: { result: SwitchResult }) {
   const rows = result.topics.toSorted((left, right) => lossOf(right) - lossOf(left));
   const [worst] = rows;
-  if (worst === undefined || worst.outcome === "unchanged") return <Notice>These topics are no copies any more.</Notice>;
+  if (worst === undefined || worst.outcome === "unchanged") return <Notice>These topics are no longer copies.</Notice>;
   const known = rows.reduce((sum, { lostRecords }) => sum + BigInt(lostRecords ?? 0), 0n);
   const isCounted = rows.every(({ outcome, lostRecords }) => outcome === "unchanged" || lostRecords !== null);
   const title =
@@ -82,7 +82,7 @@ function Loss({ result }: { result: SwitchResult }) {
     <>
       <Notice tone="danger" title={title}>
         {isCounted
-          ? `When the source last answered, it had ${formatCount(String(known), "record")} that the copies lack. What it has received since is lost too.`
+          ? `When the source last responded, it had ${formatCount(String(known), "record")} that the copies lack. What it has received since is lost too.`
           : "For some topics, this cluster does not know how many records the source has. All that were not copied are lost."}
       </Notice>
       <PagedTopics label="Loss" columns={LOSS_COLUMNS} rows={rows} />
@@ -196,8 +196,8 @@ export function FailoverDialog({ link, onDone, onClose }: SwitchProps) {
       onClose={onClose}
     >
       <p>
-        The copies become ordinary topics without asking the source. Records that were not copied are lost, and open transactions are
-        aborted. If the source still answers, promote instead.
+        The copies become ordinary topics without contacting the source. Records that were not copied are lost, and open transactions are
+        aborted. If the source still responds, promote instead.
       </p>
       <ChoiceField value={patterns} onChange={setPatterns} />
       <ErrorNotice error={dryRun.error} />

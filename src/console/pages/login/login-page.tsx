@@ -69,7 +69,7 @@ function NoUsers() {
 function NoPasswords() {
   return (
     <div class="stack">
-      <h2>This broker takes no passwords</h2>
+      <h2>This broker does not accept passwords</h2>
       <p>
         It has <code>http.passwords.enable=false</code>. Open the console with a client certificate, or through a proxy that sends a token.
       </p>

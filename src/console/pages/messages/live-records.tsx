@@ -73,7 +73,7 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
     source.onerror = () => {
       if (source.readyState !== EventSource.CLOSED) return keepPause("connecting");
       // An EventSource does not show why it was refused.
-      fetchApi(recordsPath(topic), { query: asked }).then(() => fail(new Error("the broker has refused the stream")), fail);
+      fetchApi(recordsPath(topic), { query: asked }).then(() => fail(new Error("the broker rejected the stream")), fail);
     };
     return () => source.close();
   }, [isOn, isHidden]);

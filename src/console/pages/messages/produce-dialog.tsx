@@ -62,7 +62,7 @@ export function ProduceDialog({ topic, partitions, mayRead, onProduced, onClose 
       onClose={onClose}
     >
       {isUnreadable && (
-        <Notice tone="warning">The topic may have a schema that could not be read. Its consumers may refuse plain text.</Notice>
+        <Notice tone="warning">The topic may have a schema that could not be read. Its consumers may reject plain text.</Notice>
       )}
       <PartEditor {...key} error={errorOf("key")} />
       <PartEditor {...value} error={errorOf("value")} />

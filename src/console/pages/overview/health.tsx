@@ -39,7 +39,7 @@ export function Health({ cluster }: { cluster: ClusterOverview }) {
           <Icon name={icon} />
         </span>
         <div class="grow">
-          <h2>{isLost ? "The broker does not answer" : cluster.health.headline}</h2>
+          <h2>{isLost ? "The broker does not respond" : cluster.health.headline}</h2>
           <p class="muted">
             <UserText text={isLost ? "These are the last stats that it sent. This page keeps trying." : summarize(cluster)} />
           </p>

@@ -102,7 +102,7 @@ export function SubjectsPage() {
           {topic !== "" && (
             <span class="row">
               <span>
-                Of the topic <UserText text={topic} mono />
+                For the topic <UserText text={topic} mono />
               </span>
               <IconButton icon="close" label="Show the subjects of all topics" onClick={() => change({ topic: "" })} />
             </span>

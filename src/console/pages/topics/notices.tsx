@@ -14,7 +14,7 @@ export function MissingStats({ missing }: Pick<TopicList, "missing">) {
 export function CopyNotice({ topic: { copy, allowed } }: { topic: TopicDetail }) {
   if (copy === null) return null;
   const name = <UserText text={copy.link} />;
-  const writes = copy.forwards ? "Writes are forwarded to the source." : "Writes are refused until it is promoted.";
+  const writes = copy.forwards ? "Writes are forwarded to the source." : "Writes are rejected until it is promoted.";
   return (
     <Notice tone={copy.isStopped ? "warning" : "info"}>
       This topic is a copy that {copy.link === "" ? "a" : "the"} link{" "}

@@ -114,7 +114,7 @@ export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onC
   const { data: records } = useLoad((signal) => countRecords(name, partitions, signal), [name]);
   const { table, detail } = useApi<TopicTable>(`${topicUrl(name)}/table`).data ?? {};
   const fate = detail?.catalogUri
-    ? "stays in its outside catalog"
+    ? "stays in its external catalog"
     : "goes with it. An undeletion brings it back, and otherwise all of its rows are lost";
   const contents = typeof records === "bigint" ? formatCount(String(records), "record") : "all records";
   return (

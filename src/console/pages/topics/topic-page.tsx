@@ -90,7 +90,7 @@ const spanOf = ({ startOffset, endOffset }: PartitionRow): bigint | null =>
 const COLUMNS: readonly Column<PartitionRow>[] = [
   { title: "Partition", cell: (row) => row.partition },
   {
-    title: "Owner",
+    title: "Leader",
     cell: ({ owner }) => (owner === null ? <Badge tone="danger">Offline</Badge> : <span class="nowrap">Broker {owner}</span>),
   },
   { title: "Start", numeric: true, cell: (row) => formatInteger(row.startOffset) },

@@ -228,7 +228,8 @@ function RecordLossDialog(props: DialogProps & { value: string | null; loss: Rec
       )}
       {compacted !== "0" && (
         <Notice tone="warning">
-          Of {formatCount(compacted, "record")}, log compaction keeps only the newest of each key. It deletes records without a key.
+          Log compaction applies to {formatCount(compacted, "record")}, and keeps only the newest of each key. It deletes records without a
+          key.
         </Notice>
       )}
     </FormDialog>

@@ -106,6 +106,8 @@ check("each operation has its own id, a summary, a tag and its problems, and eac
   expect(incomplete.map(({ method, path }) => `${method} ${path}`)).toEqual([]);
   const referred = [...JSON.stringify(document).matchAll(/"\$ref":"#\/components\/schemas\/([^"]+)"/g)].map(([, name]) => name!);
   expect(referred.filter((name) => !(name in document.components.schemas))).toEqual([]);
+  // A summary or a description stands alone, and does not continue the name of its field.
+  expect(JSON.stringify(document).match(/"(?:summary|description)":"Of [^"]*/g)).toBeNull();
 });
 
 check("a wrong method gets 405, and Allow names the methods of the document", async () => {

@@ -7,7 +7,7 @@ const never = () => new Promise<never>(() => {});
 const answer = async () => ({ status: 200, body: Buffer.from(JSON.stringify({ schema: '"int"' })) });
 
 test.each([
-  ["registry", never, 2000, "no answer within 2000 ms"],
+  ["registry", never, 2000, "did not respond within 2000 ms"],
   ["decoder", answer, 5000, "more than 5000 ms"],
 ] as const)("with a silent %s, a record says why it was not decoded", async (_what, ask, waitMs, reason) => {
   const clock = new ManualClock();

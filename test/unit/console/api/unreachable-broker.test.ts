@@ -6,7 +6,7 @@ import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 test("a broker that does not answer is named by its id, without advice for the command line", () => {
   const trouble = connectionTrouble("broker-3:0", "the broker closed the connection (set security.protocol in --command-config)");
   const { status, message, remedy } = toProblem(trouble, {} as never);
-  expect([status, message]).toEqual([503, "broker 3 does not answer"]);
+  expect([status, message]).toEqual([503, "broker 3 does not respond"]);
   expect(remedy).toContain("upgrade");
 });
 

@@ -202,9 +202,9 @@ test("a replayed code is refused, and a secret that the provider repeats is hidd
   const { url, cookie } = await newBroker().begin(HOST);
   const query = provider.logIn(url);
   await finish(cookie, query);
-  const message = "the login provider has refused the login: [hidden] and Basic [hidden] have no such code (invalid_grant)";
+  const message = "the login provider rejected the login: [hidden] and Basic [hidden] have no such code (invalid_grant)";
   await expect(finish(cookie, query)).rejects.toMatchObject({ status: 401, message });
-  expect(logger.events).toMatchObject([{ message }]);
+  expect(logger.events).toMatchObject([{ message: `single sign-on to the console failed: ${message}` }]);
 });
 
 test("the user is told why the provider has refused them", async () => {
@@ -287,10 +287,10 @@ test.each(["console.url=", "console.oidc.client.id=", "console.oidc.client.secre
 );
 
 test.each<[string, () => unknown]>([
-  ["does not answer within 5 s", () => (provider.send = () => Promise.reject(new DOMException("late", "TimeoutError")))],
+  ["does not respond within 5 s", () => (provider.send = () => Promise.reject(new DOMException("late", "TimeoutError")))],
   ["status 502", () => (provider.send = async () => ({ status: 502, body: Buffer.from("<html>") }))],
   ["no OpenID configuration there (status 404)", () => (provider.send = async () => ({ status: 404, body: Buffer.from("<html>") }))],
-  ["calls itself https://other.example.com", () => (provider.metadata = { issuer: "https://other.example.com" })],
+  ["reports another issuer, https://other.example.com", () => (provider.metadata = { issuer: "https://other.example.com" })],
   ["login page is not an https: URL", () => (provider.metadata = { authorization_endpoint: "javascript:1" })],
   ["is not an https: URL", () => (provider.metadata = { token_endpoint: "http://issuer.example.com/token" })],
 ])("the user and weir doctor learn: %s", async (text, spoil) => {
