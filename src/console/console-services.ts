@@ -1,4 +1,4 @@
-/** What the console and its API know of their broker. Whatever ACLs protect comes through `userClients`, never from `metadata` alone. */
+/** The broker's services that the console and the HTTP API use. Data that ACLs protect is never read from `metadata` unchecked. */
 
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";

@@ -1,5 +1,5 @@
 /**
- * Who calls over HTTP: a user of the cluster (HTTP Basic), or the holder of a token that a listener accepts (Bearer) or of a client
+ * Authenticates HTTP requests: by a user's password (HTTP Basic), by a token that a listener accepts (Bearer), or by a client
  * certificate. Metrics name topics and groups, so they also need DESCRIBE on the cluster.
  *
  * A scraper sends its password with each request, and hashing one costs milliseconds. So a login that was verified is remembered for a
@@ -26,7 +26,7 @@ export interface HttpCaller {
   readonly remote: string;
   /** The header of that name. */
   readonly authorization?: string | undefined;
-  /** Of a valid client certificate. */
+  /** The subject of a valid client certificate. */
   readonly peerSubject?: string | undefined;
   /** It says who it is, rightly or not. */
   readonly isNamed: boolean;
@@ -40,7 +40,7 @@ export interface Identity {
   readonly principal: string;
   readonly groups?: readonly string[] | undefined;
   readonly by: "nothing" | "password" | "token" | "certificate";
-  /** Of a token, by the wall clock. */
+  /** When a token expires, by the wall clock. */
   readonly expiresAtMs?: number | undefined;
 }
 
@@ -53,7 +53,7 @@ const BANNED = refuse(429, "too many logins from this address have failed; try a
 export interface HttpAuthenticatorOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** Of `ssl.principal.mapping.rules`. */
+  /** Applies `ssl.principal.mapping.rules`. */
   readonly toName: PrincipalMapping;
   /** Failed logins of all kinds: logged, counted, and slowed down. */
   readonly failures: {

@@ -26,14 +26,14 @@ const PROXY_PATHS = /^\/(?:consumers|(?:kafka\/)?v3)(?:\/|$)/;
 /** The console has views at some of these. */
 const SHARED_PATHS = /^\/(?:brokers|topics(?:\/[^/]+(?:\/partitions(?:\/.*)?)?)?)\/?$/;
 
-/** The routes of Confluent's REST Proxy are at the root of `http.listener`. A read that accepts HTML is for the console. */
+/** The HTTP routes of Confluent's REST Proxy are at the root of `http.listener`. A read that accepts HTML is for the console. */
 export function isForRestProxy({ url, method, headers }: Request): boolean {
   const path = URL.parse(url, "http://localhost")?.pathname ?? "";
   const isPage = (method === "GET" || method === "HEAD") && headers.get("accept")?.includes("text/html") === true;
   return PROXY_PATHS.test(path) || (SHARED_PATHS.test(path) && !isPage);
 }
 
-/** The request's body is a stream, and its signal aborts when the client goes. The answer's body is read as fast as the client takes it. */
+/** The request's body is a stream, and its signal aborts when the client disconnects. The response's body is read with backpressure. */
 export type HttpHandler = (request: Request, caller: HttpCaller) => Response | Promise<Response>;
 
 /** Answers for both kinds of listeners. It never rejects. */

@@ -1,7 +1,7 @@
 /**
- * The HTTP side of a broker for operators and orchestrators:
+ * A broker's HTTP server, for operators and orchestrators:
  *
- *   /healthz   200 whenever the event loop answers; a broker reports no health problems, so it never answers 503
+ *   /healthz   200 whenever the event loop responds; a broker reports no health problems, so it never responds 503
  *   /readyz    200 when clients are served well, with what operators should know; 503 with one reason a line otherwise
  *   /metrics   Prometheus exposition text
  *   /registry  the schema registry (`registry-app.ts`)
@@ -46,11 +46,11 @@ export interface HttpPlace {
   readonly port: number;
   /** Undefined: http. */
   readonly tls?: TlsSettings | undefined;
-  /** Of `console.url`. All paths are served below it too. */
+  /** The path of `console.url`. All paths are served below it too. */
   readonly prefix?: string | undefined;
 }
 
-/** Above every limit of `access/admission.ts`, whose refusal names the cause. */
+/** Above every limit of `access/admission.ts`, whose rejection names the cause. */
 const MAX_BODY_BYTES = 2 ** 32;
 const TEXT = { "content-type": "text/plain; charset=utf-8" };
 const HIDDEN = "not ready; the log has the reasons, and so has this page for users who may describe the cluster";

@@ -1,6 +1,6 @@
 /**
- * HTTP over the same TLS listeners as Kafka's: they know the client's certificate, give up slow handshakes, and take a new certificate without closing the port. The
- * runtime's own HTTP server can do none of it. Its parser takes any stream as a connection.
+ * Serves HTTPS on the same TLS listeners as Kafka's. They know the client's certificate, time out slow handshakes, and reload certificates.
+ * The runtime's own HTTP server can do none of it. Its parser takes any stream as a connection.
  */
 
 import { once } from "node:events";
@@ -149,7 +149,7 @@ async function respond(request: IncomingMessage, response: ServerResponse, serve
     await send(answered, response, gone.signal);
   } finally {
     socket.off("close", abort);
-    // What is left of a refused body stands before the connection's next request.
+    // What is left of a rejected body stands before the connection's next request.
     request.removeAllListeners("data").resume();
   }
 }
@@ -198,7 +198,7 @@ async function send({ status, headers, body }: Response, response: ServerRespons
     const isReports = response.req.method === "POST" && headers.get("x-accel-buffering") === "no";
     const isLive = isReports || headers.get("content-type")?.startsWith("text/event-stream") === true;
     const next = async (): Promise<Uint8Array | undefined> => (await reader?.read())?.value;
-    // An answer of one chunk gets a Content-Length, as from the runtime's server.
+    // A response of one chunk gets a Content-Length, as from the runtime's server.
     const ahead = isLive || reader === undefined ? [] : [await next(), await next()];
     const isWhole = ahead.length > 0 && ahead[1] === undefined;
     response.writeHead(status, { ...Object.fromEntries(headers), ...(isWhole && { "content-length": ahead[0]?.length ?? 0 }) });

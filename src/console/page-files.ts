@@ -1,4 +1,4 @@
-/** Serves the console's pages from the executable. They hold no data of the cluster, which comes only through the API. `protect` adds the other headers. */
+/** Serves the console's static files from the executable. They hold no data of the cluster. `protect` adds the security headers. */
 import { readFileSync } from "node:fs";
 import type { Context } from "hono";
 import { VIEW_NAMES } from "../config/security/console-url.ts";

@@ -1,6 +1,6 @@
-/** A proxy may pass the path of `console.url` on, or remove it. All code after this file sees paths without it. */
+/** Removes the path prefix of `console.url` from an HTTP request, if a reverse proxy has not. Later code sees paths without it. */
 
-/** nginx turns %2F into a slash when it removes a prefix, and names of groups and subjects have slashes. pages/kit/api.ts sends this header. */
+/** nginx turns %2F into a slash when it removes a prefix, and group and subject names have slashes. pages/kit/api.ts sends this header. */
 const ESCAPED_TWICE = "weir-escaped-twice";
 
 /** Returns the request without the prefix, or the redirect from "/weir" to "/weir/". */

@@ -20,7 +20,7 @@ import { type HttpHandler, REGISTRY_ROOTS } from "./http-listener.ts";
 const TURN_WITHIN_MS = 9000;
 const BODIES_BYTES = 32 * MAX_REGISTRY_REQUEST_BYTES;
 
-/** Go's Protobuf compiler refuses the entry of a map as a message, and its serializers have no setting that adds a parameter. */
+/** Go's Protobuf compiler rejects the entry of a map as a message, and its serializers have no setting that adds a parameter. */
 function addMapsParameter(search: string, { headers }: Request): string {
   if (!/^(?:Go-http-client|franz-go)\b/.test(headers.get("user-agent") ?? "")) return search;
   return `${search}${search === "" ? "?" : "&"}maps=short`;

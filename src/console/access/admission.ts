@@ -1,4 +1,4 @@
-/** What stands before every route of the API: the login, and the bounds of requests, bodies and event streams. */
+/** Middleware before every route of the HTTP API. It authenticates the user, and limits requests, bodies and event streams. */
 import type { MiddlewareHandler } from "hono";
 import { hostOf } from "../../base/ip-address.ts";
 import { API_PATH } from "../api/api.ts";
@@ -23,7 +23,7 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
   const requests = new UserLimiter("open requests", { each: 128, all: 512 });
   const streams = new UserLimiter("event streams", { each: 32, all: 256 });
   const bodies = new UserLimiter("bytes of request bodies", { each: bodiesBytes, all: bodiesBytes + 16 * BODY_BYTES });
-  // Strangers cannot take the places of those who have logged in.
+  // Unauthenticated requests have their own limit, so that they cannot crowd out users.
   const sessionRequests = new UserLimiter("open requests to /session", { each: 32, all: 256 });
 
   return async (context, next) => {
@@ -56,14 +56,14 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
       giveBack();
       ended.abort();
     };
-    // The answer to HEAD is never read.
+    // The response to HEAD is never read.
     const signal = request.method === "HEAD" ? AbortSignal.abort() : AbortSignal.any([request.signal, closed]);
     try {
       giveBack = streams.take(who);
     } catch (error) {
       onEnd();
       body.cancel().catch(() => {});
-      // Otherwise the refusal would inherit the stream's headers.
+      // Otherwise the rejection would inherit the stream's headers.
       context.res = undefined;
       throw error;
     }

@@ -1,4 +1,4 @@
-/** The sessions whose users have logged out. The running brokers tell each other. Nothing is stored, so a restart forgets them. */
+/** The console sessions whose users have logged out. Running brokers notify each other. Nothing is stored, so a restart forgets them. */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -26,7 +26,7 @@ export class EndedSessions {
     return this.#ids.has(id);
   }
 
-  /** Never rejects. A broker that does not answer, or has an older release, accepts the cookie until it expires. */
+  /** Never rejects. A broker that does not respond, or has an older release, accepts the cookie until it expires. */
   async end(id: string): Promise<void> {
     this.#ids.set(id, true);
     await Promise.allSettled(this.#listOthers().map((nodeId) => this.#peers.request(nodeId, LOGOUT, { id }, TELL_WITHIN_MS)));

@@ -1,4 +1,4 @@
-/** Refuses what a web page of another origin makes a browser send. Programs send none of these headers, except Host. */
+/** Protects the HTTP listener against cross-site requests and DNS rebinding, by the headers Host, Origin and Sec-Fetch-Site. */
 import { tryParseAddress } from "../../base/ip-address.ts";
 import type { Config } from "../../config/config.ts";
 import { parseHost, readAccessSetting, readConsoleAccess } from "../../config/security/console-access.ts";
@@ -11,9 +11,9 @@ const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-re
 const quote = (text: string): string => JSON.stringify(text.slice(0, 200));
 
 export class ForeignPages {
-  /** Of `console.hosts`. */
+  /** The entries of `console.hosts`. */
   readonly #listed: readonly string[];
-  /** With that of `console.url`. */
+  /** The same, and the host of `console.url`. */
   readonly #hosts: readonly string[];
   readonly #names: ReadonlySet<string | undefined>;
   readonly #isOpen: boolean;
@@ -22,7 +22,7 @@ export class ForeignPages {
   readonly #what: string;
   readonly #hasAssets: boolean;
 
-  /** `what`: for the refusals. */
+  /** `what`: for the rejections. */
   constructor(config: Config, listener: HttpListenerName = "http", what = "the console") {
     this.#what = what;
     this.#hasAssets = listener === "http";
@@ -69,7 +69,7 @@ export class ForeignPages {
   }
 
   #checkOrigin({ method, url, headers }: Request): Refusal | undefined {
-    // Browsers send Origin for a script too. Assets hold no data, and without them no page could show this refusal.
+    // Browsers send Origin for a script too. Assets hold no data, and without them no page could show this rejection.
     if (this.#hasAssets && method === "GET" && new URL(url).pathname.startsWith("/assets/")) return undefined;
     const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
     const isLink = method === "GET" && headers.get("sec-fetch-mode") === "navigate" && headers.get("sec-fetch-dest") === "document";

@@ -1,4 +1,4 @@
-/** Who a request comes from: by its cookie, its Authorization header or its client certificate, in that order. */
+/** Authenticates an HTTP request by its cookie, its Authorization header or its client certificate, in that order. */
 import { parse, serialize } from "hono/utils/cookie";
 import { hostOf } from "../../base/ip-address.ts";
 import { type ConsoleAccess, readConsoleAccess, takesCertificates } from "../../config/security/console-access.ts";

@@ -1,4 +1,4 @@
-/** Answers a request that does not reach the application: as a page, or in the JSON of the API, the registry, the catalog or the REST Proxy. It needs no library. */
+/** The HTTP error response to a rejected request: a page, or the JSON of the API, schema registry, Iceberg catalog or REST Proxy. */
 import { createHash } from "node:crypto";
 import { answerError, REGISTRY_CONTENT_TYPE, type RegistryAnswer, RegistryErrorCodes } from "../../protocol/registry-request.ts";
 import { isForRestProxy } from "../http-listener.ts";
@@ -8,7 +8,7 @@ type HeaderValues = Readonly<Record<string, string>>;
 export interface Refusal {
   readonly status: number;
   readonly code: string;
-  /** Of the page. */
+  /** The title of the HTML page. */
   readonly title: string;
   readonly message: string;
   readonly remedy: string;
@@ -85,7 +85,7 @@ export function toRegistryResponse({ status, body }: RegistryAnswer, headers: He
   return protect(new Response(body, { status, headers: { ...retry, ...headers, "content-type": REGISTRY_CONTENT_TYPE } }));
 }
 
-/** Iceberg's names, by the code of a refusal or by its status. */
+/** Iceberg's names, by the code of a rejection or by its status. */
 const CATALOG_ERRORS: Readonly<Record<string, string>> = {
   "no-such-namespace": "NoSuchNamespaceException",
   "no-such-table": "NoSuchTableException",
@@ -114,7 +114,7 @@ const PROTECTIONS = Object.entries({
   "x-frame-options": "DENY",
 });
 
-/** Keeps other sites from framing or embedding an answer, and caches from storing it. A header that the answer has is kept. */
+/** Keeps other sites from framing or embedding a response, and caches from storing it. A header that the response has is kept. */
 export function protect(response: Response): Response {
   for (const [name, value] of PROTECTIONS) if (!response.headers.has(name)) response.headers.set(name, value);
   return response;

@@ -1,4 +1,4 @@
-/** Reads the body of a request, bounded in size and time. */
+/** Reads the body of an HTTP request, with limits on size and time. */
 import type { Clock } from "../../base/clock.ts";
 import type { Config } from "../../config/config.ts";
 import { ApiProblem } from "../api/problems.ts";

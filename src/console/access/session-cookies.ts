@@ -56,7 +56,7 @@ export class SessionCookies {
     this.#options = options;
   }
 
-  /** The caller has checked the password. With another one, `tryOpen` refuses the cookie. Undefined: the user is gone. */
+  /** The caller has checked the password. With another one, `tryOpen` rejects the cookie. Undefined: the user is gone. */
   async seal(user: string, password: string, endsAtMs: number): Promise<string | undefined> {
     const { credentials, hasher } = this.#options;
     const [key, stored] = [credentials.deriveKey(user), this.#find(user)];

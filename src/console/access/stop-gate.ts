@@ -1,4 +1,4 @@
-/** Ends the console's work when the broker stops. A change that is cut off would leave its caller without the outcome. */
+/** Rejects new HTTP requests when the broker stops, and waits for running changes, so that their callers learn the outcome. */
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { answerRefusal, type Refuse, STOPPING } from "./refusal.ts";

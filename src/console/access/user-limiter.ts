@@ -1,4 +1,4 @@
-/** Bounds how much of something users hold at once, each and together. */
+/** Limits how many HTTP requests, streams or bytes are in use at once, for each user and in total. */
 import type { Clock } from "../../base/clock.ts";
 import { ApiProblem } from "../api/problems.ts";
 
@@ -12,7 +12,7 @@ export class UserLimiter {
   readonly #waiting = new Map<string, Set<() => void>>();
   #total = 0;
 
-  /** `what`: a plural, for the refusal. */
+  /** `what`: a plural, for the rejection. */
   constructor(what: string, most: { readonly each: number; readonly all: number }) {
     this.#what = what;
     this.#most = most;

@@ -1,4 +1,4 @@
-/** Passes a stream of server-sent events on, keeps its connection from being idle, and ends it when it may not go on. */
+/** Forwards a stream of server-sent events, adds heartbeats, and ends it when the login expires or the broker stops. */
 import type { Clock } from "../../base/clock.ts";
 
 /** Longer than the pause of a route that checks the login itself, and tells its reader why it ends. */

@@ -1,4 +1,4 @@
-/** What every part of the API is built from: its router, what a route knows of its request, and the schemas that all parts share. */
+/** The router that all parts of the HTTP API use, the context of a request, and the shared request and response schemas. */
 import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -14,7 +14,7 @@ export interface ApiEnv {
     readonly user: HttpUser;
     /** Acts as the user. It is closed when the route returns. */
     readonly kafka: KafkaClient;
-    /** For an answer that is streamed after the route has returned. The client is closed when `signal` aborts. */
+    /** For a response that is streamed after the route has returned. The client is closed when `signal` aborts. */
     readonly openKafka: (signal: AbortSignal) => KafkaClient;
   };
 }
@@ -34,7 +34,7 @@ function describeIssue(issue: z.core.$ZodIssue): string {
   return `it must have at ${side} ${shown} ${issue.origin === "string" ? "characters" : "items"}`;
 }
 
-/** Each route that is added to it refuses the input that it does not declare. */
+/** Each route that is added to it rejects the input that it does not declare. */
 export function makeRouter(): ApiRouter {
   const router = new OpenAPIHono<ApiEnv>({
     defaultHook(result) {
@@ -84,7 +84,7 @@ export function wholeNumber(min: number, max: number) {
   return z.preprocess((text) => (/^-?\d+$/.test(String(text)) ? Number(text) : text), z.number().int().min(min).max(max));
 }
 
-/** Of every list. */
+/** The query parameters of every list. */
 export const PageQuery = z.object({
   search: z.string().max(1000).optional().describe("A part of the name. The search ignores case."),
   skip: wholeNumber(0, 1e9).default(0),
@@ -112,7 +112,7 @@ export function body<Schema extends z.ZodType>(schema: Schema, description: stri
   return { description, required: true, content: { "application/json": { schema } } } as const;
 }
 
-/** A JSON answer. */
+/** A JSON response. */
 export function answers<Schema extends z.ZodType>(schema: Schema, description: string) {
   return { description, content: { "application/json": { schema } } } as const;
 }

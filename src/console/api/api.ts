@@ -1,4 +1,4 @@
-/** The JSON API under /api/v1. Its routes give its OpenAPI document. */
+/** The HTTP API under /api/v1. Its OpenAPI document is generated from its routes. */
 import type { MiddlewareHandler } from "hono";
 import { readConsoleUrl } from "../../config/security/console-url.ts";
 import type { Logins } from "../access/logins.ts";
@@ -46,7 +46,7 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   addTenantRoutes,
 ];
 
-/** `identify` sets the user, or refuses the request. */
+/** `identify` sets the user, or rejects the request. */
 export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<ApiEnv>, logins: Logins): ApiRouter {
   const api = makeRouter();
   api.use(identify, openUserClient(services));

@@ -1,4 +1,4 @@
-/** Search, order and pages of the routes that list things. */
+/** Searches, sorts and paginates the lists of the HTTP API. */
 import type { PageQuery } from "./api-router.ts";
 
 type Key = string | number | bigint | null;

@@ -1,4 +1,4 @@
-/** Turns what a route throws into an answer: a status, and JSON with a stable code, a message and perhaps a remedy. */
+/** Turns an error of an HTTP route into a response: a status, and JSON with a stable code, a message and perhaps a remedy. */
 import { HTTPException } from "hono/http-exception";
 import { nameAddressedBrokers } from "../../api/http-user-addresses.ts";
 import { AssertionFailure } from "../../base/assert.ts";

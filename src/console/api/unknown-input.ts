@@ -1,5 +1,5 @@
 /**
- * Refuses input that a route would ignore: unknown parameters, fields and `Weir-` headers, and a body where there is none. A mistyped
+ * Rejects input that a route would ignore: unknown parameters, fields and `Weir-` headers, and a body where there is none. A mistyped
  * `dryRun` or `topics` must not turn into a larger change. Names that begin with `_` are ignored, as cache busters need it.
  */
 import { isUtf8 } from "node:buffer";

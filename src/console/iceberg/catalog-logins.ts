@@ -1,8 +1,8 @@
 /**
- * Who calls the catalog: whoever could call the API, or the holder of a token of `POST /v1/oauth/tokens`. Iceberg's clients send a password
+ * Authenticates Iceberg catalog clients: as the HTTP API does, or by a token of `POST /v1/oauth/tokens`. Iceberg's clients send a password
  * only there (RFC 6749, 4.4). Java's client then exchanges each token for the next (RFC 8693).
  *
- * A token is sealed like a cookie. So every broker accepts it, and it ends with the user's password. It opens nothing but the catalog.
+ * A token is encrypted like a session cookie. So every broker accepts it, and it ends with the user's password. It opens only the catalog.
  */
 import { hostOf } from "../../base/ip-address.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";

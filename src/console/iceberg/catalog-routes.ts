@@ -121,7 +121,7 @@ async function loadTable(call: Call): Promise<Response> {
   const { services, request } = call;
   const pointer = await findTable(call, [Operation.DESCRIBE, Operation.READ]);
   const file = `${pointer.location}/${pointer.metadataFile}`;
-  // Credentials expire, so an answer that has them is never "not modified".
+  // Credentials expire, so a response that has them is never "not modified".
   const etag = services.config.table.credentialsRole === undefined ? `"${Bun.hash(file).toString(36)}"` : undefined;
   const headers = etag === undefined ? {} : { etag };
   if (etag !== undefined && request.headers.get("if-none-match")?.includes(etag)) return new Response(null, { status: 304, headers });

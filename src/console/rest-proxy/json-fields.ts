@@ -1,4 +1,4 @@
-/** Reads the JSON of requests. No number passes through a double. A null field counts as absent, and an unknown field is rejected. */
+/** Parses the JSON of REST Proxy requests without rounding numbers. A null field counts as absent. An unknown field is rejected. */
 import { isUtf8 } from "node:buffer";
 import { measureStructure, splitInside, trySplitArray } from "../../client/records/json-pieces.ts";
 import { trimLine } from "../../client/records/record-lines.ts";

@@ -1,4 +1,4 @@
-/** The reads that producers' libraries need: the cluster's id, its brokers, topics and partitions. */
+/** The REST Proxy's metadata routes that producer libraries need: the cluster's id, its brokers, topics and partitions. */
 import type { Context, Hono } from "hono";
 import { Trouble } from "../../base/trouble.ts";
 import { readConfigs, topicResource } from "../../client/admin/configs.ts";

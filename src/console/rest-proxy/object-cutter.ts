@@ -1,4 +1,4 @@
-/** Cuts concatenated JSON objects out of bytes that arrive in any pieces. It does not check what is inside an object. */
+/** Splits a byte stream of concatenated JSON objects, for the REST Proxy. It does not validate the inside of an object. */
 import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 const [QUOTE, BACKSLASH, OPEN, CLOSE] = Buffer.from('"\\{}');

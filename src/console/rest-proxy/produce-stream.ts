@@ -1,5 +1,5 @@
 /**
- * The streaming mode of API v3: records arrive for as long as the request is open, and their reports leave in the same order.
+ * The streaming mode of the REST Proxy's API v3. Records arrive while the request is open, and their reports leave in the same order.
  * What has arrived during one write becomes the next one. After an error of the whole stream, its report is the last one.
  */
 import { STOPPING } from "../access/refusal.ts";

@@ -1,4 +1,4 @@
-/** The produce routes of API v2. Those of v1 have the same bodies. If one record cannot be encoded, none is stored. */
+/** The produce routes of the REST Proxy's API v2 and v1. If one record cannot be encoded, none is stored. */
 import { Turns } from "../../base/turns.ts";
 import { printExactJson } from "../../schema/exact-json.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";

@@ -1,4 +1,4 @@
-/** The produce routes of API v3. Each record names its own formats, and gets its own delivery report. */
+/** The produce routes of the REST Proxy's API v3. Each record names its own formats, and gets its own delivery report. */
 import { z } from "zod";
 import { Turns } from "../../base/turns.ts";
 import type { RecordHeader } from "../../protocol/records.ts";

@@ -1,4 +1,4 @@
-/** What a route of the REST Proxy knows of its request, and how it writes records. */
+/** The context of a REST Proxy request, and the function that produces its records. */
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import { partitionOfKey } from "../../client/partitioner.ts";
 import { describeMissingPartition } from "../../client/records/record-lines.ts";

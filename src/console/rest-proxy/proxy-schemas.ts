@@ -1,4 +1,4 @@
-/** Finds or registers the schemas that a request names, with the permissions of its user, and encodes JSON by them. */
+/** Finds or registers the schemas that a REST Proxy request names, with the user's permissions, and encodes JSON by them. */
 import { Trouble } from "../../base/trouble.ts";
 import { RegistryRefusal } from "../../client/registry/answers.ts";
 import type { RecordCodec, RecordEncoder } from "../../client/registry/record-codec.ts";

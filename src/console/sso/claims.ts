@@ -1,4 +1,4 @@
-/** What an OpenID provider says about an account. */
+/** The claims of an OpenID Connect provider about an account, and the check for a verified e-mail address. */
 
 export type Claims = Readonly<Record<string, unknown>>;
 

@@ -1,5 +1,5 @@
 /**
- * The two halves of a login at an OpenID provider: the authorization code flow with PKCE, state and nonce. Only this file loads
+ * Begins and finishes a login at an OpenID provider: the authorization code flow with PKCE, state and nonce. Only this file loads
  * `openid-client`. It keeps nothing between calls, so any broker can finish a login, and a new signing key counts at once.
  */
 import { decodeJwt } from "jose";
@@ -78,7 +78,7 @@ export class OpenIdProvider {
   }
 
   async #withClient<Result>(work: (client: openid.Configuration) => Promise<Result>): Promise<Result> {
-    // Strangers can begin logins, so those that arrive together share one request.
+    // Anybody can begin logins, so those that arrive together share one request.
     this.#discovery ??= this.#discover().finally(() => {
       this.#discovery = undefined;
     });
@@ -89,7 +89,7 @@ export class OpenIdProvider {
     try {
       const client = new openid.Configuration(server, clientId, { [openid.clockTolerance]: clockSkewSeconds }, login);
       client[openid.customFetch] = this.#fetch;
-      // `#fetch` refuses http: beyond loopback.
+      // `#fetch` rejects http: beyond loopback.
       openid.allowInsecureRequests(client);
       // Without this, the library trusts TLS alone and checks no signature.
       openid.enableNonRepudiationChecks(client);
@@ -189,7 +189,7 @@ function readAccessToken(token: string, { iss, sub }: Claims): Claims {
 
 const toBasic = (id: string, secret: string): string => btoa(`${encodeURIComponent(id)}:${encodeURIComponent(secret)}`);
 
-/** The library's own also escapes "-", "_" and ".", which a provider that does not decode them would refuse. */
+/** The library's own also escapes "-", "_" and ".", which a provider that does not decode them would reject. */
 function sendBasic(id: string, secret: string): openid.ClientAuth {
   return (_server, _client, _body, headers) => headers.set("authorization", `Basic ${toBasic(id, secret)}`);
 }

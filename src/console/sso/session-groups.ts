@@ -1,4 +1,4 @@
-/** Which groups of an account go into its cookie. */
+/** Selects the identity provider's groups that fit into the session cookie of single sign-on. */
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import { listTenants } from "../../metadata/maps/tenants.ts";
 import { readAcls } from "../../security/acl-store.ts";
@@ -6,7 +6,7 @@ import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups
 
 /**
  * For the user's name and the groups, as JSON. The cookie is a third longer. Browsers drop one of more than 4 KiB, and nginx by default
- * refuses an answer whose headers together exceed that. About 50 object ids of Microsoft Entra ID fit.
+ * rejects a response whose headers together exceed that. About 50 object ids of Microsoft Entra ID fit.
  */
 const ROOM_BYTES = 2000;
 

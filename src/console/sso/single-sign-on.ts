@@ -1,4 +1,4 @@
-/** Turns an account of the OpenID provider into a session of `User:NAME` with its groups, and decides which accounts get one. ACLs decide the rest. */
+/** Decides whether an OpenID Connect account may log in to the console, and creates its session as `User:NAME` with its groups. */
 import { Trouble } from "../../base/trouble.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import type { OidcSettings } from "../../config/security/oidc-settings.ts";

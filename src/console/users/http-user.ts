@@ -1,9 +1,9 @@
-/** Who calls the HTTP API. The handlers of Kafka's requests treat a user as a client with this principal, address and groups. */
+/** An authenticated user of the HTTP API. The Kafka handlers treat it as a client with this principal, address and groups. */
 import { hostOf } from "../../base/ip-address.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { Who } from "../../security/authorizer.ts";
 
-/** "V". The streams of relays and of WAL copies begin with other bytes. */
+/** "V". The streams of relays and of WAL replicas begin with other bytes. */
 export const USER_STREAM_BYTE = 0x56;
 
 export interface HttpUser {
@@ -16,7 +16,7 @@ export interface HttpUser {
   isValid(): boolean;
 }
 
-/** For questions to the authorizer. */
+/** For calls of the authorizer. */
 export const toWho = ({ principal, groups, remoteAddress }: HttpUser): Who => ({ principal, groups, host: hostOf(remoteAddress) });
 
 /** Serves Kafka's protocol to `principal`, who has logged in elsewhere. */

@@ -1,7 +1,7 @@
 /**
- * A connection inside this process. Each end gets copies of what the other writes, in a later turn of the event loop.
+ * An in-memory connection between an HTTP user's Kafka client and this broker. Written bytes are copied, and delivered in a later turn.
  *
- * A write is always taken whole. So the pipe is only for protocols in which each end bounds what it sends without an answer.
+ * A write is always taken whole. So the pipe is only for protocols in which each end bounds what it sends without a response.
  */
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";

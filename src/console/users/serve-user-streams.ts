@@ -1,4 +1,4 @@
-/** Serves the users of other brokers' HTTP listeners. Every broker does, whatever its own HTTP settings are. */
+/** Accepts the Kafka requests that other brokers forward for their HTTP users. Every broker does, whatever its HTTP settings are. */
 import type { Clock } from "../../base/clock.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { type AcceptHttpUser, USER_STREAM_BYTE } from "./http-user.ts";

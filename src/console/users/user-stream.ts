@@ -1,6 +1,6 @@
 /**
- * The connections of users to another broker, on one peer stream. The broker that has the HTTP request opens it with USER_STREAM_BYTE.
- * It has checked the login, and the other broker checks the permissions. Each frame is:
+ * Multiplexes the Kafka connections of HTTP users over one stream to another broker. The HTTP broker opens it with USER_STREAM_BYTE.
+ * It has authenticated the user, and the other broker checks the ACLs. Each frame is:
  *
  *   4  length of the rest, big-endian
  *   1  type: 0 open, 1 data, 2 end

@@ -1,4 +1,4 @@
-/** The routes for brokers. */
+/** The HTTP routes for brokers. */
 import { createRoute, z } from "@hono/zod-openapi";
 import { describeBrokers, orderMark } from "../../../client/admin/brokers.ts";
 import { forgetBroker } from "../../../client/admin/cluster-events.ts";

@@ -1,4 +1,4 @@
-/** The routes for the cluster as a whole. */
+/** The HTTP routes for the cluster as a whole. */
 import { createRoute, z } from "@hono/zod-openapi";
 import { readClusterEvents } from "../../../client/admin/cluster-events.ts";
 import { EVENTS_MAX } from "../../../protocol/broker-report.ts";
@@ -49,7 +49,7 @@ export function addClusterRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const { topic, range } = context.req.valid("query");
-      // Refuses a topic that is unknown or hidden.
+      // Rejects a topic that is unknown or hidden.
       if (topic !== undefined) await context.var.kafka.topics([topic]);
       return context.json(await readHistory(context.var.kafka, range, topic), 200);
     },

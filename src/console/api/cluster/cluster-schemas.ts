@@ -1,4 +1,4 @@
-/** The cluster as a whole, and its brokers. */
+/** The HTTP API's response schemas for the cluster and its brokers. */
 
 import { z } from "@hono/zod-openapi";
 import { Count } from "../api-router.ts";

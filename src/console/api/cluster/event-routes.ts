@@ -1,4 +1,4 @@
-/** The one event stream of a browser tab. Each round asks the handlers again, so a revoked right counts from the next event on. */
+/** The HTTP route that streams live stats as server-sent events. ACLs are checked again for each event. */
 
 import { createRoute, z } from "@hono/zod-openapi";
 import { Operation } from "../../../security/authorizer.ts";
@@ -69,7 +69,7 @@ async function makeRound(
     cluster: () => readOverview(kafka, services),
     brokers() {
       if (mayOnCluster(scope, Operation.DESCRIBE)) return readBrokers(scope);
-      // The handler would log its refusal in every round.
+      // The handler would log its rejection in every round.
       throw new ApiProblem(403, "cluster-authorization-failed", "the brokers are shown only with DESCRIBE on the cluster");
     },
     async topics(): Promise<TopicsEvent> {

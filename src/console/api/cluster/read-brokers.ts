@@ -1,4 +1,4 @@
-/** The Brokers page: what `weir cluster brokers` and `weir cluster balance --explain` show, with each broker's own stats. */
+/** Builds the HTTP API's list of brokers: their states, stats and WALs, and the partition moves of the balancer. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { formatHostAndPort } from "../../../base/ip-address.ts";

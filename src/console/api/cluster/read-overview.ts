@@ -1,4 +1,4 @@
-/** The Overview: health, totals and counts, as far as the user may know them. */
+/** Builds the HTTP API's overview of the cluster: health, totals and counts, as far as the user may describe them. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";

@@ -1,4 +1,4 @@
-/** The routes for Kafka Connect. Connect knows only the broker's credentials, so the user's permissions are checked here. */
+/** The HTTP routes for Kafka Connect. Connect knows only the broker's credentials, so the user's permissions are checked here. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { logAction } from "../../../api/audit.ts";

@@ -1,4 +1,4 @@
-/** Turns what Connect says into responses. Apart from a connector's name, no text passes without a check of its form. */
+/** Turns Kafka Connect's responses into those of the HTTP API. Apart from a connector's name, all text is checked for secrets. */
 
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { readListings } from "../../../client/admin/groups/group-listing.ts";

@@ -1,5 +1,5 @@
 /**
- * Sends the dead letters of a share group back to their source topics, in bounded steps. Letters are never deleted. The committed offsets of
+ * Sends the dead letters of a share group back to their source topics, in bounded steps. They are never deleted. The committed offsets of
  * a second group say how far they were sent, and a lock keeps two steps apart. So a repeated request sends no letter twice, at any broker.
  * Only a failure between a write and the commit does.
  */
@@ -34,7 +34,7 @@ const PROGRESS_RETENTION_MS = 3_155_760_000_000n;
 
 const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
 
-/** A step ends at the first answer of a quota. */
+/** A step ends at the first response of a quota. */
 export interface ReturnScope extends Scope {
   /** For fetches and writes. A quota pauses their connections, and must not hold up the commit or the lock. */
   readonly records: KafkaClient;
@@ -187,7 +187,7 @@ function countBytes({ key, value, headers = [] }: RecordInput): number {
   return headers.reduce((sum, header) => sum + header.key.length + (header.value?.length ?? 0), (key?.length ?? 0) + (value?.length ?? 0));
 }
 
-/** One batch at a time and in order, so that after a refusal exactly the letters that were passed are written. */
+/** One batch at a time and in order, so that after a rejection exactly the letters that were passed are written. */
 async function send(scope: ReturnScope, letters: readonly Letter[], pass: (letters: readonly Letter[]) => void): Promise<void> {
   const { records: kafka } = scope;
   const { clock, blockCodecs: blocks, crc32c } = scope.services;

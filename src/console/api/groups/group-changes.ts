@@ -1,4 +1,4 @@
-/** Changes the offsets of a group: by a plan of `client/`, or by a commit of given offsets. */
+/** Resets, copies, deletes and commits the offsets of a group, for the HTTP API. */
 
 import { Trouble } from "../../../base/trouble.ts";
 import { keyOf } from "../../../client/admin/groups/group-view.ts";

@@ -1,4 +1,4 @@
-/** One group: its summary, its partitions and its members. The stats come from the functions that `weir group describe` uses. */
+/** Describes one group for the HTTP API: its lag, partitions and members. It uses the same functions as `weir group describe`. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { readRows } from "../../../client/admin/groups/committed-offsets.ts";
@@ -125,7 +125,7 @@ async function readPartitions(scope: Scope, group: GroupView, wantsAges: boolean
     isComplete = false;
   };
   const positions = await readPositions(scope, group, wantsAges, onMissing);
-  // The lag in records is whole also if a broker without any of the group's partitions has not answered.
+  // The lag in records is whole also if a broker without any of the group's partitions has not responded.
   const { partitions, ...times } = await explainLag(scope.kafka, group.group, positions, () => {});
   return { ...times, rows: positions.map((position, index): Row => ({ ...position, ...partitions[index]! })), isComplete };
 }

@@ -1,4 +1,4 @@
-/** The list of groups. The number of its requests depends on the brokers, and not on the groups. */
+/** Lists groups for the HTTP API. The number of Kafka requests depends on the brokers, and not on the groups. */
 
 import { Trouble } from "../../../base/trouble.ts";
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
@@ -46,7 +46,7 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
 
 export const typeOf = ({ groupType }: Listing): GroupType => groupType.toLowerCase() as GroupType;
 
-/** Kafka refuses to describe a group that is assigned a hidden topic, and the members of a classic group can store any bytes. */
+/** Kafka rejects to describe a group that is assigned a hidden topic, and the members of a classic group can store any bytes. */
 export function hidesMembers(error: unknown): boolean {
   return error instanceof DecodeError || (error instanceof Trouble && error.code === "topic-authorization-failed");
 }

@@ -1,6 +1,6 @@
 /**
- * A lock for the whole cluster: the membership of a consumer group without topics. A member holds it if its epoch is below those of all other
- * members. Nobody sends a second heartbeat, so whoever joins later has no lower epoch. The session timeout frees the lock of a failed broker.
+ * A cluster-wide lock, built on membership in a consumer group without topics. A member holds it if its epoch is below those of all other
+ * members. Nobody sends a second heartbeat, so a later member has no lower epoch. The session timeout frees the lock of a failed broker.
  */
 import { Trouble } from "../../../base/trouble.ts";
 import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";

@@ -1,4 +1,4 @@
-/** The routes for groups of all four types. */
+/** The HTTP routes for groups of all four types. */
 
 import { createRoute, z } from "@hono/zod-openapi";
 import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";
@@ -136,7 +136,7 @@ function addHistory(api: ApiRouter): void {
     }),
     async (context) => {
       const { kafka } = context.var;
-      // Refuses a group that is hidden.
+      // Rejects a group that is hidden.
       await kafka.retrying(() => kafka.coordinator(idOf(context)));
       return context.json(await readLagHistory(kafka, context.req.valid("query").range, idOf(context)), 200);
     },

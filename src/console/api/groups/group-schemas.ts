@@ -1,4 +1,4 @@
-/** What the routes for groups take and answer. */
+/** The request and response schemas of the HTTP routes for groups. */
 import { z } from "@hono/zod-openapi";
 import { Count, Int64, Int64OrNull, Offset, Order, PageQuery, Partition, pageOf, TopicName } from "../api-router.ts";
 

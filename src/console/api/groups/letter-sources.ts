@@ -1,4 +1,4 @@
-/** Finds the record that a dead letter stands for. A letter has none of the original's headers, and perhaps no copy, so the original is preferred. */
+/** Finds the original record of a share group's dead letter. The dead letter lacks its headers, and perhaps its key and value. */
 
 import { Trouble, unlessTrouble } from "../../../base/trouble.ts";
 import { keyOf } from "../../../client/admin/groups/group-view.ts";
@@ -90,7 +90,7 @@ export class LetterSources {
       topic: topic.name,
       records: (await unlessTrouble(consumer.poll(FETCH_WAIT_MS, FETCH_BYTES), "offset-out-of-range")) ?? [],
     };
-    // An empty answer below the end, for example under a quota, does not mean that the record is gone.
+    // An empty response below the end, for example under a quota, does not mean that the record is gone.
     if (this.#fetched.records.length === 0 && consumer.positions.get(partition) === offset)
       await this.#expectGone(topic, partition, offset);
     return find();

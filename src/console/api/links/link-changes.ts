@@ -1,4 +1,4 @@
-/** The routes that create, promote, fail over and delete links. They need ALTER on the cluster, also for a dry run. */
+/** The HTTP routes that create, promote, fail over and delete cluster links. They need ALTER on the cluster, also for a dry run. */
 import { createRoute } from "@hono/zod-openapi";
 import type { TopicResult } from "../../../protocol/links/link-call.ts";
 import type * as Report from "../../../protocol/links/link-reports.ts";

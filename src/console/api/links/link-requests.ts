@@ -1,4 +1,4 @@
-/** Asks the questions of `weir link` as the user. The broker's handler checks the permissions, and writes the audit log. */
+/** Sends cluster link requests to the broker as the HTTP user. The broker's handler checks the ACLs, and writes the audit log. */
 import { Trouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { type AnswerTo, askLinks } from "../../../client/links/ask-links.ts";
@@ -7,7 +7,7 @@ import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 
 export const TAGS = ["Links"];
 
-/** By the code of a refusal. The first match counts. The rest are failures of this cluster, such as those of its object store. */
+/** By the code of a rejection. The first match counts. The rest are failures of this cluster, such as those of its object store. */
 const STATUSES: Statuses = [
   [/authorization-failed$/, 403],
   [/^link-unknown$/, 404],
@@ -16,7 +16,7 @@ const STATUSES: Statuses = [
   [/^(?:link|source|cluster-format)-/, 409],
 ];
 
-/** Unlike the remedies of other Troubles, those of a refusal are kept, because they are about the source. */
+/** Unlike the remedies of other Troubles, those of a rejection are kept, because they are about the source. */
 function explainRefusal(error: unknown): unknown {
   if (!(error instanceof Trouble) || error.retryable) return error;
   const { code, message, remedy } = error;
@@ -26,7 +26,7 @@ function explainRefusal(error: unknown): unknown {
   return new ApiProblem(status, code, message, status === 403 ? {} : { remedy });
 }
 
-/** Only a status is retried, because a change without an answer may have taken effect. */
+/** Only a status is retried, because a change without a response may have taken effect. */
 export function ask<Question extends LinkQuestion>(kafka: KafkaClient, question: Question): Promise<AnswerTo<Question["verb"]>> {
   const once = () => askLinks(kafka, question);
   return (question.verb === "status" ? kafka.retrying(once) : once()).catch((error: unknown) => Promise.reject(explainRefusal(error)));

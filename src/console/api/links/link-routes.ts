@@ -1,4 +1,4 @@
-/** The routes that show links. Each page of a list comes with its link, so that one status serves a whole view. */
+/** The HTTP routes that show cluster links. Each page of a list includes its link, so that one status request serves a whole view. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { Operation } from "../../../security/authorizer.ts";

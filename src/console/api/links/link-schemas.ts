@@ -1,4 +1,4 @@
-/** What the routes for links take and answer. */
+/** The request and response schemas of the HTTP routes for cluster links. */
 import { z } from "@hono/zod-openapi";
 import { Count, Flag, Int64, Int64OrNull, Order, PageQuery, pageOf } from "../api-router.ts";
 

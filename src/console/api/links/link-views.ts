@@ -1,4 +1,4 @@
-/** Cuts a link's status, which names all its topics and groups, into a summary and pages. Pure. */
+/** Turns a cluster link's status, which names all its topics and groups, into a summary and paged lists. It does no IO. */
 
 import { isSwitched } from "../../../client/links/link-clusters.ts";
 import type * as Report from "../../../protocol/links/link-reports.ts";

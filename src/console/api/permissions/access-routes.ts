@@ -1,4 +1,4 @@
-/** Which rules are in force, and what the user may change. It names no resource and no other user. */
+/** The HTTP route that reports whether ACLs are enforced, and what the user may change. It names no resource and no other user. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";

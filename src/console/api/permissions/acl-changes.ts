@@ -1,4 +1,4 @@
-/** Adds or removes ACLs as the user, or says what that would do. */
+/** Adds or removes ACLs as the HTTP user, or reports in a dry run what would change. */
 
 import { createAcls, deleteAcls, everythingOf, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
@@ -18,7 +18,7 @@ import type { AclChange, AclRow } from "./permission-schemas.ts";
 /** Stored ACLs have only known numbers. */
 export const toRow = (acl: Acl): AclRow => rowOf(acl) as AclRow;
 
-/** What the handler stores for an administrator of these tenants. It refuses the same ACLs, but a dry run does not reach it. */
+/** What the handler stores for an administrator of these tenants. It rejects the same ACLs, but a dry run does not reach it. */
 function keepInside(tenants: readonly string[], kind: "add" | "remove", given: Acl): Acl {
   const tenant = tenants.find((name) => name === tryReadPrincipalTenant(given.principal));
   const acl = tenant !== undefined && kind === "add" ? narrowToTenant(given, tenant) : given;

@@ -1,4 +1,4 @@
-/** Single ACLs, as `weir acl list`, `add` and `remove` have them. */
+/** The HTTP routes that list, add and remove single ACLs, like `weir acl`. */
 
 import { createRoute, type z } from "@hono/zod-openapi";
 import { describe, findAcls } from "../../../client/admin/acl-requests.ts";
@@ -51,7 +51,7 @@ export function addAclRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const edit = context.req.valid("json");
-      // The handler refuses these too, but a dry run does not reach it.
+      // The handler rejects these too, but a dry run does not reach it.
       const isMisnamed = edit.resource === "CLUSTER" && edit.name !== CLUSTER_NAME;
       const error = isMisnamed ? `the name of the cluster is ${CLUSTER_NAME}` : findAclHostError(edit.host);
       if (error !== undefined) throw new ApiProblem(400, "invalid-acl", error);

@@ -1,4 +1,4 @@
-/** What a change of ACLs takes from the one who makes it. An ALLOW can take something too: the first ACL closes an open resource. */
+/** Finds the permissions that users lose by their own change of ACLs. An ALLOW counts too: the first ACL closes an open resource. */
 import type { AuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { type Acl, type AclPattern, PatternType, WILDCARD } from "../../../security/acl.ts";
 import { AclIndex } from "../../../security/acl-index.ts";
@@ -14,7 +14,7 @@ export interface AclStep {
   readonly changed: readonly Acl[];
 }
 
-/** With `authorizer.log.only` the answer is what will happen once ACLs are enforced. */
+/** With `authorizer.log.only` the response is what will happen once ACLs are enforced. */
 export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogOnly">, step: AclStep): AclChange["ownLoss"] {
   const own = [who.principal, ...(who.groups ?? [])];
   if (own.some((principal) => settings.superUsers.has(principal))) return "none";

@@ -1,4 +1,4 @@
-/** Quotas of users, client ids and addresses, as kafka-configs.sh has them. */
+/** The HTTP routes for the quotas of users, client ids and IP addresses, like kafka-configs.sh. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { expectNone } from "../../../client/client-troubles.ts";

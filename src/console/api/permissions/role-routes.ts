@@ -1,4 +1,4 @@
-/** Roles, as `weir acl roles`, `grant` and `revoke` have them. */
+/** The HTTP routes that list, grant and revoke roles. A role is a named set of ACLs. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { everythingOf, findAcls, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";

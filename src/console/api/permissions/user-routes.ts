@@ -1,4 +1,4 @@
-/** Users with SCRAM credentials. A password is hashed on the runtime's threads, and only the result reaches the handler. */
+/** The HTTP routes for users with SCRAM credentials. A password is hashed off the event loop, and only the hash reaches the handler. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";

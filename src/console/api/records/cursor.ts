@@ -1,5 +1,5 @@
 /**
- * A place between the records of a topic. It holds all that a broker needs to go on, and gives no permissions. It is base64url of:
+ * The pagination cursor of a read over HTTP: an offset for each partition. Any broker accepts it, and it grants nothing. In base64url:
  *
  *   1        format: 1 for all partitions, also later ones; 2 for the listed ones
  *   1 + n    the topic id, as text

@@ -25,7 +25,7 @@ const REGISTRY_WITHIN_MS = 2000;
 const DECODED_WITHIN_MS = 5000;
 /** A stream then reads its schemas again, because permissions may have changed. */
 const SCHEMAS_KEPT_MS = 10_000;
-/** Of one call. A few bytes can decode to megabytes. */
+/** The limit for one call. A few bytes can decode to megabytes. */
 const MAX_CHARACTERS = 32 * 1024 ** 2;
 
 export interface DecodedParts {

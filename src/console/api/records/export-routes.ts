@@ -1,9 +1,9 @@
 /**
- * A selection of records as a file. The next page is read only when the connection has taken the last one, and each page checks
+ * The HTTP route that exports records as a file. The next page is read only when the last one was sent, and each page checks
  * permissions.
  *
  * A file that breaks off must not look complete, also behind a proxy that hides the break. So the last two bytes of each piece wait for
- * the next piece, and a lost broker leaves a line without its end. After any other failure, a last line names it, and the connection is reset.
+ * the next piece, and a lost broker leaves a line without its end. After any other failure, a last line names it before a connection reset.
  */
 import { createRoute, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
@@ -64,7 +64,7 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
     try {
       const reading = await beginReading(context, topic, ended, query);
       const pages = readSelection(reading, query, await findEnds(reading, selection), user);
-      // The first page is read before the answer begins, so that its problems have a status.
+      // The first page is read before the response begins, so that its problems have a status.
       const first = (await pages.next()).value ?? [];
       const isCsv = selection.format === "csv";
       const headers = {

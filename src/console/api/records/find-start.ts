@@ -1,4 +1,4 @@
-/** Where a read begins in each of its partitions, and which offsets they hold now. */
+/** Finds the offset at which a read over HTTP starts in each partition, and the partitions' start and end offsets. */
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";

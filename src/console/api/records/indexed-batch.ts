@@ -1,4 +1,4 @@
-/** The records of one batch, in any order. A search reads only key, value and headers of most, which needs no 64-bit number. */
+/** Random access to the records of one batch. A search mostly reads only key, value and headers, which needs no 64-bit number. */
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { type DecodedRecord, type Decompress, type OpenBatch, openBatch, type RecordBody, readBody } from "../../../protocol/records.ts";
 import { MAX_RECORD_HEADERS } from "./record-schemas.ts";

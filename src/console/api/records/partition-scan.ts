@@ -1,8 +1,8 @@
 /**
- * One partition within one read, forwards or backwards. It has looked at every record up to `scanned`, and `found` holds the matches among
- * them that the answer has not taken. So `position` neither loses nor repeats a record, wherever the read stops.
+ * Scans one partition for a read over HTTP, in either direction. It has seen every record up to `scanned`. `found` holds the matches among
+ * them that the response has not taken. So `position` neither loses nor repeats a record, wherever the read stops.
  *
- * Kafka's protocol reads only forwards. To go backwards, it fetches a window of offsets that ends at `scanned`. A window that one answer
+ * Kafka's protocol reads only forwards. To go backwards, it fetches a window of offsets that ends at `scanned`. A window that one response
  * does not cover is discarded, and a smaller one is fetched. A window of one offset always fits.
  */
 import type { RunningJob } from "../../../base/jobs.ts";
@@ -20,11 +20,11 @@ import { needsDecoder, tryMakeKeyTest } from "./record-tests.ts";
 import type { SearchJob } from "./search-job.ts";
 
 const WINDOW_GROWTH = 16;
-/** Of the room in a fetch. Records differ in size. */
+/** The share of a fetch's size limit that a window should fill. Records differ in size. */
 const WINDOW_SHARE = 0.9;
 const MAX_PIECES_WHEN_LATE = 1000;
 const KEYS_IN_A_RUN = 1000;
-/** Of decompressed batches whose records wait for the decoder. */
+/** The limit for decompressed batches whose records wait for the decoder. */
 const MAX_WAITING_BYTES = 1024 * 1024;
 /** Less is not worth a step of the job. */
 const MIN_SKIMMED_BYTES = 64 * 1024;
@@ -50,7 +50,7 @@ export interface ScanRules {
   noteProgress(): void;
   /** Charges memory. */
   hold(bytes: number): void;
-  /** Of bytes and memory. It is asked between batches. */
+  /** Whether the budget of bytes or memory is used up. It is called between batches. */
   isSpent(): boolean;
   isLate(): boolean;
 }
@@ -99,7 +99,7 @@ export class PartitionScan {
     return this.#rules.isBackwards ? laterOf(this.start, this.#scanned - BigInt(this.#windowOffsets)) : this.#scanned;
   }
 
-  /** `batches` were fetched at `fetchOffset`. The next fetch will have room for `roomBytes`. */
+  /** `batches` were fetched at `fetchOffset`. The next fetch is limited to `roomBytes`. */
   async take(batches: readonly FetchedBatch[], roomBytes: number): Promise<void> {
     const last = batches.at(-1);
     if (last === undefined) return;

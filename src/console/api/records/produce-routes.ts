@@ -1,4 +1,4 @@
-/** The routes that write records. `access/admission.ts` has bounded the body and charged its memory. */
+/** The HTTP routes that write records. `access/admission.ts` has bounded the body and charged its memory. */
 import { createRoute } from "@hono/zod-openapi";
 import { Turns } from "../../../base/turns.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";

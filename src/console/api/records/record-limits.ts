@@ -1,4 +1,4 @@
-/** What HTTP requests for records may take of one broker: memory for reads, and their users' quotas. */
+/** Limits the HTTP requests for records at one broker: the memory of reads, and the throttle times of the users' quotas. */
 import { ByteBudget } from "../../../base/byte-budget.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { ApiProblem } from "../problems.ts";

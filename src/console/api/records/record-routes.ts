@@ -1,4 +1,4 @@
-/** The routes that read records. */
+/** The HTTP routes that read records. */
 
 import { createRoute, z } from "@hono/zod-openapi";
 import type { Context } from "hono";

@@ -1,4 +1,4 @@
-/** What the routes for records take and answer. */
+/** The request and response schemas of the HTTP routes for records. */
 import { z } from "@hono/zod-openapi";
 import { PARTITIONER_NAMES } from "../../../client/records/key-partitions.ts";
 import { DECODER_CHOICES } from "../../../client/records/plain-decoders.ts";

@@ -17,7 +17,7 @@ const WATCH_MS = 250;
 
 const toEvent = (page: RecordPage): string => `id: ${page.cursor}\ndata: ${JSON.stringify(page)}\n\n`;
 
-/** The first page is read before the answer begins, so that its problems have a status. `end` aborts `reading.signal`. */
+/** The first page is read before the response begins, so that its problems have a status. `end` aborts `reading.signal`. */
 export async function streamRecords(reading: Reading, query: ReadQuery, user: HttpUser, end: () => void): Promise<Response> {
   const { services, signal } = reading;
   const first = await readPage(reading, { ...query, waitMs: 0 });

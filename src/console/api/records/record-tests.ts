@@ -1,4 +1,4 @@
-/** What a search asks about a record before its filter does. */
+/** Cheap tests before a record search applies its filter: whether the key can match, and whether a schema must decode the record. */
 import { isOneOf } from "../../../client/records/key-filter.ts";
 import type { RecordFilter } from "../../../client/records/record-filter.ts";
 import type { RecordBody } from "../../../protocol/records.ts";

@@ -1,5 +1,5 @@
 /**
- * The job that passes over the batches in which a search finds nothing. These are nearly all. Whatever needs more than that stays with
+ * The background job that skips the batches in which a record search finds nothing. These are nearly all. The rest is left to
  * `partition-scan.ts`: a match, a record with a schema, and damage.
  */
 import { assert } from "../../../base/assert.ts";

@@ -1,4 +1,4 @@
-/** What a search adds to a read: its filter, and for a key the partitions that are worth reading. */
+/** Builds the filter of a record search over HTTP. For a search by key, it also selects the partitions that can have the key. */
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import { placeKey } from "../../../client/records/key-partitions.ts";
 import { compileFilter } from "../../../client/records/record-filter.ts";
@@ -24,7 +24,7 @@ export function makeFilter(query: ReadQuery): SearchFilter | undefined {
   return { ...filter, search };
 }
 
-/** The cursor of its answer lists the key's partitions, so later pages stay within them. */
+/** The cursor of its response lists the key's partitions, so later pages stay within them. */
 export async function searchPage(reading: Reading, query: ReadQuery): Promise<RecordPage> {
   const mayChoose = query.cursor === undefined && query.partitions === undefined && query.allPartitions === "false";
   const keySearch = mayChoose ? await locateKey(reading, query) : undefined;

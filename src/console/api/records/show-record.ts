@@ -1,4 +1,4 @@
-/** A record as JSON. */
+/** Converts a Kafka record into the JSON of the HTTP API. */
 import { isUtf8 } from "node:buffer";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import type { Decoded } from "../../../client/registry/record-codec.ts";

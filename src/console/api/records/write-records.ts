@@ -1,5 +1,5 @@
 /**
- * Writes the records of one request, and finds out for each whether it is durable.
+ * Produces the records of one HTTP request, and finds out for each whether it is durable.
  *
  * A request gets no producer id of its own: that would fill each partition's table of producers. So without the caller's id, a batch is
  * sent again only if it was certainly not appended. After a failure, the later records of that partition are not sent.
@@ -20,11 +20,11 @@ import type { ApiProblem } from "../problems.ts";
 import { type RecordLimits, throttled } from "./record-limits.ts";
 import type { RecordOutcome } from "./record-schemas.ts";
 
-/** Below the client's own deadline, so that the broker's answer arrives. */
+/** Below the client's own deadline, so that the broker's response arrives. */
 const TIMEOUT_MS = 10_000;
 const MAX_THROTTLE_WAIT_MS = 2000;
 const PARTITIONS_AT_ONCE = 16;
-/** Of one batch, without its invalid records. The leader may name only the first of thousands. */
+/** How often a batch is resent without its invalid records. The leader may name only the first of thousands. */
 const MAX_RESENDS = 16;
 
 export interface PlacedRecord extends RecordInput {

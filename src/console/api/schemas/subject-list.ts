@@ -1,4 +1,4 @@
-/** A page of subjects. The registry lists only names, so the broker searches them, and asks about the subjects of one page. */
+/** Lists one page of schema registry subjects. The registry lists only names, so this searches them, and reads the page's details. */
 
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { Turns } from "../../../base/turns.ts";
@@ -12,7 +12,7 @@ import { askAsUser, makePermissions } from "./user-registry.ts";
 
 const ROWS_AT_ONCE = 8;
 
-/** One answer has the names of about 300,000 subjects. Only more than that are read in pages, which is slower. */
+/** One response has the names of about 300,000 subjects. Only more than that are read in pages, which is slower. */
 async function listNames(scope: UserScope, { topic, deleted }: SubjectQuery): Promise<readonly string[]> {
   const ask = askAsUser(scope);
   const target = `/subjects?deletedOnly=${deleted}${topic === undefined ? "" : `&subjectPrefix=${topic}-`}`;
@@ -52,7 +52,7 @@ export async function listSubjects(scope: UserScope, query: SubjectQuery): Promi
   const rows = items.filter(({ subject }) => !/^\.{0,2}$/.test(subject));
   const permissions = makePermissions(scope);
   await forEachAtOnce(rows, ROWS_AT_ONCE, async (row) => {
-    // A refusal would be a line in the audit log.
+    // A rejection would be a line in the audit log.
     const latest = permissions.may("read", row.subject)
       ? await unlessRefused(registry.readVersion(row.subject, "latest", query.deleted === "true"), 403, 404)
       : undefined;

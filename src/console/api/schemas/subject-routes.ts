@@ -1,4 +1,4 @@
-/** What the pages need of the schema registry, and its own API lacks: search, summaries, indented schemas and their differences. */
+/** The HTTP routes for what the schema registry's own API lacks: search, summaries, indented schemas and diffs. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { type SubjectVersion, unlessRefused } from "../../../client/registry/answers.ts";

@@ -1,4 +1,4 @@
-/** What the routes for the subjects of the schema registry take and answer. */
+/** The request and response schemas of the HTTP routes for schema registry subjects. */
 import { z } from "@hono/zod-openapi";
 import { Count, Flag, INT32_MAX, PageQuery, pageOf, TopicName, wholeNumber } from "../api-router.ts";
 

@@ -1,4 +1,4 @@
-/** The schema registry as a user may see it. */
+/** Accesses the schema registry with the permissions of an HTTP user. */
 
 import type { AskRegistry } from "../../../client/registry/registry-client.ts";
 import { type Action, RegistryPermissions } from "../../../registry/registry-permissions.ts";

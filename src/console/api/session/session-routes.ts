@@ -1,4 +1,4 @@
-/** The login of the pages. Programs need none of it: they send HTTP Basic, a token or a certificate with each request. */
+/** The HTTP routes that log a browser in and out. Programs need none: they send HTTP Basic, a token or a certificate each time. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { AclResource, Operation } from "../../../security/authorizer.ts";

@@ -1,4 +1,4 @@
-/** What /session tells of the access rule and of the user. */
+/** The request and response schemas of the console's login routes. */
 import { z } from "@hono/zod-openapi";
 
 export const SingleSignOnInfo = z.object({

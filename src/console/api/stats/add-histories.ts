@@ -1,4 +1,4 @@
-/** Adds up the histories of brokers, and finds the steps of which a share is forgotten. Pure. */
+/** Sums the brokers' time series of throughput and latency. It marks the steps that lack the data of a restarted or failed broker. */
 import { addTo, HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS, type StatsReport } from "../../../protocol/stats-report.ts";
 import { estimateLatency, round } from "./add-stats.ts";
 import type { History } from "./stats-schemas.ts";

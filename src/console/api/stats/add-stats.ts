@@ -1,4 +1,4 @@
-/** Adds up the reports of brokers. Pure. */
+/** Sums the throughput, size and latency stats that the brokers report. It does no IO. */
 import { addTo, type RateFields, type StatsReport } from "../../../protocol/stats-report.ts";
 import type { Latency, Rates, TopicStats } from "./stats-schemas.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Server-sent events that tell the present state again and again. A reader that is slow misses rounds, and is told how many.
+ * Server-sent events that repeat the current stats at an interval. A slow reader misses rounds, and receives their number.
  * The console's application adds the heartbeats, and bounds the number of streams.
  */
 import type { Clock } from "../../../base/clock.ts";

@@ -1,4 +1,4 @@
-/** Joins what the present and the earlier coordinators of a group remember. Pure. */
+/** Merges the time series of a group's lag from its current and earlier coordinators. It does no IO. */
 import { type HistorySpan, type LagCell, type LagHistoryFields, STEP_MS } from "../../../protocol/stats-report.ts";
 import { planPoints } from "./add-histories.ts";
 import type { LagHistory } from "./stats-schemas.ts";

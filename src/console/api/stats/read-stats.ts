@@ -1,4 +1,4 @@
-/** The stats of topics, for any route. They contain only what the user may describe. */
+/** Collects stats and time series from all brokers for the HTTP API. They contain only what the user may describe. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";

@@ -1,4 +1,4 @@
-/** Live stats, as all parts of the API show them. */
+/** The HTTP API's response schemas for rates, latency and time series. */
 import { z } from "@hono/zod-openapi";
 import { Count, TopicName } from "../api-router.ts";
 

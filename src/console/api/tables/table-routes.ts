@@ -1,4 +1,4 @@
-/** The routes that list, describe and drop Iceberg tables. The setting `weir.table` of a topic turns one on. */
+/** The HTTP routes that list, describe and drop Iceberg tables. The setting `weir.table` of a topic turns one on. */
 import { createRoute } from "@hono/zod-openapi";
 import { writeReaderLines } from "../../../client/admin/table-lines.ts";
 import { describeDrop, dropTable, listTables, losesRows } from "../../../client/admin/tables.ts";

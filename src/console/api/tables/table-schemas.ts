@@ -1,4 +1,4 @@
-/** What the routes for Iceberg tables take and answer. */
+/** The request and response schemas of the HTTP routes for Iceberg tables. */
 import { z } from "@hono/zod-openapi";
 import { TABLE_STATES } from "../../../protocol/tables/table-report.ts";
 import { Count, Flag, Int64, Int64OrNull, pageOf, TopicName } from "../api-router.ts";

@@ -1,4 +1,4 @@
-/** The routes that list, create, change, close and reopen tenants, as `weir tenant` does. */
+/** The HTTP routes that list, create, change, close and reopen tenants, as `weir tenant` does. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { Trouble } from "../../../base/trouble.ts";
@@ -107,7 +107,7 @@ const STATUSES: Statuses = [
   [/^(?:tenants?|cluster-format|authorizer)-/, 409],
 ];
 
-/** It is not retried, because a creation without an answer may have taken effect. */
+/** It is not retried, because a creation without a response may have taken effect. */
 async function change({ kafka }: Scope, question: TenantRequest): Promise<Tenant> {
   try {
     return show((await askTenants(kafka, question))[0]!);

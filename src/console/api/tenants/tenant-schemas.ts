@@ -1,4 +1,4 @@
-/** Tenants in the API. */
+/** The request and response schemas of the HTTP routes for tenants. */
 import { z } from "@hono/zod-openapi";
 import { TENANT_NAME } from "../../../metadata/maps/tenants.ts";
 import { Count, pageOf } from "../api-router.ts";

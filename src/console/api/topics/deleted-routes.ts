@@ -1,4 +1,4 @@
-/** The routes that list, undelete and purge deleted topics. */
+/** The HTTP routes that list, undelete and purge deleted topics. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../../client/admin/deleted-topics.ts";

@@ -1,4 +1,4 @@
-/** The routes for the partitions of a topic. */
+/** The HTTP routes for the partitions of a topic. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
@@ -25,7 +25,7 @@ import {
 
 const tags = ["Topics"];
 
-/** As in Kafka, a user who may not describe the name is refused whether the topic exists or not. */
+/** As in Kafka, a user who may not describe the name is rejected whether the topic exists or not. */
 export async function readTopic(kafka: KafkaClient, name: string): Promise<TopicInfo> {
   const [topic] = await kafka.retrying(() => kafka.owners([name]));
   if (topic === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`);
@@ -48,7 +48,7 @@ export function addPartitionRoutes(api: ApiRouter): void {
       const { skip, limit } = context.req.valid("query");
       const topic = await readTopic(kafka, context.req.valid("param").topic);
       const page = { ...topic, partitions: topic.partitions.slice(skip, skip + limit) };
-      // The rows of an owner that does not answer have null as offsets.
+      // The rows of a leader that does not respond have null as offsets.
       const read = (place: bigint) => readPlaces(kafka, [page], place, () => {});
       const [starts, ends] = await Promise.all([read(EARLIEST), read(LATEST)]);
       const items = page.partitions.map(({ partition, leaderId, leaderEpoch }) => ({

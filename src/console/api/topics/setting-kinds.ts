@@ -1,4 +1,4 @@
-/** What a reader needs to know about each setting of a topic. It is the same for all topics and all users. */
+/** Describes a topic setting for the HTTP API: its type, its documentation, and whether it has an effect in Weir. */
 import { TOPIC_MEANINGS } from "../../../config/topic-meanings.ts";
 import { getTopicSetting } from "../../../config/topic-settings.ts";
 import type { SettingKind } from "./topic-schemas.ts";

@@ -1,4 +1,4 @@
-/** The routes for the settings of topics. Values are text from the browser to the metadata log, so none is rounded. */
+/** The HTTP routes for the settings of topics. Values are text from the browser to the metadata log, so none is rounded. */
 import { createRoute } from "@hono/zod-openapi";
 import { changeConfigs, readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { findRecordLoss, type RecordLoss } from "../../../client/admin/record-loss.ts";

@@ -1,5 +1,5 @@
 /**
- * One page of the topics that a user may describe. It reads the metadata image, because a Metadata answer for all topics names every
+ * One page of the topics that a user may describe. It reads the metadata image, because a Metadata response for all topics names every
  * partition.
  */
 

@@ -1,4 +1,4 @@
-/** Says which input of a request Kafka's error is about, so that a form can show the error there. */
+/** Maps a Kafka error about a topic to the input field that caused it, so that a form can show the error there. */
 import { Trouble } from "../../../base/trouble.ts";
 import { MutationsThrottled } from "../../../client/admin/topic-changes.ts";
 import type { ApiEnv } from "../api-router.ts";

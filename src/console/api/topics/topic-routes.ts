@@ -1,4 +1,4 @@
-/** The routes that list, describe, create, fork and delete topics. */
+/** The HTTP routes that list, describe, create, fork and delete topics. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";

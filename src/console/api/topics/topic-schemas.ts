@@ -1,4 +1,4 @@
-/** What the routes for topics take and answer. */
+/** The request and response schemas of the HTTP routes for topics. */
 import { z } from "@hono/zod-openapi";
 import { Count, Flag, Int64, Int64OrNull, Order, PageQuery, pageOf, TopicName, TopicPath, wholeNumber } from "../api-router.ts";
 import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";

@@ -1,4 +1,4 @@
-/** Single ACLs. */
+/** The console's tab that lists, adds and removes single ACLs. */
 import { useState } from "preact/hooks";
 import type { AclRow } from "../../api/permissions/permission-schemas.ts";
 import {

@@ -1,4 +1,4 @@
-/** What the four lists of the page share: a search, a table, its pages, and a button that adds a row. */
+/** What the lists of the console's page "Access" share: a search, a paged table, and a button that adds a row. */
 import type { ComponentChildren } from "preact";
 import type { AccessRules } from "../../api/permissions/permission-schemas.ts";
 import { Button, Card, type Column, Empty, PagedTable, type Query, SearchField, useApi, useList } from "../kit/kit.ts";

@@ -1,4 +1,4 @@
-/** Who has which role. */
+/** The console's tab that lists, grants and revokes roles. A role is a named set of ACLs. */
 import { useState } from "preact/hooks";
 import type { AccessRules, RoleEdit, RoleRow } from "../../api/permissions/permission-schemas.ts";
 import {

@@ -1,4 +1,4 @@
-/** Tenants with their use, limits and cost. */
+/** The console's tab for tenants, with their usage, limits and cost. */
 import { useState } from "preact/hooks";
 import type { Tenant, TenantList, TenantRow } from "../../api/tenants/tenant-schemas.ts";
 import {
@@ -28,7 +28,7 @@ import { toPrincipal } from "./acl-change-dialog.tsx";
 import { ListCard, useRows } from "./list-card.tsx";
 import { parseByteRate } from "./quotas.tsx";
 
-/** A figure above its limit. */
+/** A tenant's usage, with its limit below it. */
 function Use({ used, limit }: { used: string; limit: string | false }) {
   return (
     <>

@@ -1,4 +1,4 @@
-/** Users with a password. */
+/** The console's tab for users with a SCRAM password. */
 import { useState } from "preact/hooks";
 import type { UserRow } from "../../api/permissions/permission-schemas.ts";
 import {

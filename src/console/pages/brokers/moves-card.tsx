@@ -1,4 +1,4 @@
-/** Moves of partitions with their reasons, and the rules that hold others back. */
+/** The console's card for partition moves with their reasons, and the balancer's rules that prevent other moves. */
 import type { BrokerList, PartitionMove } from "../../api/cluster/cluster-schemas.ts";
 import { Badge, Card, type Column, Empty, formatAgo, formatDuration, formatInteger, Table, toSentence, UserText } from "../kit/kit.ts";
 

@@ -136,7 +136,7 @@ export function DeadLettersCard({ group, onChanged }: { group: string; onChanged
   const { data, error, reload } = useApi<DeadLetters>(path, refreshMs === undefined ? {} : { refreshMs });
   const [isOpen, setOpen] = useState(false);
   const isRefused = error instanceof ApiError && error.status === 403;
-  // Each refusal is a line in the audit log.
+  // Each rejection is a line in the audit log.
   useEffect(() => {
     if (isRefused) setRefreshMs(undefined);
   }, [isRefused]);

@@ -1,4 +1,4 @@
-/** Why a group lags: the notices of its page, and what holds one partition. */
+/** Shows why a group lags: an open transaction, a record at which it is stuck, or records that were deleted unread. */
 import type { GroupDetail, GroupPartition, OpenTransaction } from "../../api/groups/group-schemas.ts";
 import { Button, Card, Command, Dialog, Facts, formatCount, formatInteger, Notice, UNKNOWN, UserText } from "../kit/kit.ts";
 import { recordUrl } from "../messages/record-urls.ts";

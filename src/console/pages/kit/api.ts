@@ -3,7 +3,7 @@ import { PREFIX, toBrowserUrl, withoutPrefix } from "./prefix.ts";
 import { type Query, withQuery } from "./urls.ts";
 
 export class ApiError extends Error {
-  /** 0: no answer. */
+  /** 0: no response. */
   readonly status: number;
   readonly code: string;
   readonly remedy: string | undefined;
@@ -70,7 +70,7 @@ export async function fetchApi(path: string, options: ApiOptions = {}): Promise<
   throw await toError(response);
 }
 
-/** As fetchApi, for an answer in JSON or without content. */
+/** As fetchApi, for a response in JSON or without content. */
 export async function api<Answer = undefined>(path: string, options?: ApiOptions): Promise<Answer> {
   const text = await (await fetchApi(path, options)).text();
   return text === "" ? (undefined as Answer) : JSON.parse(text);

@@ -47,7 +47,7 @@ export function formatDollars(dollars: Maybe<number>): string {
   return dollars > 0 && dollars < 0.01 ? "< $0.01" : cents.format(dollars);
 }
 
-/** Of a share between 0 and 1. */
+/** `share` is between 0 and 1. */
 export function formatPercent(share: Maybe<number>): string {
   return typeof share === "number" ? `${Number((share * 100).toFixed(share < 0.1 ? 1 : 0))}%` : UNKNOWN;
 }

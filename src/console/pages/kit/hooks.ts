@@ -6,7 +6,7 @@ import { PREFIX, withoutPrefix } from "./prefix.ts";
 import { type Query, withQuery } from "./urls.ts";
 
 export interface Loaded<T> {
-  /** The last answer. It stays while the next one is loaded. */
+  /** The last response. It stays while the next one is loaded. */
   readonly data: T | undefined;
   readonly error: Error | undefined;
   /** Not during a periodic refresh. */
@@ -77,7 +77,7 @@ export function useAction(): Action {
   return { ...state, run };
 }
 
-/** The query of the URL as state. A value that equals its default is left out. A change replaces the history entry, unless `push` is set. */
+/** The query of the URL as state. Default values are left out. A change replaces the history entry, unless `push` is set. */
 export function useQuery<State extends Record<string, string>>(
   defaults: State,
 ): [State, (change: Partial<State>, options?: { push?: boolean }) => void] {
@@ -100,7 +100,7 @@ export function useNavigate(): (url: string, replace?: boolean) => void {
   return (url, replace) => route(PREFIX + url, replace);
 }
 
-/** Of the present view, such as "/topics". */
+/** The path of the current view, such as "/topics". */
 export function usePath(): string {
   return withoutPrefix(useLocation().path);
 }

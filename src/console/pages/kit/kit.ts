@@ -1,4 +1,4 @@
-/** The parts that all pages are made of. ../README.md describes them. */
+/** The UI components and hooks that all pages of the console use. ../README.md describes them. */
 export * from "./api.ts";
 export * from "./buttons.tsx";
 export * from "./cards.tsx";

@@ -8,7 +8,7 @@ import { toVisibleText, UserText } from "./user-text.tsx";
 interface Link {
   readonly href: string;
   readonly label: string;
-  /** Of a tab. By default, the tab whose `href` is the present path. */
+  /** Only for tabs. By default, the current tab is the one whose `href` is the present path. */
   readonly isCurrent?: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The path below which a proxy serves the console. Pages write paths from the console's root, such as "/topics", and never see the prefix.
- * It is added here to every link, and by the kit to requests and to `useNavigate`. scripts/tidy.ts refuses the ways around them.
+ * It is added here to every link, and by the kit to requests and to `useNavigate`. scripts/tidy.ts rejects the ways around them.
  */
 import { options } from "preact";
 

@@ -10,7 +10,7 @@ export const session = signal<Session | undefined>(undefined);
 /** False until the session is loaded. */
 export const isAllowed = (action: keyof Session["allowed"]): boolean => session.value?.allowed[action] === true;
 
-/** Of a member. */
+/** Undefined for a user who is not a member of a tenant. */
 export const getTenant = (): string | undefined => session.value?.tenant ?? undefined;
 
 /** A member may leave out the prefix, as its Kafka clients do. */

@@ -1,6 +1,6 @@
 /** Shows text that users chose. It cannot reorder its neighbours, hide a character or widen the page. */
 
-/** Controls, line separators, marks that change the direction, and spaces of no width. Joiners stay, because scripts and emoji need them. */
+/** Controls, line separators, directional marks, and zero-width spaces. Joiners stay, because scripts and emoji need them. */
 const HIDDEN = /([\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff])/u;
 /** Beyond this, the signs are plain text, so that binary data does not become thousands of elements. */
 const MAX_MARKED_PARTS = 400;

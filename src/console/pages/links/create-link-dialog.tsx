@@ -1,4 +1,4 @@
-/** Creates a link, after a dry run that shows what will move. */
+/** The dialog that creates a cluster link, after a dry run that shows what will be copied. */
 import { useState } from "preact/hooks";
 import type { LinkDetail, LinkPlan, NewLink } from "../../api/links/link-schemas.ts";
 import {

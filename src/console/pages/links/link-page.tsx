@@ -1,4 +1,4 @@
-/** One link, with a tab each for its topics, its groups and its problems. The answer for a tab also has the link. */
+/** The page of one cluster link, with tabs for its topics, groups and problems. The response for a tab also has the link. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type {

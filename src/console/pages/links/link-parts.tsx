@@ -1,4 +1,4 @@
-/** What the pages and dialogs of links share. A source chooses names and parts of messages, so all of them pass `UserText`. */
+/** What the pages and dialogs of cluster links share. The source cluster chooses names, so all of them pass `UserText`. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { LinkedTopicRow, LinkProblem, LinkRow } from "../../api/links/link-schemas.ts";
@@ -71,7 +71,7 @@ export function ProblemNotice({ tone, problem, children }: { tone: Tone; problem
   );
 }
 
-/** For a dialog, whose answer has all topics at once. */
+/** For a dialog, whose response has all topics at once. */
 export function PagedTopics<Row extends { topic: string }>(props: {
   label: string;
   columns: readonly Column<Row>[];

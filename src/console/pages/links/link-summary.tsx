@@ -1,4 +1,4 @@
-/** The top of a link's page: its stats, what needs attention, and who still uses the source. */
+/** The top of a cluster link's page: its stats, its problems, and the clients that still use the source. */
 import type { LinkDetail } from "../../api/links/link-schemas.ts";
 import {
   Card,

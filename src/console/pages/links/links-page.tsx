@@ -1,4 +1,4 @@
-/** The page "Links". */
+/** The console's list of cluster links. */
 import { useState } from "preact/hooks";
 import type { LinkList, LinkRow } from "../../api/links/link-schemas.ts";
 import {

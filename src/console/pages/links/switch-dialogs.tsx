@@ -1,4 +1,4 @@
-/** Promotes, fails over and deletes. A switch first shows what it would do, and then what it has done. */
+/** The dialogs that promote, fail over and delete a cluster link. The first two show a dry run, and then the result. */
 import { useState } from "preact/hooks";
 import type { LinkDetail, SwitchedTopic, SwitchResult } from "../../api/links/link-schemas.ts";
 import {

@@ -1,4 +1,4 @@
-/** Where a login leads. Anybody can write a link with `next`, so it must not lead to another site, or to another application of this one. */
+/** Where a login leads. Anybody can write a link with `next`, so it must not lead to another site or application (an open redirect). */
 
 /** `root`: the URL of the console's first page. `next`: a path from there, such as "/topics". */
 export function findReturnUrl(root: string, next: string | null): string {

@@ -28,7 +28,7 @@ export const isTopicName = (name: string): boolean => /^(?!\.\.?$)[\w.-]{1,249}$
 export const isErrorHeader = (name: string): boolean => ERROR_PREFIXES.some((prefix) => name.startsWith(prefix));
 
 /**
- * A record that has failed again has these headers several times. The first ones name the topic in which it began. `prefix`: of the letter's
+ * A record that has failed again has these headers several times. The first ones name its original topic. `prefix`: of the letter's
  * tenant, whose applications write short names.
  */
 export function tryReadOrigin(headers: TopicRecord["headers"], prefix = ""): Origin | undefined {

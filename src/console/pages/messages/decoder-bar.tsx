@@ -1,4 +1,4 @@
-/** The user's choice of decoders. The browser remembers it for each topic. */
+/** Lets the user choose how keys, values and headers are displayed. The browser remembers the choice for each topic. */
 import { useState } from "preact/hooks";
 import { type DecoderChoice, isDecoderChoice, PLAIN_DECODERS } from "../../../client/records/plain-decoders.ts";
 import type { DecodedPart, TopicRecord } from "../../api/records/record-schemas.ts";

@@ -1,4 +1,4 @@
-/** Saves all records that the page selects. The browser downloads them, so their size has no limit, and it reports a file that breaks off. */
+/** Exports the selected records as a file. The browser downloads them, so their size has no limit, and it reports a file that breaks off. */
 import { useState } from "preact/hooks";
 import {
   apiUrl,

@@ -33,9 +33,9 @@ export function listLines(lines: readonly number[]): string {
 const listRecordLines = ({ firstLine, lines }: Piece): number[] => lines.flatMap((line, at) => (line.length > 0 ? [firstLine + at] : []));
 
 export class FileImport {
-  /** Of the file. Undefined until all of it is checked. */
+  /** The number of records in the file. Undefined until all of it is checked. */
   total: number | undefined;
-  /** Of the check, the first of each kind. */
+  /** The check's first warning of each kind. */
   warnings: Warnings = [];
   stored = 0;
   /** All records before this line are stored. */
@@ -53,7 +53,7 @@ export class FileImport {
     this.#file = file;
   }
 
-  /** Nothing is stored before the whole file is checked. False: it was stopped, or has warnings and the next run goes on. Rejects with the first failure. */
+  /** Nothing is stored before the whole file is checked. False: it was stopped, or has warnings. Rejects with the first failure. */
   async run({ send, signal, onProgress }: ImportRun): Promise<boolean> {
     if (this.total === undefined) {
       let [total, hasLastPartition] = [0, false];

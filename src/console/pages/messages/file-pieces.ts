@@ -1,4 +1,4 @@
-/** Cuts a file of lines into the bodies of requests. It holds one piece at a time. The broker parses the lines. */
+/** Splits an imported file of JSON lines into request bodies. It holds one piece at a time. The broker parses the lines. */
 
 const LINE_FEED = 0x0a;
 const MARK = [0xef, 0xbb, 0xbf];
@@ -50,7 +50,7 @@ function isBlank(line: Uint8Array): boolean {
 
 export async function* readPieces(file: Blob): AsyncGenerator<Piece> {
   let firstLine = 1;
-  /** Of a line that goes on. */
+  /** The parts of an unfinished line. */
   let parts: Uint8Array<ArrayBuffer>[] = [];
   for await (const [bytes, share] of readAsUtf8(file)) {
     const lines: Uint8Array<ArrayBuffer>[] = [];

@@ -26,7 +26,7 @@ const HEADERS = { "content-type": "application/x-ndjson" };
 function toAnswer(error: ApiError, firstLine: number): Answer {
   const { status, code, message, field, body } = error;
   const outcomes = (body as Partial<Produced>).records;
-  // Without an answer of the route itself, the request may have been served.
+  // Without a response of the route itself, the request may have been served.
   const mayBeStored = status === 0 || status === 500 || (code === "http-error" && status > 500);
   const reword = (problem: { message: string; remedy: string }) => new ApiError(status, { code, ...problem });
   if (field === "partition")

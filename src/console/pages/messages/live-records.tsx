@@ -72,7 +72,7 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
     });
     source.onerror = () => {
       if (source.readyState !== EventSource.CLOSED) return keepPause("connecting");
-      // An EventSource does not show why it was refused.
+      // An EventSource does not show why it was rejected.
       fetchApi(recordsPath(topic), { query: asked }).then(() => fail(new Error("the broker rejected the stream")), fail);
     };
     return () => source.close();

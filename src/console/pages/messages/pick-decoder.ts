@@ -25,7 +25,7 @@ export interface Column {
   readonly usual?: Decoder | undefined;
 }
 
-/** Of a UUID. Nothing longer is a number. */
+/** The size of a UUID. Nothing longer is a number. */
 const MAX_FIXED_BYTES = 16;
 
 export const hasFixedSize = (decoder: Decoder): boolean => !["schema", "text", "hex", "base64"].includes(decoder);

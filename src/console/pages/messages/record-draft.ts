@@ -15,7 +15,7 @@ export interface Encoding {
   readonly version?: string;
   readonly id?: number | undefined;
   readonly message?: string | undefined;
-  /** Of the schema, if it is known. */
+  /** The schema's type, if it is known. */
   readonly type?: string | undefined;
 }
 
@@ -23,13 +23,13 @@ export interface Draft {
   readonly format: Format;
   readonly text: string;
   readonly encoding?: Encoding | undefined;
-  /** Of a record that is sent again. `text` is its text in this format, if it has one. */
+  /** Only for a record that is sent again. `text` is its text in this format, if it has one. */
   readonly original?: { readonly part: Part | undefined; readonly text: string | undefined };
 }
 
 export interface HeaderDraft {
   readonly name: string;
-  /** Of a name that is not UTF-8. */
+  /** Only for a name that is not UTF-8. */
   readonly nameBase64?: string | undefined;
   readonly value: Draft;
 }

@@ -1,4 +1,4 @@
-/** "Edit and resend": appends a copy of a record to any topic. It reads the record again, because a list has only the start of a long one. */
+/** "Edit and resend": appends a copy of a record to any topic. It reads the record again, because a list truncates a long one. */
 import { useState } from "preact/hooks";
 import type { TopicRecord } from "../../api/records/record-schemas.ts";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";

@@ -1,4 +1,4 @@
-/** What a search has not looked at. Without these, "no match" would say too much. */
+/** Notices about the records that a search has skipped. Without them, "no match" would mislead. */
 import type { KeySearch } from "../../api/records/record-schemas.ts";
 import { Button, Empty, formatCount, Notice, type Query } from "../kit/kit.ts";
 import type { Progress } from "./use-pages.ts";

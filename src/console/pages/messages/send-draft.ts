@@ -1,4 +1,4 @@
-/** Writes the record of a dialog, and keeps its mistake for the field that has it. A record with warnings is written at the second try. */
+/** Produces the record of a dialog, and shows an error at its field. A record with warnings is written at the second try. */
 import { useState } from "preact/hooks";
 import type { Produced } from "../../api/records/record-schemas.ts";
 import { ApiError, api, formatInteger, toast, toSentence } from "../kit/kit.ts";

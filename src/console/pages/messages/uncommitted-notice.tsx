@@ -6,7 +6,7 @@ import { Button, Command, formatCount, formatDuration, Notice, UserText, useApi 
 /** A younger transaction is ordinary, and needs no remedy. */
 const OLD_MS = 60_000;
 
-/** Of those that hold the partitions at the start of `ranges`. Without an answer, the notice only lacks the name. */
+/** The oldest transaction that begins one of `ranges`. Without a response, the notice only lacks the name. */
 function useOldestTransaction(topic: string, ranges: readonly PartitionRange[]): OpenTransaction | undefined {
   const { data } = useApi<OpenTransactionList>("/transactions", { query: { topic, limit: 1000 } });
   return data?.items

@@ -1,4 +1,4 @@
-/** Findings with their remedies, and links to what they are about. */
+/** Lists the cluster's current problems with their remedies, and links to the affected brokers, groups and topics. */
 import { useState } from "preact/hooks";
 import type { Attention } from "../../api/cluster/cluster-schemas.ts";
 import { Badge, Button, Command, formatAgo, formatTime, groupUrl, QuotingText, topicUrl, toSentence, UserText } from "../kit/kit.ts";

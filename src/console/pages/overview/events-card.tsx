@@ -1,4 +1,4 @@
-/** What has happened to the brokers lately. */
+/** The console's card for recent broker events: starts, stops, failures and failovers. */
 import { useState } from "preact/hooks";
 import type { ClusterEvent, ClusterEventList, ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
 import { Button, Card, ErrorNotice, formatAgo, formatInteger, formatTime, useApi } from "../kit/kit.ts";

@@ -183,7 +183,7 @@ function Content({ cluster }: { cluster: ClusterOverview }) {
 }
 
 export function OverviewPage() {
-  // The request explains a refusal, which the stream cannot.
+  // The request explains a rejection, which the stream cannot.
   const first = useApi<ClusterOverview>("/cluster");
   const live = useServerEvent<ClusterOverview>("cluster");
   return (

@@ -1,4 +1,4 @@
-/** What a member sees instead of the cluster's facts. */
+/** The usage and limits of a tenant, which its members see instead of the cluster's facts. */
 import type { TenantList } from "../../api/tenants/tenant-schemas.ts";
 import { Admins } from "../access/tenants.tsx";
 import { Await, Card, Facts, formatByteRate, formatDollars, formatInteger, useApi } from "../kit/kit.ts";

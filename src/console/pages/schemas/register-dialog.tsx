@@ -19,7 +19,7 @@ import {
 } from "../kit/kit.ts";
 import { askRegistry, subjectPath } from "./registry.ts";
 
-/** Of a request to the registry. */
+/** The size limit of a request to the registry. */
 const MAX_FILE_BYTES = 2 * 1024 ** 2;
 const TYPES_OF_FILES: Readonly<Record<string, string>> = { avsc: "AVRO", proto: "PROTOBUF" };
 const EXAMPLES: Readonly<Record<string, string>> = {
@@ -43,7 +43,7 @@ interface Reference {
   readonly version: string;
 }
 
-/** Of a check or a registration. No problems: the schema would be accepted. */
+/** The result of a check or a registration. No problems: the schema would be accepted. */
 type Outcome = { readonly problems: readonly Problem[] } | { readonly error: Error };
 
 function toOutcome(error: unknown): Outcome {

@@ -46,7 +46,7 @@ export function SettingsDialog({ subject, onDone, onClose, ...old }: SettingsDia
     const saveLevel = async () => level !== toChoice(old.level) && (await send("/config", level, { compatibility: level }));
     const saveMode = async () => mode !== toChoice(old.mode) && (await send("/mode", mode, { mode }));
     try {
-      // A read-only mode refuses a change of the level.
+      // A read-only mode rejects a change of the level.
       for (const step of isReadOnly(old.mode.value) ? [saveMode, saveLevel] : [saveLevel, saveMode]) await step();
     } finally {
       onDone();

@@ -1,4 +1,4 @@
-/** Says why the registry takes no changes. */
+/** The notice that says why the schema registry is read-only. */
 import type { RegistryState } from "../../api/schemas/subject-schemas.ts";
 import { Command, Notice } from "../kit/kit.ts";
 

@@ -1,4 +1,4 @@
-/** Searches all partitions for a key, and writes a tombstone to each that has it. The search is paged, so it has a broker's limits for reads. */
+/** Searches all partitions for a key, and writes a tombstone to each that has it. The search is paged, like every read. */
 import { useEffect, useState } from "preact/hooks";
 import { explainUncompacted, type HeldKey, KeyHolders, pickKeyHeaders } from "../../../client/records/key-holders.ts";
 import { decodePlain, PLAIN_DECODERS, type PlainDecoder } from "../../../client/records/plain-decoders.ts";

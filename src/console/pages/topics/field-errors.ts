@@ -8,7 +8,7 @@ export interface FieldErrors {
   readonly submit: (fields: readonly string[], work: () => Promise<void>) => Promise<boolean>;
 }
 
-/** For what the page itself refuses. */
+/** For what the page itself rejects. */
 export function invalidField(field: string, message: string): ApiError {
   return new ApiError(400, { code: "invalid-request", message, field });
 }

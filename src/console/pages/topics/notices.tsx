@@ -1,4 +1,4 @@
-/** What the pages of topics say beside their content. */
+/** Notices on the pages of topics: incomplete stats, a topic that a cluster link writes, and warnings after a change. */
 import type { TopicDetail, TopicList } from "../../api/topics/topic-schemas.ts";
 import { linkUrl, Notice, toast, toSentence, UserText } from "../kit/kit.ts";
 

@@ -84,7 +84,7 @@ export function ForkDialog({ topic, onClose }: Props) {
   );
 }
 
-/** By offsets, as the table of partitions does. Null: an owner does not answer. */
+/** By offsets, as the table of partitions does. Null: a leader does not respond. */
 async function countRecords(topic: string, partitions: number, signal: AbortSignal): Promise<bigint | null> {
   let count = 0n;
   for (let skip = 0; skip < partitions; skip += PARTITIONS_OF_A_REQUEST) {

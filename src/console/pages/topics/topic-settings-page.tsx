@@ -122,7 +122,7 @@ const COLUMNS: readonly Column<TopicSetting>[] = [
 type Loss = RecordLoss | string;
 
 interface DialogProps {
-  /** Of the topic. */
+  /** Whether the topic is internal. */
   isInternal: boolean;
   setting: TopicSetting;
   /** Null resets the setting. */
