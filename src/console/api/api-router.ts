@@ -34,8 +34,8 @@ function describeIssue(issue: z.core.$ZodIssue): string {
   return `it must have at ${side} ${shown} ${issue.origin === "string" ? "characters" : "items"}`;
 }
 
-/** Each route that is added to it rejects the input that it does not declare. */
-export function makeRouter(): ApiRouter {
+/** Each route that is added to it gets `tags`, and rejects the input that it does not declare. */
+export function makeRouter(tags: string[] = []): ApiRouter {
   const router = new OpenAPIHono<ApiEnv>({
     defaultHook(result) {
       if (result.success) return;
@@ -45,7 +45,7 @@ export function makeRouter(): ApiRouter {
     },
   });
   const addRoute = router.openapi;
-  router.openapi = (route, handler, hook) => addRoute({ ...route, middleware: refuseUnknownInput(route) }, handler, hook);
+  router.openapi = (route, handler, hook) => addRoute({ ...route, tags, middleware: refuseUnknownInput(route) }, handler, hook);
   return router;
 }
 

@@ -26,32 +26,30 @@ import { addTopicRoutes } from "./topics/topic-routes.ts";
 
 export const API_PATH = "/api/v1";
 
-/** Each part adds its routes. */
-const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = [
-  addTopicRoutes,
-  addRecordRoutes,
-  addTableRoutes,
-  addSubjectRoutes,
-  addGroupRoutes,
-  addClusterRoutes,
-  addBrokerRoutes,
-  addEventRoutes,
-  addLinkRoutes,
-  addConnectRoutes,
-  addAccessRoutes,
-  addUserRoutes,
-  addRoleRoutes,
-  addAclRoutes,
-  addQuotaRoutes,
-  addTenantRoutes,
-];
+/** The functions that add routes, by the OpenAPI tag of those routes. */
+const PARTS: Readonly<Record<string, readonly ((api: ApiRouter, services: ConsoleServices) => void)[]>> = {
+  Topics: [addTopicRoutes],
+  Records: [addRecordRoutes],
+  Tables: [addTableRoutes],
+  Schemas: [addSubjectRoutes],
+  Groups: [addGroupRoutes],
+  Cluster: [addClusterRoutes, addBrokerRoutes, addEventRoutes],
+  Links: [addLinkRoutes],
+  "Kafka Connect": [addConnectRoutes],
+  Access: [addAccessRoutes, addUserRoutes, addRoleRoutes, addAclRoutes, addQuotaRoutes],
+  Tenants: [addTenantRoutes],
+};
 
 /** `identify` sets the user, or rejects the request. */
 export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<ApiEnv>, logins: Logins): ApiRouter {
-  const api = makeRouter();
+  const api = makeRouter(["Session"]);
   api.use(identify, openUserClient(services));
   addSessionRoutes(api, logins);
-  for (const addRoutes of PARTS) addRoutes(api, services);
+  for (const [tag, parts] of Object.entries(PARTS)) {
+    const router = makeRouter([tag]);
+    for (const addRoutes of parts) addRoutes(router, services);
+    api.route("/", router);
+  }
   api.doc31("/openapi.json", {
     openapi: "3.1.0",
     info: {

@@ -15,7 +15,6 @@ export function addClusterRoutes(api: ApiRouter): void {
       path: "/cluster",
       operationId: "describeCluster",
       summary: "Show the cluster's health, its totals and what needs attention",
-      tags: ["Cluster"],
       responses: { 200: answers(ClusterOverview, "The current state of the cluster."), ...PROBLEMS },
     }),
     async (context) => context.json(await readOverview(context.var.kafka, context.var.services), 200),
@@ -26,7 +25,6 @@ export function addClusterRoutes(api: ApiRouter): void {
       path: "/cluster/events",
       operationId: "listClusterEvents",
       summary: "List broker events: starts, stops, failures and failovers",
-      tags: ["Cluster"],
       request: { query: z.object({ limit: wholeNumber(1, EVENTS_MAX).default(50), broker: wholeNumber(0, 0x7fff_ffff).optional() }) },
       responses: { 200: answers(ClusterEventList, "The cluster events of the last 30 days at most."), ...PROBLEMS },
     }),
@@ -43,7 +41,6 @@ export function addClusterRoutes(api: ApiRouter): void {
       summary: "Show the rates and the latency of the last hour or day",
       description:
         "Older steps are averages over a longer time. For topics, that is a minute after five minutes, and an hour after an hour.",
-      tags: ["Cluster"],
       request: { query: z.object({ topic: TopicName.optional(), range: HistoryRange }) },
       responses: { 200: answers(History, "The history of the topic, or of all topics that the user may describe."), ...PROBLEMS },
     }),

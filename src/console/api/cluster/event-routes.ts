@@ -37,7 +37,6 @@ export function addEventRoutes(api: ApiRouter): void {
       operationId: "followStats",
       summary: "Stream live stats as server-sent events",
       description: DESCRIPTION,
-      tags: ["Cluster"],
       request: { query: EventQuery },
       responses: { 200: { description: "The events.", content: { "text/event-stream": { schema: StreamEvent } } }, ...PROBLEMS },
     }),

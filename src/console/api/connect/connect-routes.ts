@@ -15,7 +15,6 @@ import { ConnectClient, type RawConnector, WorkerTrouble } from "./connect-clien
 import { ConnectorDetail, ConnectorList, ConnectorPath, RestartQuery, TaskPath } from "./connect-schemas.ts";
 import { describeInstances, hasFailure, readRows } from "./connector-views.ts";
 
-const TAGS = ["Kafka Connect"];
 const STATUSES: Readonly<Record<string, number>> = { "connector-not-found": 404, "connect-rejected": 409, "connect-rebalancing": 409 };
 
 /** Returns the client if the user has the permission. `api` names the request in the audit log. */
@@ -62,7 +61,6 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       operationId: "listConnectors",
       summary: "List the connectors of Kafka Connect with their states and lag",
       description: "Requires `console.connect.urls`, and DESCRIBE on the cluster.",
-      tags: TAGS,
       request: { query: PageQuery },
       responses: {
         200: answers(ConnectorList, "One page of connectors. Those with a failure come first, and the others follow by name."),
@@ -86,7 +84,6 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       operationId: "getConnector",
       summary: "Describe a connector with its tasks, errors and settings",
       description: "Requires DESCRIBE on the cluster. Settings and errors show only what is known to be no secret.",
-      tags: TAGS,
       request: { params: ConnectorPath },
       responses: { 200: answers(ConnectorDetail, "The connector."), ...PROBLEMS },
     }),
@@ -104,7 +101,6 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
 const CHANGE = {
   method: "post",
   description: "Requires ALTER on the cluster. During a rebalance of Kafka Connect, the status can be 409.",
-  tags: TAGS,
   responses: { 202: { description: "Kafka Connect has accepted the request. The states change a moment later." }, ...PROBLEMS },
 } as const;
 

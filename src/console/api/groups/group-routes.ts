@@ -33,7 +33,6 @@ import {
 } from "./group-schemas.ts";
 import { addTransactionRoutes } from "./transaction-routes.ts";
 
-const tags = ["Groups"];
 const STEPS_AT_ONCE = 8;
 
 /** URLs drop the segments "." and "..", also if they are percent-encoded. So such ids arrive with a leading "~". */
@@ -59,7 +58,6 @@ function addViews(api: ApiRouter): void {
       path: "/groups",
       operationId: "listGroups",
       summary: "List the groups that the user may see, with their members and lag",
-      tags,
       request: { query: GroupQuery },
       responses: { 200: answers(GroupList, "One page of groups."), ...PROBLEMS },
     }),
@@ -74,7 +72,6 @@ function addViews(api: ApiRouter): void {
       path: "/groups/{group}",
       operationId: "getGroup",
       summary: "Describe a group, with its lag and lag trend",
-      tags,
       request: { params: GroupPath },
       responses: { 200: answers(GroupDetail, "The group."), ...PROBLEMS },
     }),
@@ -91,7 +88,6 @@ function addViews(api: ApiRouter): void {
       path: "/groups/{group}/partitions",
       operationId: "listGroupPartitions",
       summary: "List the offset and the lag of a group in each partition",
-      tags,
       request: { params: GroupPath, query: PartitionQuery },
       responses: { 200: answers(GroupPartitionList, "One page of partitions. The search matches topic names."), ...PROBLEMS },
     }),
@@ -106,7 +102,6 @@ function addViews(api: ApiRouter): void {
       path: "/groups/{group}/members",
       operationId: "listGroupMembers",
       summary: "List the members of a group with their assignments",
-      tags,
       request: { params: GroupPath, query: PageQuery },
       responses: {
         200: answers(GroupMemberList, "One page of members, in order of member id. It is empty if the members are hidden."),
@@ -127,7 +122,6 @@ function addHistory(api: ApiRouter): void {
       path: "/groups/{group}/history",
       operationId: "readGroupHistory",
       summary: "Show a group's lag in records and in time during the last hour or day",
-      tags,
       request: { params: GroupPath, query: z.object({ range: HistoryRange }) },
       responses: {
         200: answers(LagHistory, "The lag in the topics that the user may describe. An unknown group has only nulls."),
@@ -153,7 +147,6 @@ function addPlans(api: ApiRouter): void {
       operationId: "resetGroup",
       summary: "Reset the offsets of a group without members",
       description: "An offset outside the log becomes its start or its end. A shift leaves out partitions without an offset.",
-      tags,
       request: { params: GroupPath, body: body(GroupReset, dryRun) },
       responses,
     }),
@@ -165,7 +158,6 @@ function addPlans(api: ApiRouter): void {
       path: "/groups",
       operationId: "createGroup",
       summary: "Create a group with the offsets at which its consumers will start",
-      tags,
       request: { body: body(GroupCreation, dryRun) },
       responses,
     }),
@@ -178,7 +170,6 @@ function addPlans(api: ApiRouter): void {
       operationId: "copyGroup",
       summary: "Copy the offsets of a group to a new group, or to one without members",
       description: "An offset outside the log becomes its start or its end. Partitions without an offset are left out.",
-      tags,
       request: { params: GroupPath, body: body(GroupCopy, dryRun) },
       responses,
     }),
@@ -190,7 +181,6 @@ function addPlans(api: ApiRouter): void {
       path: "/groups/{group}/delete-offsets",
       operationId: "deleteGroupOffsets",
       summary: "Delete a group's offsets of a topic that its members do not read",
-      tags,
       request: { params: GroupPath, body: body(OffsetDeletion, dryRun) },
       responses,
     }),
@@ -206,7 +196,6 @@ function addChanges(api: ApiRouter): void {
       operationId: "commitGroupOffsets",
       summary: "Commit offsets for a group without members",
       description: "A missing group is created. For a share group, the start offsets are set. Other partitions keep their offsets.",
-      tags,
       request: { params: GroupPath, body: body(GroupOffsets, "The offsets to commit. Each is the offset of the next record to read.") },
       responses: { 204: { description: "The offsets are durable." }, ...PROBLEMS },
     }),
@@ -221,7 +210,6 @@ function addChanges(api: ApiRouter): void {
       path: "/groups/{group}",
       operationId: "deleteGroup",
       summary: "Delete a group without members, and its offsets",
-      tags,
       request: { params: GroupPath },
       responses: { 204: { description: "The group is deleted." }, ...PROBLEMS },
     }),
@@ -239,7 +227,6 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       path: "/groups/{group}/dead-letters",
       operationId: "getDeadLetters",
       summary: "Count the dead letters of a share group that were not sent back",
-      tags,
       request: { params: GroupPath },
       responses: { 200: answers(DeadLetters, "The dead-letter topic, and the number of records that wait in it."), ...PROBLEMS },
     }),
@@ -256,7 +243,6 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       summary: "Send up to 500 dead letters back to their source topics",
       description:
         "Begin with a dry run. Then repeat the request with its `until`, until nothing remains. All groups of a source topic receive the records again.",
-      tags,
       request: { params: GroupPath, body: body(LetterReturn, "A request for a dry run, or for one step.") },
       responses: { 200: answers(LetterStep, "The result of this step."), ...PROBLEMS },
     }),

@@ -63,7 +63,6 @@ export const GroupList = pageOf(GroupRow)
 export type GroupList = z.infer<typeof GroupList>;
 
 export const LagSample = z.object({ atMs: z.number(), lag: Int64 }).openapi("LagSample");
-export type LagSample = z.infer<typeof LagSample>;
 
 export const TransactionQuery = PageQuery.omit({ search: true }).extend({ topic: TopicName.optional() });
 

@@ -14,7 +14,6 @@ export function addTransactionRoutes(api: ApiRouter): void {
       operationId: "listOpenTransactions",
       summary: "List the transactions that are open in partitions",
       description: "A read_committed consumer receives no records from the first offset of the earliest open transaction on.",
-      tags: ["Groups"],
       request: { query: TransactionQuery },
       responses: {
         200: answers(OpenTransactionList, "One page of open transactions, in order of partition and first offset."),

@@ -4,7 +4,7 @@ import type { TopicResult } from "../../../protocol/links/link-call.ts";
 import type * as Report from "../../../protocol/links/link-reports.ts";
 import { type ApiRouter, answers, body, PROBLEMS, toInt64 } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
-import { ask, TAGS } from "./link-requests.ts";
+import { ask } from "./link-requests.ts";
 import { Failover, LinkDeletionQuery, LinkPath, LinkPlan, NewLink, Promotion, SwitchResult } from "./link-schemas.ts";
 import { showProblem } from "./link-views.ts";
 
@@ -32,7 +32,6 @@ export function addLinkChanges(api: ApiRouter): void {
       path: "/links",
       operationId: "createLink",
       summary: "Create a cluster link, which copies topics from another cluster",
-      tags: TAGS,
       request: { body: body(NewLink, "The link to create. The fields match the options of `weir link create`.") },
       responses: { 200: answers(LinkPlan, "The result of a dry run."), 201: answers(LinkPlan, "The link is created."), ...PROBLEMS },
     }),
@@ -52,7 +51,6 @@ export function addLinkChanges(api: ApiRouter): void {
       path: "/links/{link}",
       operationId: "deleteLink",
       summary: "Delete a link",
-      tags: TAGS,
       request: { params: LinkPath, query: LinkDeletionQuery },
       responses: { 204: { description: "The link is gone. Promoted and failed-over topics stay." }, ...PROBLEMS },
     }),
@@ -73,7 +71,6 @@ function addSwitches(api: ApiRouter): void {
       path: "/links/{link}/promote",
       operationId: "promoteLink",
       summary: "Promote the copies of a link to ordinary topics, without loss",
-      tags: TAGS,
       request: { params: LinkPath, body: body(Promotion, "The topics to promote. It is a dry run unless `dryRun` is false.") },
       responses: { 200: answers(SwitchResult, "The outcome of each topic. The promotion of some topics can be rejected."), ...PROBLEMS },
     }),
@@ -90,7 +87,6 @@ function addSwitches(api: ApiRouter): void {
       path: "/links/{link}/failover",
       operationId: "failOverLink",
       summary: "Fail over the copies of a link, without contacting the source",
-      tags: TAGS,
       request: { params: LinkPath, body: body(Failover, "The topics to fail over. Nothing is changed unless `acceptDataLoss` is true.") },
       responses: { 200: answers(SwitchResult, "The loss of each topic."), ...PROBLEMS },
     }),

@@ -5,8 +5,6 @@ import { type AnswerTo, askLinks } from "../../../client/links/ask-links.ts";
 import type { LinkQuestion } from "../../../protocol/links/link-call.ts";
 import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 
-export const TAGS = ["Links"];
-
 /** By the code of a rejection. The first match counts. The rest are failures of this cluster, such as those of its object store. */
 const STATUSES: Statuses = [
   [/authorization-failed$/, 403],

@@ -6,7 +6,7 @@ import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
 import { addLinkChanges } from "./link-changes.ts";
-import { ask, TAGS } from "./link-requests.ts";
+import { ask } from "./link-requests.ts";
 import {
   LinkDetail,
   LinkedGroupList,
@@ -38,7 +38,6 @@ function addSummaries(api: ApiRouter): void {
       operationId: "listLinks",
       summary: "List the links with their progress and lag",
       description: "Requires DESCRIBE on the cluster.",
-      tags: TAGS,
       request: { query: PageQuery },
       responses: { 200: answers(LinkList, "One page of results, in order of name."), ...PROBLEMS },
     }),
@@ -57,7 +56,6 @@ function addSummaries(api: ApiRouter): void {
       path: "/links/{link}",
       operationId: "getLink",
       summary: "Describe a link, and the clients that still use its source",
-      tags: TAGS,
       request: { params: LinkPath },
       responses: {
         200: answers(LinkDetail, "The link. It names and counts only the topics and groups that the user may describe."),
@@ -75,7 +73,6 @@ function addLists(api: ApiRouter): void {
       path: "/links/{link}/topics",
       operationId: "listLinkedTopics",
       summary: "List the topics of a link with their states",
-      tags: TAGS,
       request: { params: LinkPath, query: LinkedTopicQuery },
       responses: { 200: answers(LinkedTopicList, "One page of topics. Topics with equal stats are in order of name."), ...PROBLEMS },
     }),
@@ -91,7 +88,6 @@ function addLists(api: ApiRouter): void {
       path: "/links/{link}/groups",
       operationId: "listLinkedGroups",
       summary: "List the groups of a link with their members at the source",
-      tags: TAGS,
       request: { params: LinkPath, query: LinkedGroupQuery },
       responses: { 200: answers(LinkedGroupList, "One page of groups. Groups with equal stats are in order of id."), ...PROBLEMS },
     }),
@@ -108,7 +104,6 @@ function addLists(api: ApiRouter): void {
       operationId: "listLinkProblems",
       summary: "List the problems and warnings of a link with their remedies",
       description: "The search looks at the code, the topic and the message.",
-      tags: TAGS,
       request: { params: LinkPath, query: PageQuery },
       responses: { 200: answers(LinkNoteList, "One page of problems and warnings. Problems come first."), ...PROBLEMS },
     }),

@@ -7,7 +7,7 @@ import { ROLE_NAMES, ROLES } from "../../../security/roles.ts";
 import { toWho } from "../../users/http-user.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { mayOnCluster } from "../scope.ts";
-import { AccessRules, type AclRow, TAGS } from "./permission-schemas.ts";
+import { AccessRules, type AclRow } from "./permission-schemas.ts";
 
 const SCOPES = [AclResource.TOPIC, AclResource.GROUP, AclResource.TRANSACTIONAL_ID];
 const toWord = (type: number) => nameOf(AclResource, type) as AclRow["resource"];
@@ -19,7 +19,6 @@ export function addAccessRoutes(api: ApiRouter): void {
       path: "/access",
       operationId: "describeAccess",
       summary: "Show whether ACLs are enforced, which roles exist, and what the user may change",
-      tags: TAGS,
       responses: { 200: answers(AccessRules, "The access rules, by the settings of the responding broker."), ...PROBLEMS },
     }),
     (context) => {

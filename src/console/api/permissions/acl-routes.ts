@@ -9,7 +9,7 @@ import { type ApiRouter, answers, body, PROBLEMS, pageOf } from "../api-router.t
 import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls, toRow } from "./acl-changes.ts";
-import { AclChange, AclEdit, AclQuery, AclRow, TAGS } from "./permission-schemas.ts";
+import { AclChange, AclEdit, AclQuery, AclRow } from "./permission-schemas.ts";
 
 export function addAclRoutes(api: ApiRouter): void {
   api.openapi(
@@ -18,7 +18,6 @@ export function addAclRoutes(api: ApiRouter): void {
       path: "/access/acls",
       operationId: "listAcls",
       summary: "List ACLs",
-      tags: TAGS,
       request: { query: AclQuery },
       responses: { 200: answers(pageOf(AclRow), "One page of ACLs, in order of principal and resource."), ...PROBLEMS },
     }),
@@ -45,7 +44,6 @@ export function addAclRoutes(api: ApiRouter): void {
       path: "/access/acls",
       operationId: "addAcl",
       summary: "Add an ACL",
-      tags: TAGS,
       request: { body: body(AclEdit, "The ACL to add. It is no error if it already exists.") },
       responses: { 200: answers(AclChange, "The ACL is stored, unless this is a dry run."), ...PROBLEMS },
     }),
@@ -65,7 +63,6 @@ export function addAclRoutes(api: ApiRouter): void {
       path: "/access/acls/remove",
       operationId: "removeAcl",
       summary: "Remove exactly one ACL",
-      tags: TAGS,
       request: { body: body(AclEdit, "The ACL to remove. Each field is compared as text. `*` matches only `*`.") },
       responses: { 200: answers(AclChange, "All running brokers have removed the ACL, unless this is a dry run."), ...PROBLEMS },
     }),

@@ -2,8 +2,6 @@
 import { z } from "@hono/zod-openapi";
 import { Count, INT32_MAX, PageQuery } from "../api-router.ts";
 
-export const TAGS = ["Access"];
-
 const NAME_LENGTH_MAX = 2000;
 const Name = z.string().min(1).max(NAME_LENGTH_MAX);
 const UserName = Name.openapi({ example: "billing" });

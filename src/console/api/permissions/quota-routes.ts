@@ -11,7 +11,7 @@ import { QuotaKey } from "../../../security/quota-entity.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
-import { NewQuota, Quota, QuotaRemoval, TAGS } from "./permission-schemas.ts";
+import { NewQuota, Quota, QuotaRemoval } from "./permission-schemas.ts";
 
 /** The API's names, and Kafka's. */
 const ENTITY_TYPES = [
@@ -27,7 +27,6 @@ export function addQuotaRoutes(api: ApiRouter): void {
       path: "/access/quotas",
       operationId: "listQuotas",
       summary: "List quotas, with the defaults",
-      tags: TAGS,
       request: { query: PageQuery },
       responses: { 200: answers(pageOf(Quota), "One page of quotas, in order of name. Defaults come first."), ...PROBLEMS },
     }),
@@ -43,7 +42,6 @@ export function addQuotaRoutes(api: ApiRouter): void {
       path: "/access/quotas",
       operationId: "setQuota",
       summary: "Set the quotas of a user, a client id or an address",
-      tags: TAGS,
       request: { body: body(NewQuota, "The entity and its quotas. Quotas that are not named are removed.") },
       responses: { 200: answers(Quota, "The stored quotas."), ...PROBLEMS },
     }),
@@ -61,7 +59,6 @@ export function addQuotaRoutes(api: ApiRouter): void {
       path: "/access/quotas/remove",
       operationId: "removeQuota",
       summary: "Remove all quotas of a user, a client id or an address",
-      tags: TAGS,
       request: { body: body(QuotaRemoval, "The entity whose quotas are removed. It is no error if it has none.") },
       responses: { 200: answers(Quota, "The entity, now without quotas."), ...PROBLEMS },
     }),

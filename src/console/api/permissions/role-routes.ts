@@ -9,7 +9,7 @@ import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../a
 import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls } from "./acl-changes.ts";
-import { AclChange, RoleEdit, RoleRow, TAGS } from "./permission-schemas.ts";
+import { AclChange, RoleEdit, RoleRow } from "./permission-schemas.ts";
 
 export function addRoleRoutes(api: ApiRouter): void {
   api.openapi(
@@ -18,7 +18,6 @@ export function addRoleRoutes(api: ApiRouter): void {
       path: "/access/roles",
       operationId: "listRoles",
       summary: "List the roles of each principal",
-      tags: TAGS,
       request: { query: PageQuery },
       responses: { 200: answers(pageOf(RoleRow), "One page of roles, in order of principal and role."), ...PROBLEMS },
     }),
@@ -35,7 +34,6 @@ export function addRoleRoutes(api: ApiRouter): void {
       path: "/access/roles/grant",
       operationId: "grantRole",
       summary: "Grant a role",
-      tags: TAGS,
       request: {
         body: body(RoleEdit, "The role to grant. A producer needs topics. A consumer needs topics and groups. An admin has no scope."),
       },
@@ -60,7 +58,6 @@ export function addRoleRoutes(api: ApiRouter): void {
       path: "/access/roles/revoke",
       operationId: "revokeRole",
       summary: "Revoke a role",
-      tags: TAGS,
       request: { body: body(RoleEdit, "The role to revoke. ACLs that another role of the principal needs are kept.") },
       responses: { 200: answers(AclChange, "The removed ACLs. There are none if the principal does not have the role."), ...PROBLEMS },
     }),

@@ -13,7 +13,7 @@ import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../a
 import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
-import { NewPassword, NewUser, TAGS, User, UserRemoval, UserRow } from "./permission-schemas.ts";
+import { NewPassword, NewUser, User, UserRemoval, UserRow } from "./permission-schemas.ts";
 
 export function addUserRoutes(api: ApiRouter): void {
   const hasher = new PasswordHasher();
@@ -24,7 +24,6 @@ export function addUserRoutes(api: ApiRouter): void {
       path: "/access/users",
       operationId: "listUsers",
       summary: "List the users that have a password",
-      tags: TAGS,
       request: { query: PageQuery },
       responses: { 200: answers(pageOf(UserRow), "One page of results, in order of name."), ...PROBLEMS },
     }),
@@ -40,7 +39,6 @@ export function addUserRoutes(api: ApiRouter): void {
       path: "/access/users",
       operationId: "createUser",
       summary: "Create a user",
-      tags: TAGS,
       request: { body: body(NewUser, "The user to create. The name must be new.") },
       responses: { 201: answers(User, "All running brokers know the user."), ...PROBLEMS },
     }),
@@ -60,7 +58,6 @@ export function addUserRoutes(api: ApiRouter): void {
       path: "/access/users/password",
       operationId: "changePassword",
       summary: "Change the password of a user",
-      tags: TAGS,
       request: { body: body(NewPassword, "The new password. It replaces the password of every SCRAM mechanism that the user has.") },
       responses: { 200: answers(User, "No running broker accepts the old password."), ...PROBLEMS },
     }),
@@ -78,7 +75,6 @@ export function addUserRoutes(api: ApiRouter): void {
       path: "/access/users/remove",
       operationId: "deleteUser",
       summary: "Delete a user",
-      tags: TAGS,
       request: { body: body(UserRemoval, "The user to delete. The user's connections and delegation tokens end. ACLs and quotas stay.") },
       responses: { 200: answers(User, "The deleted user."), ...PROBLEMS },
     }),

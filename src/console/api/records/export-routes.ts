@@ -34,7 +34,6 @@ const EXPORT = createRoute({
   path: "/topics/{topic}/export",
   operationId: "exportRecords",
   summary: "Download records as a file",
-  tags: ["Records"],
   request: { params: TopicPath, query: ExportQuery },
   responses: {
     200: {

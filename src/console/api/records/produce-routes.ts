@@ -25,7 +25,6 @@ const PRODUCE = createRoute({
   path: "/topics/{topic}/records",
   operationId: "produceRecords",
   summary: "Write one record or many",
-  tags: ["Records"],
   request: {
     params: TopicPath,
     query: ProduceQuery,
@@ -53,7 +52,6 @@ const CREATE_PRODUCER = createRoute({
   path: "/producers",
   operationId: "createProducer",
   summary: "Get a producer id, for retries without duplicates",
-  tags: ["Records"],
   responses: { 200: answers(NewProducer, "A producer id that is valid at every broker."), ...PROBLEMS },
 });
 

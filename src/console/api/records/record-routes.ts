@@ -24,7 +24,6 @@ const READ = createRoute({
   path: "/topics/{topic}/records",
   operationId: "readRecords",
   summary: "Read records, as one page or as server-sent events",
-  tags: ["Records"],
   request: { params: TopicPath, query: ReadQuery, headers: z.object({ "last-event-id": Cursor.optional() }) },
   responses: {
     200: {
@@ -41,7 +40,6 @@ const READ_ONE = createRoute({
   path: "/topics/{topic}/records/{partition}/{offset}",
   operationId: "readRecord",
   summary: "Read one record",
-  tags: ["Records"],
   request: { params: RecordPath, query: OneRecordQuery },
   responses: { 200: answers(TopicRecord, "The record."), ...PROBLEMS },
 });
@@ -51,7 +49,6 @@ const DOWNLOAD = createRoute({
   path: "/topics/{topic}/records/{partition}/{offset}/{part}",
   operationId: "downloadRecord",
   summary: "Download the key or the value of one record",
-  tags: ["Records"],
   request: {
     params: RecordPath.extend({ part: z.enum(["key", "value"]).openapi({ example: "value" }) }),
     query: OneRecordQuery.pick({ isolation: true }),

@@ -30,7 +30,6 @@ import {
 import { askAsUser, makePermissions } from "./user-registry.ts";
 
 const MAX_REFERRERS = 50;
-const tags = ["Schemas"];
 
 const LIST = createRoute({
   method: "get",
@@ -38,7 +37,6 @@ const LIST = createRoute({
   operationId: "listSubjects",
   summary: "List the subjects of the schema registry",
   description: "Changes go to the registry's own API at /registry.",
-  tags,
   request: { query: SubjectQuery },
   responses: { 200: answers(SubjectList, "The subjects that the user may describe, in order of name."), ...PROBLEMS },
 });
@@ -48,7 +46,6 @@ const DESCRIBE = createRoute({
   path: "/subjects/{subject}",
   operationId: "getSubject",
   summary: "Describe a subject",
-  tags,
   request: { params: SubjectPath },
   responses: { 200: answers(SubjectDetail, "The subject's versions and settings. It may be soft-deleted."), ...PROBLEMS },
 });
@@ -58,7 +55,6 @@ const READ_VERSION = createRoute({
   path: "/subjects/{subject}/versions/{version}",
   operationId: "getSchemaVersion",
   summary: "Read one version of a subject",
-  tags,
   request: { params: VersionPath },
   responses: { 200: answers(SchemaVersion, "The schema, what it refers to, and what refers to it."), ...PROBLEMS },
 });
@@ -68,7 +64,6 @@ const DIFF = createRoute({
   path: "/subjects/{subject}/diff",
   operationId: "diffSchemaVersions",
   summary: "Compare two versions of a subject, line by line",
-  tags,
   request: { params: SubjectPath, query: DiffQuery },
   responses: { 200: answers(SchemaDiff, "All lines of both schemas, and then their references."), ...PROBLEMS },
 });
@@ -78,7 +73,6 @@ const EXAMPLE = createRoute({
   path: "/subjects/{subject}/example",
   operationId: "getRecordExample",
   summary: "Get an example record of a subject",
-  tags,
   request: { params: SubjectPath, query: ExampleQuery },
   responses: { 200: answers(RecordExample, "An example record as JSON text, with a placeholder in each field."), ...PROBLEMS },
 });

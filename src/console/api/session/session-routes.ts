@@ -9,7 +9,7 @@ import { type ApiEnv, type ApiRouter, answers, body, PROBLEMS } from "../api-rou
 import { mayOnAny, mayOnCluster } from "../scope.ts";
 import { Credentials, ProviderAnswer, ProviderPage, Session } from "./session-schemas.ts";
 
-const COMMON = { path: "/session" as const, tags: ["Session"], security: [] };
+const COMMON = { path: "/session" as const, security: [] };
 
 function describe(logins: Logins, { services }: ApiEnv["Variables"], login: Login): Session {
   const { authorizer, config } = services;

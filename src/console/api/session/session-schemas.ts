@@ -36,7 +36,6 @@ export type Session = z.infer<typeof Session>;
 export const Credentials = z
   .strictObject({ user: z.string().min(1).max(1000), password: z.string().min(1).max(4000).openapi({ format: "password" }) })
   .openapi("Credentials");
-export type Credentials = z.infer<typeof Credentials>;
 
 export const ProviderPage = z.object({ url: z.string().describe("The URL to which the browser must go.") }).openapi("ProviderPage");
 

@@ -13,7 +13,6 @@ export const TopicStats = z.object({ ...Rates.shape, storedBytes }).openapi("Top
 export type TopicStats = z.infer<typeof TopicStats>;
 
 export const NamedTopicStats = z.object({ name: TopicName, ...TopicStats.shape }).openapi("NamedTopicStats");
-export type NamedTopicStats = z.infer<typeof NamedTopicStats>;
 
 export const MissingBroker = z
   .object({ id: Count, reason: z.string() })

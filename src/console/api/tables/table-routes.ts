@@ -10,8 +10,6 @@ import { matches, takePage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { DroppedTable, DropQuery, TableList, TableQuery, type TableRow, TopicTable } from "./table-schemas.ts";
 
-const tags = ["Tables"];
-
 function showTable({ detail: _, ...table }: TableFields): TableRow {
   const gaps = table.gaps.map((gap) => ({ ...gap, from: String(gap.from), to: String(gap.to) }));
   return { ...table, lagOffsets: toInt64(table.lagOffsets), rows: toInt64(table.rows), errorRows: toInt64(table.errorRows), gaps };
@@ -41,7 +39,6 @@ function addList(api: ApiRouter): void {
       path: "/tables",
       operationId: "listTables",
       summary: "List the Iceberg tables of the topics that the user may describe",
-      tags,
       request: { query: PageQuery },
       responses: { 200: answers(TableList, "One page of Iceberg tables, in order of topic."), ...PROBLEMS },
     }),
@@ -64,7 +61,6 @@ function addDescription(api: ApiRouter): void {
       operationId: "getTopicTable",
       summary: "Describe the Iceberg table of a topic, and how to read it",
       description: "The topic setting `weir.table` turns the table on.",
-      tags,
       request: { params: TopicPath, query: TableQuery },
       responses: { 200: answers(TopicTable, "The topic's Iceberg table. The fields are null for a topic without one."), ...PROBLEMS },
     }),
@@ -94,7 +90,6 @@ function addDrop(api: ApiRouter): void {
       summary: "Drop the Iceberg table of a topic",
       description:
         "Requires DELETE on the topic. If rows cannot be rebuilt, because records or schemas were deleted, it requires `acceptDataLoss`.",
-      tags,
       request: { params: TopicPath, query: DropQuery },
       responses: { 200: answers(DroppedTable, "The dropped table. A dry run reports what would be done."), ...PROBLEMS },
     }),

@@ -14,7 +14,6 @@ import { mayOnCluster, type Scope } from "../scope.ts";
 import { readTenantStats } from "../stats/read-stats.ts";
 import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 
-const tags = ["Tenants"];
 const CHANGED = { 200: answers(Tenant, "All running brokers have applied the change."), ...PROBLEMS };
 
 export function addTenantRoutes(api: ApiRouter): void {
@@ -30,7 +29,6 @@ function addList(api: ApiRouter): void {
       operationId: "listTenants",
       summary: "List the tenants with their usage, limits and cost",
       description: "DESCRIBE on the cluster lists all tenants. Other users see the tenants of which they are a member or an administrator.",
-      tags,
       request: { query: PageQuery },
       responses: { 200: answers(TenantList, "One page of results, in order of name."), ...PROBLEMS },
     }),
@@ -61,7 +59,6 @@ function addChanges(api: ApiRouter): void {
       operationId: "createTenant",
       summary: "Create a tenant",
       description: "Each change of a tenant needs ALTER on the cluster. A tenant can be closed, but not removed.",
-      tags,
       request: { body: body(NewTenant, "The tenant to create. Its name and a dot become the prefix of its topics, groups and users.") },
       responses: { 201: answers(Tenant, "All running brokers know the tenant."), ...PROBLEMS },
     }),
@@ -77,7 +74,6 @@ function addChanges(api: ApiRouter): void {
       path: "/tenants/{tenant}",
       operationId: "changeTenant",
       summary: "Change the administrators or the limits of a tenant",
-      tags,
       request: { params: TenantPath, body: body(TenantChange, "The changes. Fields that are not named stay as they are.") },
       responses: CHANGED,
     }),
@@ -91,7 +87,7 @@ function addChanges(api: ApiRouter): void {
     reopen: "Reopen a closed tenant",
   };
   for (const [verb, summary] of Object.entries(summaries)) {
-    const route = { path: `/tenants/{tenant}/${verb}`, operationId: `${verb}Tenant`, summary, tags };
+    const route = { path: `/tenants/{tenant}/${verb}`, operationId: `${verb}Tenant`, summary };
     api.openapi(createRoute({ ...route, method: "post", request: { params: TenantPath }, responses: CHANGED }), async (context) => {
       const [name, settings] = [context.req.valid("param").tenant, { isClosed: verb === "close" }];
       return context.json(await change(context.var, { verb: "set", name, settings }), 200);

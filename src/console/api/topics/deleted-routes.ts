@@ -12,8 +12,6 @@ import { mayOnCluster, mayOnTopic } from "../scope.ts";
 import { change, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
 import { CreatedTopic, DeletedTopicList, DeletedTopicPath, PurgeQuery, Undeletion } from "./topic-schemas.ts";
 
-const tags = ["Topics"];
-
 async function findOne(kafka: KafkaClient, { topic, id }: { readonly topic: string; readonly id: string }): Promise<DeletedTopic> {
   return (await kafka.retrying(() => findDeleted(kafka, { name: topic, topicId: id })))[0]!;
 }
@@ -25,7 +23,6 @@ export function addDeletedRoutes(api: ApiRouter): void {
       path: "/deleted-topics",
       operationId: "listDeletedTopics",
       summary: "List the deleted topics that can be undeleted",
-      tags,
       request: { query: PageQuery },
       responses: { 200: answers(DeletedTopicList, "The events, newest first."), ...PROBLEMS },
     }),
@@ -52,7 +49,6 @@ export function addDeletedRoutes(api: ApiRouter): void {
       operationId: "undeleteTopic",
       summary: "Restore a deleted topic, or the records from before retention was shortened",
       description: "The topic has a new id. Records that were not uploaded at the deletion are lost, and so are the offsets of groups.",
-      tags,
       request: {
         params: DeletedTopicPath,
         body: body(Undeletion, "The name and settings of the restored topic. These settings override its former ones."),
@@ -76,7 +72,6 @@ export function addDeletedRoutes(api: ApiRouter): void {
       path: "/deleted-topics/{topic}/{id}",
       operationId: "purgeDeletedTopic",
       summary: "Purge a deleted topic permanently",
-      tags,
       request: { params: DeletedTopicPath, query: PurgeQuery },
       responses: { 204: { description: "The topic can no longer be undeleted. A live topic of that name stays." }, ...PROBLEMS },
     }),

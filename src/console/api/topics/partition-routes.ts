@@ -23,8 +23,6 @@ import {
   RecordDeletion,
 } from "./topic-schemas.ts";
 
-const tags = ["Topics"];
-
 /** As in Kafka, a user who may not describe the name is rejected whether the topic exists or not. */
 export async function readTopic(kafka: KafkaClient, name: string): Promise<TopicInfo> {
   const [topic] = await kafka.retrying(() => kafka.owners([name]));
@@ -39,7 +37,6 @@ export function addPartitionRoutes(api: ApiRouter): void {
       path: "/topics/{topic}/partitions",
       operationId: "listPartitions",
       summary: "List the partitions of a topic with their leaders and offsets",
-      tags,
       request: { params: TopicPath, query: PartitionQuery },
       responses: { 200: answers(PartitionList, "One page of partitions, in order of number."), ...PROBLEMS },
     }),
@@ -68,7 +65,6 @@ export function addPartitionRoutes(api: ApiRouter): void {
       path: "/topics/{topic}/partitions",
       operationId: "addPartitions",
       summary: "Add partitions to a topic",
-      tags,
       request: { params: TopicPath, body: body(PartitionTotal, "The new number of partitions.") },
       responses: { 200: answers(PartitionTotal, "The topic has this many partitions."), ...PROBLEMS },
     }),
@@ -87,7 +83,6 @@ export function addPartitionRoutes(api: ApiRouter): void {
       operationId: "deleteRecords",
       summary: "Delete the records of a partition before an offset",
       description: "This cannot be undone, and does not wait for the topic's table. A fork that was made before keeps the records.",
-      tags,
       request: {
         params: PartitionPath,
         body: body(RecordDeletion, "The offset before which records are deleted. The end offset deletes all records."),
@@ -116,7 +111,6 @@ export function addEmptyingRoute(api: ApiRouter): void {
       operationId: "emptyTopic",
       summary: "Delete all records of a topic",
       description: "This cannot be undone. It also empties a compacted topic. A fork that was made before keeps the records.",
-      tags,
       request: { params: TopicPath, body: body(Emptying, "The options. An empty object deletes the records.") },
       responses: { 200: answers(EmptiedTopic, "The records that were deleted, or would be in a dry run."), ...PROBLEMS },
     }),

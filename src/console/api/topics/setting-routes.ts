@@ -10,8 +10,6 @@ import { describeSettingKind } from "./setting-kinds.ts";
 import { change, refuseRowLosses } from "./topic-problems.ts";
 import { ChangedSettings, SettingChanges, SettingKinds, TopicSettings } from "./topic-schemas.ts";
 
-const tags = ["Topics"];
-
 function showLoss(loss: RecordLoss | "unknown"): ChangedSettings["loss"] {
   if (loss === "unknown") return { isCounted: false, deleted: "0", compacted: "0", total: "0" };
   return { isCounted: true, deleted: `${loss.deleted}`, compacted: `${loss.compacted}`, total: `${loss.total}` };
@@ -24,7 +22,6 @@ export function addSettingRoutes(api: ApiRouter): void {
       path: "/topic-settings",
       operationId: "listTopicSettingKinds",
       summary: "List the settings that a topic can have",
-      tags,
       responses: { 200: answers(SettingKinds, "The topic settings, in order of name."), ...PROBLEMS },
     }),
     (context) => {
@@ -39,7 +36,6 @@ export function addSettingRoutes(api: ApiRouter): void {
       path: "/topics/{topic}/settings",
       operationId: "getTopicSettings",
       summary: "List the settings of a topic with their sources and defaults",
-      tags,
       request: { params: TopicPath },
       responses: {
         200: answers(
@@ -68,7 +64,6 @@ export function addSettingRoutes(api: ApiRouter): void {
       path: "/topics/{topic}/settings",
       operationId: "changeTopicSettings",
       summary: "Change or reset settings of a topic",
-      tags,
       request: {
         params: TopicPath,
         body: body(SettingChanges, "The settings to change. Null resets a setting. Settings that are not named stay."),

@@ -33,8 +33,6 @@ import {
   TopicQuery,
 } from "./topic-schemas.ts";
 
-const tags = ["Topics"];
-
 export function addTopicRoutes(api: ApiRouter): void {
   addReads(api);
   addChanges(api);
@@ -59,7 +57,6 @@ function addReads(api: ApiRouter): void {
       path: "/topics",
       operationId: "listTopics",
       summary: "List the topics that the user may describe",
-      tags,
       request: { query: TopicQuery },
       responses: { 200: answers(TopicList, "One page of topics. Topics with equal stats are in order of name."), ...PROBLEMS },
     }),
@@ -72,7 +69,6 @@ function addReads(api: ApiRouter): void {
       path: "/topics/{topic}",
       operationId: "getTopic",
       summary: "Describe a topic",
-      tags,
       request: { params: TopicPath },
       responses: { 200: answers(TopicDetail, "The topic's size and rates, and what the user may do with it."), ...PROBLEMS },
     }),
@@ -119,7 +115,6 @@ function addReads(api: ApiRouter): void {
       operationId: "getTopicPrice",
       summary: "Estimate what a topic costs in the object store for a month",
       description: "Requires DESCRIBE on the cluster.",
-      tags,
       request: { params: TopicPath },
       responses: { 200: answers(TopicPrice, "The estimated cost, as in `weir cluster cost`."), ...PROBLEMS },
     }),
@@ -140,7 +135,6 @@ function addChanges(api: ApiRouter): void {
       path: "/topics",
       operationId: "createTopic",
       summary: "Create a topic",
-      tags,
       request: { body: body(NewTopic, "The topic to create. Its settings have Kafka's names, and text as values.") },
       responses: { 201: answers(CreatedTopic, "The topic exists."), ...PROBLEMS },
     }),
@@ -164,7 +158,6 @@ function addChanges(api: ApiRouter): void {
       operationId: "forkTopic",
       summary: "Create a topic that begins with the records of this one",
       description: "No record is copied. The fork has the partitions and the settings of its source, except those of its table.",
-      tags,
       request: { params: TopicPath, body: body(NewFork, "The fork to create. Its settings override those of the source.") },
       responses: { 201: answers(CreatedFork, "The fork exists."), ...PROBLEMS },
     }),
@@ -192,7 +185,6 @@ function addChanges(api: ApiRouter): void {
       path: "/topics/{topic}",
       operationId: "deleteTopic",
       summary: "Delete a topic with its records",
-      tags,
       request: { params: TopicPath, query: DeletionQuery },
       responses: {
         204: {

@@ -115,7 +115,6 @@ export const PartitionList = pageOf(PartitionRow).openapi("PartitionList");
 export type PartitionList = z.infer<typeof PartitionList>;
 
 export const PartitionTotal = z.strictObject({ total: PartitionCount }).openapi("PartitionTotal");
-export type PartitionTotal = z.infer<typeof PartitionTotal>;
 
 export const RecordDeletion = z
   .strictObject({
@@ -125,7 +124,6 @@ export const RecordDeletion = z
       .openapi({ description: "The first offset that stays, as decimal text.", example: "0" }),
   })
   .openapi("RecordDeletion");
-export type RecordDeletion = z.infer<typeof RecordDeletion>;
 
 export const PartitionStart = z
   .object({
@@ -188,7 +186,6 @@ export const SettingChanges = z
       .describe("Confirms the loss of data. It is required to shorten `weir.table.retention.ms` of a table with rows."),
   })
   .openapi("SettingChanges");
-export type SettingChanges = z.infer<typeof SettingChanges>;
 
 export const RecordLoss = z
   .object({
