@@ -44,17 +44,14 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
     const method = request.method === "HEAD" ? "GET" : request.method;
     const { pathname, search } = new URL(request.url);
     const target = pathname.slice(REGISTRY_ROOTS[parts.listener].length) + addMapsParameter(search, request);
-    const taken = [open.take(who)];
-    try {
-      const charge = (bytes: number): void => void taken.push(bodies.take(who, bytes));
-      const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
-      taken.push(await (method === "GET" ? reads : others).wait(who, clock, TURN_WITHIN_MS));
-      // Only the console's pages have a cookie.
-      const asked = { method, target, body, ...(login.by === "cookie" && { hasStoredNames: true }) };
-      return toRegistryResponse(await registry.ask(asked, { principal: login.principal, groups: login.groups, host }));
-    } finally {
-      for (const giveBack of taken) giveBack();
-    }
+    using taken = new DisposableStack();
+    taken.defer(open.take(who));
+    const charge = (bytes: number): void => taken.defer(bodies.take(who, bytes));
+    const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
+    taken.defer(await (method === "GET" ? reads : others).wait(who, clock, TURN_WITHIN_MS));
+    // Only the console's pages have a cookie.
+    const asked = { method, target, body, ...(login.by === "cookie" && { hasStoredNames: true }) };
+    return toRegistryResponse(await registry.ask(asked, { principal: login.principal, groups: login.groups, host }));
   }
 
   return (request, caller) => {

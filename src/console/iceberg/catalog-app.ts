@@ -44,13 +44,10 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
   async function issueToken(request: Request, caller: HttpCaller): Promise<Response> {
     if (request.method !== "POST")
       throw new ApiProblem(405, "method-not-allowed", "this path takes only POST", { headers: { allow: "POST" } });
-    const giveBack = forms.take(hostOf(caller.remote));
-    try {
-      const body = await readBody(request, { clock, maxBytes: FORM_BYTES, charge: () => {} });
-      return await logins.issueToken(request, caller, new URLSearchParams(Buffer.from(body ?? []).toString()));
-    } finally {
-      giveBack();
-    }
+    using taken = new DisposableStack();
+    taken.defer(forms.take(hostOf(caller.remote)));
+    const body = await readBody(request, { clock, maxBytes: FORM_BYTES, charge: () => {} });
+    return await logins.issueToken(request, caller, new URLSearchParams(Buffer.from(body ?? []).toString()));
   }
 
   async function answer(request: Request, caller: HttpCaller): Promise<Response> {
@@ -59,14 +56,11 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
     const { principal, groups, remoteAddress, by } = await logins.identify(request, caller);
     const who = { principal, groups, host: hostOf(remoteAddress) };
     const user = by === "nothing" ? who.host : principal;
-    const taken = [open.take(user)];
-    try {
-      taken.push(await running.wait(user, clock, TURN_WITHIN_MS));
-      await readBody(request, { clock, maxBytes: BODY_BYTES, charge: () => {} });
-      return await answerRoute(services, who, request, path);
-    } finally {
-      for (const giveBack of taken) giveBack();
-    }
+    using taken = new DisposableStack();
+    taken.defer(open.take(user));
+    taken.defer(await running.wait(user, clock, TURN_WITHIN_MS));
+    await readBody(request, { clock, maxBytes: BODY_BYTES, charge: () => {} });
+    return await answerRoute(services, who, request, path);
   }
 
   return (request, caller) => {
