@@ -1,6 +1,6 @@
 /** What the list of groups and the page of one group share. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
-import { Badge, NameLink, Notice, type Tone, topicUrl, UNKNOWN } from "../kit/kit.ts";
+import { NameLink, Notice, StatusBadge, type Tone, topicUrl, UNKNOWN } from "../kit/kit.ts";
 
 export const REFRESH_MS = 5000;
 
@@ -27,11 +27,7 @@ export function LagTime({ lagMs }: { lagMs: number | null }) {
 }
 
 export function StateBadge({ state }: { state: string }) {
-  return (
-    <Badge dot tone={STATE_TONES[state]}>
-      {state}
-    </Badge>
-  );
+  return <StatusBadge look={[STATE_TONES[state] ?? "neutral", state]} />;
 }
 
 export function TopicLink({ topic }: { topic: string }) {

@@ -3,7 +3,6 @@ import { useState } from "preact/hooks";
 import type { LinkDetail, LinkPlan, NewLink } from "../../api/links/link-schemas.ts";
 import {
   api,
-  Button,
   Checkbox,
   type Column,
   ErrorNotice,
@@ -19,7 +18,7 @@ import {
   useNavigate,
 } from "../kit/kit.ts";
 import { formatSeconds, PagedTopics, ProblemNotice, splitPatterns } from "./link-parts.tsx";
-import { useDryRun } from "./use-dry-run.ts";
+import { useDryRun } from "./use-dry-run.tsx";
 
 const ACL_MODES = [
   ["once", "Copy them once"],
@@ -67,18 +66,14 @@ export function CreateLinkDialog({ onClose }: { onClose: () => void }) {
     onChange: (value: (typeof form)[Field]) => setForm((old) => ({ ...old, [field]: value })),
   });
   const [name, from] = [form.name.trim(), form.from.trim() || undefined];
-  const wish: NewLink = { ...form, name, from, topics: splitPatterns(form.topics), excludes: splitPatterns(form.excludes) };
-  const dryRun = useDryRun<LinkPlan>("/links", { ...wish, dryRun: true });
+  const request: NewLink = { ...form, name, from, topics: splitPatterns(form.topics), excludes: splitPatterns(form.excludes) };
+  const { button: check, ...dryRun } = useDryRun<LinkPlan>("/links", { ...request, dryRun: true }, name !== "");
   const create = async () => {
-    await api("/links", { body: wish });
+    await api("/links", { body: request });
     toast(`Created the link ${name}`);
     navigate(linkUrl(name));
   };
-  const check = (
-    <Button busy={dryRun.isBusy} disabled={name === ""} onClick={dryRun.run}>
-      Dry run
-    </Button>
-  );
+
   const canSubmit = dryRun.answer?.obstacles.length === 0;
   return (
     <FormDialog wide title="Create link" submitLabel="Create" actions={check} canSubmit={canSubmit} onSubmit={create} onClose={onClose}>

@@ -1,4 +1,5 @@
 /** The dialogs that promote, fail over and delete a cluster link. The first two show a dry run, and then the result. */
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { LinkDetail, SwitchedTopic, SwitchResult } from "../../api/links/link-schemas.ts";
 import {
@@ -21,7 +22,7 @@ import {
   useNavigate,
 } from "../kit/kit.ts";
 import { formatSeconds, isCopy, PagedTopics, ProblemText, splitPatterns } from "./link-parts.tsx";
-import { useDryRun } from "./use-dry-run.ts";
+import { useDryRun } from "./use-dry-run.tsx";
 
 interface SwitchProps {
   link: LinkDetail;
@@ -96,13 +97,16 @@ function ChoiceField({ value, onChange }: { value: string; onChange: (value: str
   );
 }
 
-function CloseButton({ onClose }: { onClose: () => void }) {
+function ResultDialog({ title, onClose, children }: { title: string; onClose: () => void; children: ComponentChildren }) {
   return (
-    <div class="dialog-actions">
-      <Button kind="primary" onClick={onClose}>
-        Done
-      </Button>
-    </div>
+    <Dialog wide title={title} onClose={onClose}>
+      {children}
+      <div class="dialog-actions">
+        <Button kind="primary" onClick={onClose}>
+          Done
+        </Button>
+      </div>
+    </Dialog>
   );
 }
 
@@ -110,27 +114,22 @@ export function PromoteDialog({ link, onDone, onClose }: SwitchProps) {
   const [patterns, setPatterns] = useState("*");
   const [force, setForce] = useState(false);
   const [result, setResult] = useState<SwitchResult>();
-  const [path, wish] = [`${linkUrl(link.name)}/promote`, { topics: splitPatterns(patterns), force }];
-  const dryRun = useDryRun<SwitchResult>(path, { ...wish, dryRun: true });
+  const [path, request] = [`${linkUrl(link.name)}/promote`, { topics: splitPatterns(patterns), force }];
+  const { button: check, ...dryRun } = useDryRun<SwitchResult>(path, { ...request, dryRun: true }, request.topics.length > 0);
   const title = `Promote topics of ${link.name}`;
   if (result !== undefined) {
     return (
-      <Dialog wide title={title} onClose={onClose}>
+      <ResultDialog title={title} onClose={onClose}>
         <Promoted result={result} />
-        <CloseButton onClose={onClose} />
-      </Dialog>
+      </ResultDialog>
     );
   }
   const promote = async () => {
-    setResult(await api<SwitchResult>(path, { body: { ...wish, dryRun: false } }));
+    setResult(await api<SwitchResult>(path, { body: { ...request, dryRun: false } }));
     onDone();
     return false;
   };
-  const check = (
-    <Button busy={dryRun.isBusy} disabled={wish.topics.length === 0} onClick={dryRun.run}>
-      Dry run
-    </Button>
-  );
+
   const canSubmit = withOutcome(dryRun.answer, "planned").length > 0;
   return (
     <FormDialog wide title={title} submitLabel="Promote" actions={check} canSubmit={canSubmit} onSubmit={promote} onClose={onClose}>
@@ -159,17 +158,16 @@ export function FailoverDialog({ link, onDone, onClose }: SwitchProps) {
   const [typed, setTyped] = useState("");
   const [result, setResult] = useState<SwitchResult>();
   const [path, topics] = [`${linkUrl(link.name)}/failover`, splitPatterns(patterns)];
-  const dryRun = useDryRun<SwitchResult>(path, { topics, acceptDataLoss: false });
+  const { button: check, ...dryRun } = useDryRun<SwitchResult>(path, { topics, acceptDataLoss: false }, topics.length > 0, "Show the loss");
   const title = `Fail over from ${link.name}`;
   if (result !== undefined) {
     return (
-      <Dialog wide title={title} onClose={onClose}>
+      <ResultDialog title={title} onClose={onClose}>
         <Notice tone="ok" title={`Failed over ${formatCount(withOutcome(result, "done").length, "topic")}`}>
           Restart the clients with the address of this cluster. Stop those that can still reach the source.
         </Notice>
         <Loss result={result} />
-        <CloseButton onClose={onClose} />
-      </Dialog>
+      </ResultDialog>
     );
   }
   const failOver = async () => {
@@ -177,11 +175,7 @@ export function FailoverDialog({ link, onDone, onClose }: SwitchProps) {
     onDone();
     return false;
   };
-  const check = (
-    <Button busy={dryRun.isBusy} disabled={topics.length === 0} onClick={dryRun.run}>
-      Show the loss
-    </Button>
-  );
+
   const isShown = withOutcome(dryRun.answer, "planned").length > 0;
   const canSubmit = isShown && typed === link.name;
   return (

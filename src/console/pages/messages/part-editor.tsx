@@ -56,6 +56,10 @@ export function WriteWarnings({ warnings }: { warnings: Warnings }) {
   );
 }
 
+export function PartitionField(props: { value: string; max?: number; onChange: (value: string) => void; error: string | undefined }) {
+  return <TextField label="Partition" type="number" min={0} placeholder="By key" {...props} />;
+}
+
 interface PartEditorProps {
   name: PartName;
   /** To which the record goes. */

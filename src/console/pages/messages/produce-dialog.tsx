@@ -2,9 +2,9 @@
 import { useState } from "preact/hooks";
 import type { RecordPage } from "../../api/records/record-schemas.ts";
 import type { SubjectList } from "../../api/schemas/subject-schemas.ts";
-import { api, FormDialog, Notice, TextArea, TextField, useApi, useLoad } from "../kit/kit.ts";
+import { api, FormDialog, Notice, TextArea, useApi, useLoad } from "../kit/kit.ts";
 import { useColumns } from "./decoder-bar.tsx";
-import { PartEditor, WriteWarnings } from "./part-editor.tsx";
+import { PartEditor, PartitionField, WriteWarnings } from "./part-editor.tsx";
 import { type Column, hasFixedSize, type PartName } from "./pick-decoder.ts";
 import { type Draft, parseHeaders, toRequest } from "./record-draft.ts";
 import { recordsPath } from "./record-urls.ts";
@@ -76,16 +76,7 @@ export function ProduceDialog({ topic, partitions, mayRead, onProduced, onClose 
           rows={2}
           mono
         />
-        <TextField
-          label="Partition"
-          type="number"
-          min={0}
-          max={partitions - 1}
-          value={partition}
-          onChange={setPartition}
-          error={errorOf("partition")}
-          placeholder="By key"
-        />
+        <PartitionField max={partitions - 1} value={partition} onChange={setPartition} error={errorOf("partition")} />
       </div>
       <WriteWarnings warnings={warnings} />
     </FormDialog>

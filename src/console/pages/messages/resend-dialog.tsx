@@ -21,7 +21,7 @@ import {
 } from "../kit/kit.ts";
 import { isErrorHeader, isTopicName, type Origin, tryGuessOriginalTopic, tryReadOrigin } from "./dead-letter-origin.ts";
 import { type Columns, nameDecoder } from "./decoder-bar.tsx";
-import { PartEditor, WriteWarnings } from "./part-editor.tsx";
+import { PartEditor, PartitionField, WriteWarnings } from "./part-editor.tsx";
 import { type Column, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
 import {
   DraftError,
@@ -145,15 +145,7 @@ function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps &
           required
           mono
         />
-        <TextField
-          label="Partition"
-          type="number"
-          min={0}
-          value={partition}
-          onChange={setPartition}
-          error={errorOf("partition")}
-          placeholder="By key"
-        />
+        <PartitionField value={partition} onChange={setPartition} error={errorOf("partition")} />
       </div>
       <PartEditor name="key" topic={target} draft={key} onChange={setKey} error={errorOf("key")} />
       <PartEditor name="value" topic={target} draft={value} onChange={setValue} error={errorOf("value")} />

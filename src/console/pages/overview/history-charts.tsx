@@ -5,6 +5,14 @@ import { Await, Card, formatByteRate, formatDuration, getTenant, TimeChart, useA
 /** The brokers add a point this often. */
 const STEP_MS = 10_000;
 
+export function ThroughputChart({ history, ...chart }: { history: History; label: string; height?: number }) {
+  const series = [
+    { label: "Produced", values: history.producedBytes },
+    { label: "Consumed", values: history.fetchedBytes },
+  ];
+  return <TimeChart {...chart} timesMs={history.timesMs} isPartial={history.isPartial} format={formatByteRate} series={series} />;
+}
+
 export function HistoryCharts() {
   const { range, rangeSwitch } = useChartRange();
   const loaded = useApi<History>("/cluster/history", { query: { range }, refreshMs: STEP_MS });
@@ -12,29 +20,20 @@ export function HistoryCharts() {
   const isMember = getTenant() !== undefined;
   return (
     <Await loaded={loaded}>
-      {({ timesMs, producedBytes, fetchedBytes, produceP50Ms, produceP99Ms, isPartial }) => (
+      {(history) => (
         <div class={isMember ? undefined : "columns"}>
           <Card title="Throughput" actions={rangeSwitch}>
-            <TimeChart
-              label="Throughput over time"
-              timesMs={timesMs}
-              isPartial={isPartial}
-              format={formatByteRate}
-              series={[
-                { label: "Produced", values: producedBytes },
-                { label: "Consumed", values: fetchedBytes },
-              ]}
-            />
+            <ThroughputChart label="Throughput over time" history={history} />
           </Card>
           {!isMember && (
             <Card title="Produce latency" actions={rangeSwitch}>
               <TimeChart
                 label="Produce latency over time"
-                timesMs={timesMs}
+                timesMs={history.timesMs}
                 format={formatDuration}
                 series={[
-                  { label: "Median", values: produceP50Ms },
-                  { label: "p99", values: produceP99Ms },
+                  { label: "Median", values: history.produceP50Ms },
+                  { label: "p99", values: history.produceP99Ms },
                 ]}
               />
             </Card>

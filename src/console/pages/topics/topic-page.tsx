@@ -1,4 +1,5 @@
 /** One topic: its stats, its price and its partitions. */
+
 import { useState } from "preact/hooks";
 import type { History, TopicsEvent } from "../../api/stats/stats-schemas.ts";
 import type { PartitionList, PartitionRow, TopicDetail, TopicPrice } from "../../api/topics/topic-schemas.ts";
@@ -19,13 +20,13 @@ import {
   PagedTable,
   Stat,
   Stats,
-  TimeChart,
   topicUrl,
   useApi,
   useChartRange,
   useList,
   useServerEvent,
 } from "../kit/kit.ts";
+import { ThroughputChart } from "../overview/history-charts.tsx";
 import { MissingStats } from "./notices.tsx";
 import { AddPartitionsDialog, DeleteRecordsDialog } from "./topic-dialogs.tsx";
 import { TopicFrame } from "./topic-frame.tsx";
@@ -66,19 +67,7 @@ function Throughput({ name }: { name: string }) {
   return (
     <Card title="Throughput" actions={rangeSwitch}>
       <Await loaded={history}>
-        {({ timesMs, producedBytes, fetchedBytes, isPartial }) => (
-          <TimeChart
-            label={`Bytes a second in the last ${range}`}
-            isPartial={isPartial}
-            timesMs={timesMs}
-            series={[
-              { label: "Produced", values: producedBytes },
-              { label: "Consumed", values: fetchedBytes },
-            ]}
-            format={formatByteRate}
-            height={150}
-          />
-        )}
+        {(data) => <ThroughputChart label={`Bytes a second in the last ${range}`} history={data} height={150} />}
       </Await>
     </Card>
   );

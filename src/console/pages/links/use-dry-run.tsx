@@ -1,9 +1,9 @@
 /** The dry run that a dialog shows before its change. */
 import { useState } from "preact/hooks";
-import { api, useAction } from "../kit/kit.ts";
+import { api, Button, useAction } from "../kit/kit.ts";
 
 /** `answer` and `error` are those of this `body`, so a changed field needs a new dry run. */
-export function useDryRun<Answer>(path: string, body: object) {
+export function useDryRun<Answer>(path: string, body: object, isComplete: boolean, label = "Dry run") {
   const key = JSON.stringify(body);
   const [last, setLast] = useState<{ key: string; answer?: Answer }>();
   const action = useAction();
@@ -13,5 +13,10 @@ export function useDryRun<Answer>(path: string, body: object) {
       setLast({ key, answer: await api<Answer>(path, { body }) });
     });
   const isCurrent = last?.key === key;
-  return { run, isBusy: action.isBusy, answer: isCurrent ? last.answer : undefined, error: isCurrent ? action.error : undefined };
+  const button = (
+    <Button busy={action.isBusy} disabled={!isComplete} onClick={run}>
+      {label}
+    </Button>
+  );
+  return { button, answer: isCurrent ? last.answer : undefined, error: isCurrent ? action.error : undefined };
 }
