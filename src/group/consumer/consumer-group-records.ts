@@ -12,7 +12,7 @@
  * needed.
  */
 import { copyBytes } from "../../base/copy-bytes.ts";
-import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue } from "../../protocol/coordinator-record.ts";
+import { decodeRecordKey } from "../../protocol/coordinator-record.ts";
 import {
   type ConsumerGroupCurrentMemberAssignmentValue,
   consumerGroupCurrentMemberAssignmentRecord,
@@ -28,20 +28,11 @@ import {
 } from "../../protocol/messages/records/consumer-group-member-metadata.ts";
 import { consumerGroupMetadataRecord, newConsumerGroupMetadataValue } from "../../protocol/messages/records/consumer-group-metadata.ts";
 import { consumerGroupPartitionMetadataRecord } from "../../protocol/messages/records/consumer-group-partition-metadata.ts";
-import {
-  consumerGroupRegularExpressionRecord,
-  newConsumerGroupRegularExpressionValue,
-} from "../../protocol/messages/records/consumer-group-regular-expression.ts";
-import {
-  consumerGroupTargetAssignmentMemberRecord,
-  newConsumerGroupTargetAssignmentMemberValue,
-  newTopicPartition,
-} from "../../protocol/messages/records/consumer-group-target-assignment-member.ts";
-import {
-  consumerGroupTargetAssignmentMetadataRecord,
-  newConsumerGroupTargetAssignmentMetadataValue,
-} from "../../protocol/messages/records/consumer-group-target-assignment-metadata.ts";
+import { consumerGroupRegularExpressionRecord } from "../../protocol/messages/records/consumer-group-regular-expression.ts";
+import { consumerGroupTargetAssignmentMemberRecord } from "../../protocol/messages/records/consumer-group-target-assignment-member.ts";
+import { consumerGroupTargetAssignmentMetadataRecord } from "../../protocol/messages/records/consumer-group-target-assignment-metadata.ts";
 import type { GroupRecord } from "../group-types.ts";
+import { encode, fromTargetEpoch, makeDecoder, toTargetEpoch } from "../members/member-records.ts";
 import type { Decoded } from "../members/member-types.ts";
 import { ASSIGNORS } from "./assignors.ts";
 import {
@@ -54,40 +45,28 @@ import {
   type OwnedPartitions,
 } from "./consumer-group-types.ts";
 
-const VALUE_VERSION = 0;
-
 // --- encode ---
 
 export function encodeChange(groupId: string, change: GroupChange): GroupRecord {
   switch (change.kind) {
-    case "member": {
-      const { memberId, value } = change;
-      return {
-        key: encodeRecordKey(consumerGroupMemberMetadataRecord, { groupId, memberId }),
-        value: value === undefined ? null : encodeRecordValue(consumerGroupMemberMetadataRecord, toMember(value), VALUE_VERSION),
-      };
-    }
+    case "member":
+      return encode(consumerGroupMemberMetadataRecord, { groupId, memberId: change.memberId }, change.value, toMember);
     case "group-epoch":
-      return {
-        key: encodeRecordKey(consumerGroupMetadataRecord, { groupId }),
-        value:
-          change.value === undefined
-            ? null
-            : encodeRecordValue(consumerGroupMetadataRecord, newConsumerGroupMetadataValue(change.value), VALUE_VERSION),
-      };
+      return encode(consumerGroupMetadataRecord, { groupId }, change.value, newConsumerGroupMetadataValue);
     case "target-epoch":
-      return { key: encodeRecordKey(consumerGroupTargetAssignmentMetadataRecord, { groupId }), value: encodeTargetEpoch(change.value) };
+      return encode(consumerGroupTargetAssignmentMetadataRecord, { groupId }, change.value, toTargetEpoch);
     case "target":
-      return encodeTarget(groupId, change);
-    case "progress": {
-      const { memberId, value } = change;
-      return {
-        key: encodeRecordKey(consumerGroupCurrentMemberAssignmentRecord, { groupId, memberId }),
-        value: value === undefined ? null : encodeRecordValue(consumerGroupCurrentMemberAssignmentRecord, toProgress(value), VALUE_VERSION),
-      };
-    }
+      return encode(consumerGroupTargetAssignmentMemberRecord, { groupId, memberId: change.memberId }, change.value, (value) => ({
+        topicPartitions: Array.from(value, ([topicId, partitions]) => ({ topicId, partitions: [...partitions] })),
+      }));
+    case "progress":
+      return encode(consumerGroupCurrentMemberAssignmentRecord, { groupId, memberId: change.memberId }, change.value, toProgress);
     case "pattern":
-      return encodePattern(groupId, change);
+      return encode(consumerGroupRegularExpressionRecord, { groupId, regularExpression: change.pattern }, change.value, (value) => ({
+        topics: [...value.topics],
+        version: value.version,
+        timestamp: BigInt(value.timestampMs),
+      }));
   }
 }
 
@@ -112,24 +91,6 @@ function toMember(subscription: MemberSubscription): ConsumerGroupMemberMetadata
   });
 }
 
-function encodeTargetEpoch(value: { readonly epoch: number; readonly timestampMs: number } | undefined): Uint8Array | null {
-  if (value === undefined) return null;
-  const fields = { assignmentEpoch: value.epoch, assignmentTimestamp: BigInt(value.timestampMs) };
-  return encodeRecordValue(
-    consumerGroupTargetAssignmentMetadataRecord,
-    newConsumerGroupTargetAssignmentMetadataValue(fields),
-    VALUE_VERSION,
-  );
-}
-
-function encodeTarget(groupId: string, { memberId, value }: GroupChange & { readonly kind: "target" }): GroupRecord {
-  const key = encodeRecordKey(consumerGroupTargetAssignmentMemberRecord, { groupId, memberId });
-  if (value === undefined) return { key, value: null };
-  const topicPartitions = Array.from(value, ([topicId, partitions]) => newTopicPartition({ topicId, partitions: [...partitions] }));
-  const fields = newConsumerGroupTargetAssignmentMemberValue({ topicPartitions });
-  return { key, value: encodeRecordValue(consumerGroupTargetAssignmentMemberRecord, fields, VALUE_VERSION) };
-}
-
 function toProgress(progress: MemberProgress): ConsumerGroupCurrentMemberAssignmentValue {
   return {
     memberEpoch: progress.epoch,
@@ -146,66 +107,45 @@ function toTopicPartitions(owned: OwnedPartitions): TopicPartitions[] {
   );
 }
 
-function encodePattern(groupId: string, { pattern, value }: GroupChange & { readonly kind: "pattern" }): GroupRecord {
-  const key = encodeRecordKey(consumerGroupRegularExpressionRecord, { groupId, regularExpression: pattern });
-  if (value === undefined) return { key, value: null };
-  const { topics, version, timestampMs } = value;
-  const fields = newConsumerGroupRegularExpressionValue({ topics: [...topics], version, timestamp: BigInt(timestampMs) });
-  return { key, value: encodeRecordValue(consumerGroupRegularExpressionRecord, fields, VALUE_VERSION) };
-}
-
 // --- decode ---
 
-type DecodedChange = Decoded<ConsumerWords>;
-
 /** Undefined when the record is not one of a consumer group. DecodeError when it is not in Kafka's format. */
-export function decodeChange(type: number, key: Uint8Array, value: Uint8Array | null): DecodedChange | undefined {
+export function decodeChange(type: number, key: Uint8Array, bytes: Uint8Array | null): Decoded<ConsumerWords> | undefined {
+  const decode = makeDecoder(key, bytes);
   switch (type) {
     case consumerGroupMetadataRecord.type: {
-      const { groupId } = decodeRecordKey(consumerGroupMetadataRecord, key);
-      const decoded = value === null ? undefined : decodeRecordValue(consumerGroupMetadataRecord, value);
-      return { groupId, change: { kind: "group-epoch", value: decoded } };
+      const { groupId, value } = decode(consumerGroupMetadataRecord, (stored) => stored);
+      return { groupId, change: { kind: "group-epoch", value } };
     }
     case consumerGroupPartitionMetadataRecord.type:
       return { groupId: decodeRecordKey(consumerGroupPartitionMetadataRecord, key).groupId, change: undefined };
     case consumerGroupMemberMetadataRecord.type: {
-      const { groupId, memberId } = decodeRecordKey(consumerGroupMemberMetadataRecord, key);
-      const decoded = value === null ? undefined : fromMember(decodeRecordValue(consumerGroupMemberMetadataRecord, value));
-      return { groupId, change: { kind: "member", memberId, value: decoded } };
+      const { groupId, memberId, value } = decode(consumerGroupMemberMetadataRecord, fromMember);
+      return { groupId, change: { kind: "member", memberId, value } };
     }
     case consumerGroupTargetAssignmentMetadataRecord.type: {
-      const { groupId } = decodeRecordKey(consumerGroupTargetAssignmentMetadataRecord, key);
-      if (value === null) return { groupId, change: { kind: "target-epoch", value: undefined } };
-      const { assignmentEpoch, assignmentTimestamp } = decodeRecordValue(consumerGroupTargetAssignmentMetadataRecord, value);
-      return { groupId, change: { kind: "target-epoch", value: { epoch: assignmentEpoch, timestampMs: Number(assignmentTimestamp) } } };
+      const { groupId, value } = decode(consumerGroupTargetAssignmentMetadataRecord, fromTargetEpoch);
+      return { groupId, change: { kind: "target-epoch", value } };
     }
-    case consumerGroupTargetAssignmentMemberRecord.type:
-      return decodeTarget(key, value);
+    case consumerGroupTargetAssignmentMemberRecord.type: {
+      const { groupId, memberId, value } = decode(consumerGroupTargetAssignmentMemberRecord, ({ topicPartitions }) => {
+        return new Map(topicPartitions.map(({ topicId, partitions }) => [topicId, partitions.sort((a, b) => a - b)]));
+      });
+      return { groupId, change: { kind: "target", memberId, value } };
+    }
     case consumerGroupCurrentMemberAssignmentRecord.type: {
-      const { groupId, memberId } = decodeRecordKey(consumerGroupCurrentMemberAssignmentRecord, key);
-      const decoded = value === null ? undefined : fromProgress(decodeRecordValue(consumerGroupCurrentMemberAssignmentRecord, value));
-      return { groupId, change: { kind: "progress", memberId, value: decoded } };
+      const { groupId, memberId, value } = decode(consumerGroupCurrentMemberAssignmentRecord, fromProgress);
+      return { groupId, change: { kind: "progress", memberId, value } };
     }
-    case consumerGroupRegularExpressionRecord.type:
-      return decodePattern(key, value);
+    case consumerGroupRegularExpressionRecord.type: {
+      const { groupId, regularExpression, value } = decode(consumerGroupRegularExpressionRecord, ({ topics, version, timestamp }) => {
+        return { topics, version, timestampMs: Number(timestamp) };
+      });
+      return { groupId, change: { kind: "pattern", pattern: regularExpression, value } };
+    }
     default:
       return undefined;
   }
-}
-
-function decodeTarget(key: Uint8Array, value: Uint8Array | null): DecodedChange {
-  const { groupId, memberId } = decodeRecordKey(consumerGroupTargetAssignmentMemberRecord, key);
-  if (value === null) return { groupId, change: { kind: "target", memberId, value: undefined } };
-  const { topicPartitions } = decodeRecordValue(consumerGroupTargetAssignmentMemberRecord, value);
-  const assignment = new Map(topicPartitions.map(({ topicId, partitions }) => [topicId, partitions.sort((a, b) => a - b)]));
-  return { groupId, change: { kind: "target", memberId, value: assignment } };
-}
-
-function decodePattern(key: Uint8Array, value: Uint8Array | null): DecodedChange {
-  const { groupId, regularExpression: pattern } = decodeRecordKey(consumerGroupRegularExpressionRecord, key);
-  if (value === null) return { groupId, change: { kind: "pattern", pattern, value: undefined } };
-  const { topics, version, timestamp } = decodeRecordValue(consumerGroupRegularExpressionRecord, value);
-  return { groupId, change: { kind: "pattern", pattern, value: { topics, version, timestampMs: Number(timestamp) } } };
 }
 
 function fromMember(value: ConsumerGroupMemberMetadataValue): MemberSubscription {

@@ -1,4 +1,4 @@
-/** Converts the state of share and streams groups to Kafka's records, and back. An undefined value is a tombstone. */
+/** Converts the state of consumer, share and streams groups to Kafka's records, and back. An undefined value is a tombstone. */
 import type { CoordinatorRecordDefinition } from "../../protocol/api-definition.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue } from "../../protocol/coordinator-record.ts";
 import type { GroupRecord } from "../group-types.ts";
@@ -15,6 +15,14 @@ export function encode<Key, Stored, Value>(
     key: encodeRecordKey(definition, key),
     value: value === undefined ? null : encodeRecordValue(definition, convert(value), VALUE_VERSION),
   };
+}
+
+export function toTargetEpoch({ epoch, timestampMs }: { readonly epoch: number; readonly timestampMs: number }) {
+  return { assignmentEpoch: epoch, assignmentTimestamp: BigInt(timestampMs) };
+}
+
+export function fromTargetEpoch({ assignmentEpoch, assignmentTimestamp }: ReturnType<typeof toTargetEpoch>) {
+  return { epoch: assignmentEpoch, timestampMs: Number(assignmentTimestamp) };
 }
 
 /** The decoder gives the fields of the key, and the value. It throws DecodeError. */

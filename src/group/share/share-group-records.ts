@@ -24,7 +24,7 @@ import { shareGroupTargetAssignmentMetadataRecord } from "../../protocol/message
 import { type Assignment, MEMBER_STATES } from "../consumer/consumer-group-types.ts";
 import type { GroupRecord } from "../group-types.ts";
 import { sortedUnique } from "../members/member-plans.ts";
-import { encode, makeDecoder } from "../members/member-records.ts";
+import { encode, fromTargetEpoch, makeDecoder, toTargetEpoch } from "../members/member-records.ts";
 import type { Decoded } from "../members/member-types.ts";
 import type { NamedPartitions, ShareChange, ShareWords } from "./share-group-types.ts";
 
@@ -40,10 +40,7 @@ export function encodeShareChange(groupId: string, change: ShareChange): GroupRe
     case "group-epoch":
       return encode(shareGroupMetadataRecord, { groupId }, change.value, (value) => value);
     case "target-epoch":
-      return encode(shareGroupTargetAssignmentMetadataRecord, { groupId }, change.value, (value) => ({
-        assignmentEpoch: value.epoch,
-        assignmentTimestamp: BigInt(value.timestampMs),
-      }));
+      return encode(shareGroupTargetAssignmentMetadataRecord, { groupId }, change.value, toTargetEpoch);
     case "target":
       return encode(shareGroupTargetAssignmentMemberRecord, { groupId, memberId: change.memberId }, change.value, (value) => ({
         topicPartitions: toTopicPartitions(value),
@@ -82,10 +79,7 @@ export function decodeShareChange(type: number, key: Uint8Array, bytes: Uint8Arr
       return { groupId, change: { kind: "group-epoch", value } };
     }
     case shareGroupTargetAssignmentMetadataRecord.type: {
-      const { groupId, value } = decode(shareGroupTargetAssignmentMetadataRecord, (stored) => ({
-        epoch: stored.assignmentEpoch,
-        timestampMs: Number(stored.assignmentTimestamp),
-      }));
+      const { groupId, value } = decode(shareGroupTargetAssignmentMetadataRecord, fromTargetEpoch);
       return { groupId, change: { kind: "target-epoch", value } };
     }
     case shareGroupTargetAssignmentMemberRecord.type: {

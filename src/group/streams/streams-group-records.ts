@@ -22,7 +22,7 @@ import { streamsGroupTargetAssignmentMemberRecord as targetRecord } from "../../
 import { streamsGroupTargetAssignmentMetadataRecord as targetEpochRecord } from "../../protocol/messages/records/streams-group-target-assignment-metadata.ts";
 import { streamsGroupTopologyRecord as topologyRecord } from "../../protocol/messages/records/streams-group-topology.ts";
 import type { GroupRecord } from "../group-types.ts";
-import { encode, makeDecoder } from "../members/member-records.ts";
+import { encode, makeDecoder, toTargetEpoch } from "../members/member-records.ts";
 import type { Decoded } from "../members/member-types.ts";
 import { MEMBER_STATES, type MemberState, type StreamsChange, type StreamsProgress, type StreamsWords } from "./streams-group-types.ts";
 import { fromTaskLists, type HeldTasks, toTaskId, toTaskLists } from "./tasks.ts";
@@ -44,10 +44,7 @@ export function encodeStreamsChange(groupId: string, change: StreamsChange): Gro
         clientTags: [...rest.clientTags],
       }));
     case "target-epoch":
-      return encode(targetEpochRecord, { groupId }, change.value, ({ epoch, timestampMs }) => ({
-        assignmentEpoch: epoch,
-        assignmentTimestamp: BigInt(timestampMs),
-      }));
+      return encode(targetEpochRecord, { groupId }, change.value, toTargetEpoch);
     case "target":
       return encode(targetRecord, { groupId, memberId: change.memberId }, change.value, ({ active, standby }) => ({
         activeTasks: toTaskLists(active),
