@@ -40,6 +40,14 @@ export function readSubscription(metadata: Uint8Array): EmbeddedSubscription | u
   });
 }
 
+/** Reads only what every version begins with. Undefined when the bytes are something else. */
+export function readSubscribedTopics(metadata: Uint8Array): readonly string[] | undefined {
+  return tryRead(metadata, (reader) => {
+    reader.readInt16();
+    return reader.readStringArray(reader.readArrayLength("topics"), "topics");
+  });
+}
+
 export function readAssignment(bytes: Uint8Array): EmbeddedAssignment | undefined {
   if (bytes.length === 0) return { partitions: new Map(), hasUserData: false };
   return tryRead(bytes, (reader) => {
@@ -58,7 +66,8 @@ export function filterSubscription(metadata: Uint8Array, isKept: (topic: string)
   writer.writeArrayLength(kept.length);
   for (const topic of kept) writer.writeString(topic, "topic");
   writer.writeInt32(-1);
-  writePartitions(writer, owned, isKept);
+  const keptOwned = [...owned].filter(([topic]) => isKept(topic));
+  writePartitions(writer, keptOwned);
   return writer.toBytes();
 }
 
@@ -66,17 +75,24 @@ export function filterSubscription(metadata: Uint8Array, isKept: (topic: string)
 export function filterAssignment(bytes: Uint8Array, isKept: (topic: string) => boolean): Uint8Array {
   const partitions = readAssignment(bytes)?.partitions;
   if (partitions === undefined || partitions.keys().every(isKept)) return bytes;
+  const kept = [...partitions].filter(([topic]) => isKept(topic));
+  return encodeAssignment(kept, 0);
+}
+
+type NamedPartitions = readonly (readonly [topic: string, partitions: readonly number[]])[];
+
+/** Without user data. */
+export function encodeAssignment(partitions: NamedPartitions, version: number): Uint8Array {
   const writer = new Writer();
-  writer.writeInt16(0);
-  writePartitions(writer, partitions, isKept);
+  writer.writeInt16(version);
+  writePartitions(writer, partitions);
   writer.writeInt32(-1);
   return writer.toBytes();
 }
 
-function writePartitions(writer: Writer, all: EmbeddedAssignment["partitions"], isKept: (topic: string) => boolean): void {
-  const kept = [...all].filter(([topic]) => isKept(topic));
-  writer.writeArrayLength(kept.length);
-  for (const [topic, partitions] of kept) {
+function writePartitions(writer: Writer, topics: NamedPartitions): void {
+  writer.writeArrayLength(topics.length);
+  for (const [topic, partitions] of topics) {
     writer.writeString(topic, "topic");
     writer.writeArrayLength(partitions.length);
     for (const partition of partitions) writer.writeInt32(partition);

@@ -1,5 +1,5 @@
 /** Converts the assignments of a consumer group to and from the bytes that classic members use (`protocol/consumer-protocol.ts`). */
-import { Writer } from "../../protocol/writer.ts";
+import { encodeAssignment } from "../../protocol/consumer-protocol.ts";
 import type { Assignment } from "./consumer-group-types.ts";
 import type { HashedTopic } from "./topic-hash.ts";
 
@@ -7,18 +7,9 @@ import type { HashedTopic } from "./topic-hash.ts";
 export function writeAssignment(assignment: Assignment, version: number, nameOf: (topicId: string) => string | undefined): Uint8Array {
   const named = [...assignment].flatMap(([topicId, partitions]) => {
     const name = nameOf(topicId);
-    return name === undefined ? [] : [{ name, partitions }];
+    return name === undefined ? [] : [[name, partitions] as const];
   });
-  const writer = new Writer();
-  writer.writeInt16(version);
-  writer.writeInt32(named.length);
-  for (const { name, partitions } of named) {
-    writer.writeString(name, "topic");
-    writer.writeInt32(partitions.length);
-    for (const partition of partitions) writer.writeInt32(partition);
-  }
-  writer.writeInt32(-1);
-  return writer.toBytes();
+  return encodeAssignment(named, version);
 }
 
 /** Topics that are not known are left out. */
