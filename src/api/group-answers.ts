@@ -44,10 +44,7 @@ export function groupErrorCode(error: GroupError | undefined): number {
 
 /** `group.version` 1 is finalised and `group.coordinator.rebalance.protocols` names the consumer protocol. */
 export function isConsumerProtocolServed({ config, metadata }: ApiServices): boolean {
-  const isEnabled = config
-    .get("group.coordinator.rebalance.protocols")
-    .split(",")
-    .some((name) => name.trim() === "consumer");
+  const isEnabled = config.getList("group.coordinator.rebalance.protocols").includes("consumer");
   return isEnabled && (metadata.image.getFinalizedFeatures().get("group.version") ?? 0) >= 1;
 }
 

@@ -1,4 +1,5 @@
 /** Sets of partitions by topic, for the assignments of consumer groups. */
+import { isSameList } from "../../base/collections/lists.ts";
 import type { Assignment, OwnedPartitions } from "./consumer-group-types.ts";
 
 /** What is owned, without the epochs. */
@@ -17,8 +18,7 @@ export function isSameAssignment(a: Assignment, b: Assignment): boolean {
   if (a.size !== b.size) return false;
   for (const [topicId, partitions] of a) {
     const others = b.get(topicId);
-    if (others === undefined || others.length !== partitions.length) return false;
-    if (!partitions.every((partition, index) => partition === others[index])) return false;
+    if (others === undefined || !isSameList(partitions, others)) return false;
   }
   return true;
 }

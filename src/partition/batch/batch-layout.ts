@@ -12,12 +12,14 @@ import {
   BASE_TIMESTAMP_AT,
   BATCH_HEADER_BYTES,
   BATCH_LOG_OVERHEAD,
+  BATCH_MAGIC,
   COMPRESSION_MASK,
   CRC_AT,
   LAST_OFFSET_DELTA_AT,
   LEADER_EPOCH_AT,
   LENGTH_AT,
   LOG_APPEND_TIME_BIT,
+  MAGIC_AT,
   MAX_TIMESTAMP_AT,
   PRODUCER_EPOCH_AT,
   PRODUCER_ID_AT,
@@ -46,6 +48,23 @@ export function writeInt64(view: DataView, at: number, value: number): void {
   const high = Math.floor(value / TWO_32);
   view.setInt32(at, high);
   view.setUint32(at + 4, value - high * TWO_32);
+}
+
+type NewHeader = Pick<StoredBatch, "attributes" | "maxTimestampMs" | "producerId" | "producerEpoch" | "baseSequence" | "recordCount">;
+
+/** A batch of the broker's own, with one timestamp. Its offsets, leader epoch, records and CRC are still zero. */
+export function newBatch(sizeBytes: number, header: NewHeader): Uint8Array {
+  const bytes = new Uint8Array(sizeBytes);
+  setInt32(bytes, LENGTH_AT, sizeBytes - BATCH_LOG_OVERHEAD);
+  bytes[MAGIC_AT] = BATCH_MAGIC;
+  setInt16(bytes, ATTRIBUTES_AT, header.attributes);
+  setInt64Number(bytes, BASE_TIMESTAMP_AT, header.maxTimestampMs);
+  setInt64Number(bytes, MAX_TIMESTAMP_AT, header.maxTimestampMs);
+  setInt64Number(bytes, PRODUCER_ID_AT, header.producerId);
+  setInt16(bytes, PRODUCER_EPOCH_AT, header.producerEpoch);
+  setInt32(bytes, BASE_SEQUENCE_AT, header.baseSequence);
+  setInt32(bytes, RECORD_COUNT_AT, header.recordCount);
+  return bytes;
 }
 
 /** What the broker decides at the append: both fields lie outside the CRC. */

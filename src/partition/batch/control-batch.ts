@@ -8,25 +8,9 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import {
-  ATTRIBUTES_AT,
-  BASE_SEQUENCE_AT,
-  BASE_TIMESTAMP_AT,
-  BATCH_HEADER_BYTES,
-  BATCH_LOG_OVERHEAD,
-  CONTROL_BIT,
-  CRC_AT,
-  LENGTH_AT,
-  LOG_APPEND_TIME_BIT,
-  MAGIC_AT,
-  MAX_TIMESTAMP_AT,
-  PRODUCER_EPOCH_AT,
-  PRODUCER_ID_AT,
-  RECORD_COUNT_AT,
-  TRANSACTIONAL_BIT,
-} from "../../protocol/record-batch.ts";
+import { BATCH_HEADER_BYTES, CONTROL_BIT, LOG_APPEND_TIME_BIT, patchCrc, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
 import type { TransactionMarker } from "../transaction-ports.ts";
-import { type StoredBatch, viewOf, writeInt64 } from "./batch-layout.ts";
+import { newBatch, type StoredBatch, viewOf } from "./batch-layout.ts";
 import { nextRecord, startWalk } from "./record-walk.ts";
 
 const ABORT = 0;
@@ -46,24 +30,18 @@ export function chooseMarkerTime({ commitMs }: TransactionMarker, nowMs: number)
 
 /** The batch without base offset and leader epoch, which the append patches in. */
 export function makeMarker(marker: TransactionMarker, timestampMs: number, isLogAppendTime: boolean, crc32c: Crc32c): Uint8Array {
-  const bytes = new Uint8Array(MARKER_BYTES);
+  const { producerId, producerEpoch } = marker;
+  const attributes = TRANSACTIONAL_BIT | CONTROL_BIT | (isLogAppendTime ? LOG_APPEND_TIME_BIT : 0);
+  const header = { attributes, maxTimestampMs: timestampMs, producerId, producerEpoch, baseSequence: -1, recordCount: 1 };
+  const bytes = newBatch(MARKER_BYTES, header);
   const view = viewOf(bytes);
-  view.setInt32(LENGTH_AT, MARKER_BYTES - BATCH_LOG_OVERHEAD);
-  view.setInt8(MAGIC_AT, 2);
-  view.setInt16(ATTRIBUTES_AT, TRANSACTIONAL_BIT | CONTROL_BIT | (isLogAppendTime ? LOG_APPEND_TIME_BIT : 0));
-  writeInt64(view, BASE_TIMESTAMP_AT, timestampMs);
-  writeInt64(view, MAX_TIMESTAMP_AT, timestampMs);
-  writeInt64(view, PRODUCER_ID_AT, marker.producerId);
-  view.setInt16(PRODUCER_EPOCH_AT, marker.producerEpoch);
-  view.setInt32(BASE_SEQUENCE_AT, -1);
-  view.setInt32(RECORD_COUNT_AT, 1);
   const record = BATCH_HEADER_BYTES;
   view.setUint8(record, (RECORD_BYTES - 1) << 1);
   view.setUint8(record + KEY_AT - 1, 4 << 1);
   view.setInt16(record + KEY_AT + 2, marker.isCommit ? COMMIT : ABORT);
   view.setUint8(record + VALUE_AT - 1, 6 << 1);
   view.setInt32(record + VALUE_AT + 2, marker.coordinatorEpoch);
-  view.setUint32(CRC_AT, crc32c(bytes, ATTRIBUTES_AT, MARKER_BYTES));
+  patchCrc(bytes, 0, crc32c);
   return bytes;
 }
 

@@ -2,22 +2,8 @@
  * Record batches without records, which cover offsets that no record has. Fetches leave stored ones out (`api/fetch/fetch-gaps.ts`).
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import {
-  ATTRIBUTES_AT,
-  BASE_SEQUENCE_AT,
-  BASE_TIMESTAMP_AT,
-  BATCH_HEADER_BYTES,
-  BATCH_LOG_OVERHEAD,
-  BATCH_MAGIC,
-  CRC_AT,
-  LAST_OFFSET_DELTA_AT,
-  LENGTH_AT,
-  MAGIC_AT,
-  MAX_TIMESTAMP_AT,
-  PRODUCER_EPOCH_AT,
-  PRODUCER_ID_AT,
-} from "../../protocol/record-batch.ts";
-import { patchOffsetAndEpoch, type StoredBatch, viewOf, writeInt64 } from "./batch-layout.ts";
+import { BATCH_HEADER_BYTES, LAST_OFFSET_DELTA_AT, patchCrc } from "../../protocol/record-batch.ts";
+import { newBatch, patchOffsetAndEpoch, type StoredBatch, viewOf } from "./batch-layout.ts";
 
 /** The most offsets that one batch can cover: its last offset delta is an int32. */
 export const MAX_EMPTY_OFFSETS = 2 ** 31;
@@ -37,18 +23,11 @@ export interface EmptyBatch {
 }
 
 export function makeEmptyBatch({ baseOffset, offsets, leaderEpoch, isLoss }: EmptyBatch, crc32c: Crc32c): Uint8Array {
-  const bytes = new Uint8Array(BATCH_HEADER_BYTES);
-  const view = viewOf(bytes);
+  const producer = { producerId: -1, producerEpoch: -1, baseSequence: isLoss === true ? LOSS_SEQUENCE : -1 };
+  const bytes = newBatch(BATCH_HEADER_BYTES, { ...producer, attributes: 0, maxTimestampMs: NO_TIMESTAMP, recordCount: 0 });
   patchOffsetAndEpoch(bytes, baseOffset, leaderEpoch);
-  view.setInt32(LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LOG_OVERHEAD);
-  view.setInt8(MAGIC_AT, BATCH_MAGIC);
-  view.setInt32(LAST_OFFSET_DELTA_AT, offsets - 1);
-  writeInt64(view, BASE_TIMESTAMP_AT, NO_TIMESTAMP);
-  writeInt64(view, MAX_TIMESTAMP_AT, NO_TIMESTAMP);
-  writeInt64(view, PRODUCER_ID_AT, -1);
-  view.setInt16(PRODUCER_EPOCH_AT, -1);
-  view.setInt32(BASE_SEQUENCE_AT, isLoss === true ? LOSS_SEQUENCE : -1);
-  view.setUint32(CRC_AT, crc32c(bytes, ATTRIBUTES_AT, BATCH_HEADER_BYTES));
+  viewOf(bytes).setInt32(LAST_OFFSET_DELTA_AT, offsets - 1);
+  patchCrc(bytes, 0, crc32c);
   return bytes;
 }
 
