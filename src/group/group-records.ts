@@ -14,20 +14,9 @@ import { nextRecord, startWalk } from "../partition/batch/record-walk.ts";
 import { forEachBatch } from "../partition/batch/stored-batches.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue, recordTypeOf } from "../protocol/coordinator-record.ts";
-import {
-  type GroupMetadataValue,
-  groupMetadataRecord,
-  newGroupMetadataKey,
-  newGroupMetadataValue,
-  newMemberMetadata,
-} from "../protocol/messages/records/group-metadata.ts";
+import { type GroupMetadataValue, groupMetadataRecord, newGroupMetadataValue } from "../protocol/messages/records/group-metadata.ts";
 import { legacyOffsetCommitRecord } from "../protocol/messages/records/legacy-offset-commit.ts";
-import {
-  newOffsetCommitKey,
-  newOffsetCommitValue,
-  type OffsetCommitKey,
-  offsetCommitRecord,
-} from "../protocol/messages/records/offset-commit.ts";
+import { newOffsetCommitValue, type OffsetCommitKey, offsetCommitRecord } from "../protocol/messages/records/offset-commit.ts";
 import { BATCH_HEADER_BYTES, COMPRESSION_MASK, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
 import { buildBatch, type DecodedRecord, type RecordHeader } from "../protocol/records.ts";
 import type { GroupView, StoredGroup } from "./classic/group-host.ts";
@@ -56,7 +45,7 @@ export function encodeOffsetTombstone(group: string, at: TopicPartition): GroupR
 }
 
 function offsetKey(group: string, { topic, partition }: TopicPartition): Uint8Array {
-  return encodeRecordKey(offsetCommitRecord, newOffsetCommitKey({ group, topic, partition }));
+  return encodeRecordKey(offsetCommitRecord, { group, topic, partition });
 }
 
 export function encodeGroup(
@@ -64,26 +53,24 @@ export function encodeGroup(
   assignments: ReadonlyMap<string, Uint8Array>,
   leaderId = group.roster.leaderId ?? null,
 ): GroupRecord {
-  const members = Array.from(group.roster.all(), (member) =>
-    newMemberMetadata({
-      memberId: member.memberId,
-      groupInstanceId: member.groupInstanceId ?? null,
-      clientId: member.clientId,
-      clientHost: member.clientHost,
-      rebalanceTimeout: member.rebalanceTimeoutMs,
-      sessionTimeout: member.sessionTimeoutMs,
-      subscription: metadataOf(member, group.protocolName),
-      assignment: assignments.get(member.memberId) ?? NO_BYTES,
-    }),
-  );
-  const value = newGroupMetadataValue({
+  const members = Array.from(group.roster.all(), (member) => ({
+    memberId: member.memberId,
+    groupInstanceId: member.groupInstanceId ?? null,
+    clientId: member.clientId,
+    clientHost: member.clientHost,
+    rebalanceTimeout: member.rebalanceTimeoutMs,
+    sessionTimeout: member.sessionTimeoutMs,
+    subscription: metadataOf(member, group.protocolName),
+    assignment: assignments.get(member.memberId) ?? NO_BYTES,
+  }));
+  const value = {
     protocolType: group.protocolType ?? "",
     generation: group.generation,
     protocol: group.protocolName ?? null,
     leader: leaderId,
     currentStateTimestamp: BigInt(group.stateTimestampMs ?? -1),
     members,
-  });
+  };
   return { key: groupKey(group.groupId), value: encodeRecordValue(groupMetadataRecord, value, GROUP_VALUE_VERSION) };
 }
 
@@ -110,7 +97,7 @@ export function readGroupKey(key: Uint8Array): string | undefined {
 }
 
 function groupKey(group: string): Uint8Array {
-  return encodeRecordKey(groupMetadataRecord, newGroupMetadataKey({ group }));
+  return encodeRecordKey(groupMetadataRecord, { group });
 }
 
 // --- batches ---

@@ -14,8 +14,6 @@ import { isGapBatch } from "../partition/offset-gap.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue, recordTypeOf } from "../protocol/coordinator-record.ts";
 import {
-  newPartitionsSchema,
-  newTransactionLogKey,
   newTransactionLogValue,
   type PartitionsSchema,
   type TransactionLogValue,
@@ -62,12 +60,12 @@ export function encodeTombstone(transactionalId: string): TransactionRecord {
 }
 
 function keyOf(transactionalId: string): Uint8Array {
-  return encodeRecordKey(transactionLogRecord, newTransactionLogKey({ transactionalId }));
+  return encodeRecordKey(transactionLogRecord, { transactionalId });
 }
 
 function byTopic(partitions: Iterable<TopicPartition>): PartitionsSchema[] {
   const topics = Map.groupBy(partitions, ({ topic }) => topic);
-  return Array.from(topics, ([topic, own]) => newPartitionsSchema({ topic, partitionIds: own.map(({ partition }) => partition) }));
+  return Array.from(topics, ([topic, own]) => ({ topic, partitionIds: own.map(({ partition }) => partition) }));
 }
 
 /** Batches of at most `maxBatchBytes` with these records in order; undefined when one record alone is larger. */

@@ -18,7 +18,6 @@ import {
   type DeleteRecordsRequest,
   newDeleteRecordsPartitionResult,
   newDeleteRecordsResponse,
-  newDeleteRecordsTopicResult,
 } from "../../protocol/messages/delete-records.ts";
 import { newDeleteShareGroupOffsetsResponse } from "../../protocol/messages/delete-share-group-offsets.ts";
 import { newPartitionResult as newDeleteStateResult } from "../../protocol/messages/delete-share-group-state.ts";
@@ -27,7 +26,6 @@ import {
   type DescribeProducersRequest,
   newDescribeProducersResponse,
   newPartitionResponse,
-  newTopicResponse,
 } from "../../protocol/messages/describe-producers.ts";
 import {
   type DescribeShareGroupOffsetsRequest,
@@ -51,7 +49,6 @@ import {
   type ListOffsetsRequest,
   newListOffsetsPartitionResponse,
   newListOffsetsResponse,
-  newListOffsetsTopicResponse,
 } from "../../protocol/messages/list-offsets.ts";
 import { newListTransactionsResponse } from "../../protocol/messages/list-transactions.ts";
 import type { OffsetCommitRequest } from "../../protocol/messages/offset-commit.ts";
@@ -60,7 +57,6 @@ import type { OffsetFetchRequest } from "../../protocol/messages/offset-fetch.ts
 import {
   newEpochEndOffset,
   newOffsetForLeaderEpochResponse,
-  newOffsetForLeaderTopicResult,
   type OffsetForLeaderEpochRequest,
   type OffsetForLeaderPartition,
 } from "../../protocol/messages/offset-for-leader-epoch.ts";
@@ -101,14 +97,14 @@ const LOADING = { errorCode: ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS };
 export function listOffsets({ topics }: ListOffsetsRequest) {
   const refuse = ({ partitionIndex }: ListOffsetsPartition) => newListOffsetsPartitionResponse({ partitionIndex, ...NOT_LEADER });
   return newListOffsetsResponse({
-    topics: topics.map(({ name, partitions }) => newListOffsetsTopicResponse({ name, partitions: partitions.map(refuse) })),
+    topics: topics.map(({ name, partitions }) => ({ name, partitions: partitions.map(refuse) })),
   });
 }
 
 export function offsetForLeaderEpoch({ topics }: OffsetForLeaderEpochRequest) {
   const refuse = ({ partition }: OffsetForLeaderPartition) => newEpochEndOffset({ partition, ...NOT_LEADER });
   return newOffsetForLeaderEpochResponse({
-    topics: topics.map(({ topic, partitions }) => newOffsetForLeaderTopicResult({ topic, partitions: partitions.map(refuse) })),
+    topics: topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(refuse) })),
   });
 }
 
@@ -116,14 +112,14 @@ export function deleteRecords({ topics }: DeleteRecordsRequest) {
   const refuse = ({ partitionIndex }: DeleteRecordsPartition) =>
     newDeleteRecordsPartitionResult({ partitionIndex, lowWatermark: -1n, ...NOT_LEADER });
   return newDeleteRecordsResponse({
-    topics: topics.map(({ name, partitions }) => newDeleteRecordsTopicResult({ name, partitions: partitions.map(refuse) })),
+    topics: topics.map(({ name, partitions }) => ({ name, partitions: partitions.map(refuse) })),
   });
 }
 
 export function describeProducers({ topics }: DescribeProducersRequest) {
   const refuse = (partitionIndex: number) => newPartitionResponse({ partitionIndex, ...NOT_LEADER });
   return newDescribeProducersResponse({
-    topics: topics.map(({ name, partitionIndexes }) => newTopicResponse({ name, partitions: partitionIndexes.map(refuse) })),
+    topics: topics.map(({ name, partitionIndexes }) => ({ name, partitions: partitionIndexes.map(refuse) })),
   });
 }
 

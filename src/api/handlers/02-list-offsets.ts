@@ -21,7 +21,6 @@ import {
   listOffsetsApi,
   newListOffsetsPartitionResponse,
   newListOffsetsResponse,
-  newListOffsetsTopicResponse,
 } from "../../protocol/messages/list-offsets.ts";
 import { checkLeaderEpoch } from "../fetch/fetch-read.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
@@ -59,7 +58,7 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
     for (const { name, partitions } of request.topics) {
       if (!isAllowed(this.services, context, PERMISSIONS[2].topic, name)) {
         const refused = partitions.map(({ partitionIndex }) => describeError(partitionIndex, PERMISSIONS[2].topic.refusal));
-        response.topics.push(newListOffsetsTopicResponse({ name, partitions: refused }));
+        response.topics.push({ name, partitions: refused });
         continue;
       }
       const answers = await mapInTurns(keepFirstOfEach(partitions), this.services.clock, async (partition) => {
@@ -68,7 +67,7 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
         return await this.#findOffset(name, partition, request.isolationLevel === 1, context);
       });
       if (context.apiVersion < LEADER_EPOCH_FROM) for (const answer of answers) answer.leaderEpoch = -1;
-      response.topics.push(newListOffsetsTopicResponse({ name, partitions: answers }));
+      response.topics.push({ name, partitions: answers });
     }
     return response;
   }
@@ -184,7 +183,7 @@ function describeRecord(partitionIndex: number, record: FoundRecord | undefined)
 }
 
 function describeError(partitionIndex: number, errorCode: number): ListOffsetsPartitionResponse {
-  return newListOffsetsPartitionResponse({ partitionIndex, errorCode, offset: -1n, timestamp: -1n, leaderEpoch: -1 });
+  return { partitionIndex, errorCode, offset: -1n, timestamp: -1n, leaderEpoch: -1 };
 }
 
 /** All calls run side by side, but only a few begin in one turn of the event loop. */

@@ -20,8 +20,6 @@ import {
   type MetadataResponseTopic,
   metadataApi,
   newMetadataResponse,
-  newMetadataResponseBroker,
-  newMetadataResponsePartition,
   newMetadataResponseTopic,
 } from "../../protocol/messages/metadata.ts";
 import { OWNER_LISTING } from "../../protocol/own-tags.ts";
@@ -71,9 +69,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
       const isAway = broker.isFenced || this.services.admin.isDown(broker.nodeId);
       const endpoint = isAway ? undefined : findEndpoint(broker, context.connection.listenerName);
       if (endpoint === undefined) continue;
-      response.brokers.push(
-        newMetadataResponseBroker({ nodeId: broker.nodeId, host: endpoint.host, port: endpoint.port, rack: broker.rack ?? null }),
-      );
+      response.brokers.push({ nodeId: broker.nodeId, host: endpoint.host, port: endpoint.port, rack: broker.rack ?? null });
     }
     const { apiVersion } = context;
     if (withOperations && apiVersion >= 8 && apiVersion <= 10) {
@@ -127,9 +123,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
       const usual = replicas.describe(topic, partitionIndex);
       const { leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = route?.(usual) ?? usual;
       const errorCode = leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
-      partitions.push(
-        newMetadataResponsePartition({ errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas }),
-      );
+      partitions.push({ errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas });
     }
     return newMetadataResponseTopic({ name: topic.name, topicId: topic.topicId, isInternal: topic.isInternal, partitions });
   }

@@ -14,7 +14,6 @@ import {
   newOffsetFetchResponseGroup,
   newOffsetFetchResponsePartition,
   newOffsetFetchResponsePartitions,
-  newOffsetFetchResponseTopic,
   newOffsetFetchResponseTopics,
   type OffsetFetchRequest,
   type OffsetFetchRequestGroup,
@@ -128,26 +127,22 @@ function fetcherOf(memberId: string | null, memberEpoch: number): OffsetFetcher 
 }
 
 function refuseOld(topics: readonly OffsetFetchRequestTopic[], errorCode: number) {
-  return topics.map(({ name, partitionIndexes }) =>
-    newOffsetFetchResponseTopic({
-      name,
-      partitions: partitionIndexes.map((partitionIndex) =>
-        newOffsetFetchResponsePartition({ partitionIndex, errorCode, ...fieldsOf(undefined) }),
-      ),
-    }),
-  );
+  return topics.map(({ name, partitionIndexes }) => ({
+    name,
+    partitions: partitionIndexes.map((partitionIndex) =>
+      newOffsetFetchResponsePartition({ partitionIndex, errorCode, ...fieldsOf(undefined) }),
+    ),
+  }));
 }
 
 function describeOld(found: readonly TopicOffsets[]) {
-  return found.map(({ topic, partitions }) =>
-    newOffsetFetchResponseTopic({
-      name: topic,
-      partitions: partitions.map(({ partition, committed, isUnstable }) => {
-        const errorCode = isUnstable ? ErrorCodes.UNSTABLE_OFFSET_COMMIT : ErrorCodes.NONE;
-        return newOffsetFetchResponsePartition({ partitionIndex: partition, errorCode, ...fieldsOf(committed) });
-      }),
+  return found.map(({ topic, partitions }) => ({
+    name: topic,
+    partitions: partitions.map(({ partition, committed, isUnstable }) => {
+      const errorCode = isUnstable ? ErrorCodes.UNSTABLE_OFFSET_COMMIT : ErrorCodes.NONE;
+      return newOffsetFetchResponsePartition({ partitionIndex: partition, errorCode, ...fieldsOf(committed) });
     }),
-  );
+  }));
 }
 
 function fieldsOf(committed: CommittedOffset | undefined) {
@@ -163,7 +158,7 @@ function refuseTopic({ name, topicId, partitionIndexes }: OffsetFetchRequestTopi
   const partitions = partitionIndexes.map((partitionIndex) =>
     newOffsetFetchResponsePartitions({ partitionIndex, errorCode, ...fieldsOf(undefined) }),
   );
-  return newOffsetFetchResponseTopics({ name, topicId, partitions });
+  return { name, topicId, partitions };
 }
 
 /** As Kafka: consumers before 3.9 take COORDINATOR_NOT_AVAILABLE here for fatal. */

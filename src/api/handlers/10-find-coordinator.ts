@@ -75,5 +75,5 @@ export class FindCoordinatorHandler extends BaseHandler<FindCoordinatorRequest, 
 
 function refuse(key: string, errorCode: number): Coordinator {
   const errorMessage = errorTable.find((each) => each.code === errorCode)?.message ?? null;
-  return newCoordinator({ key, nodeId: -1, host: "", port: -1, errorCode, errorMessage });
+  return { key, nodeId: -1, host: "", port: -1, errorCode, errorMessage };
 }

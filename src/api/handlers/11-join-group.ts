@@ -8,13 +8,7 @@
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import {
-  type JoinGroupRequest,
-  type JoinGroupResponse,
-  joinGroupApi,
-  newJoinGroupResponse,
-  newJoinGroupResponseMember,
-} from "../../protocol/messages/join-group.ts";
+import { type JoinGroupRequest, type JoinGroupResponse, joinGroupApi, newJoinGroupResponse } from "../../protocol/messages/join-group.ts";
 import { clientHostOf, groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
@@ -57,13 +51,11 @@ export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupRes
       leader: answer.leaderId,
       skipAssignment: answer.skipAssignment,
       memberId: answer.memberId,
-      members: answer.members.map((member) =>
-        newJoinGroupResponseMember({
-          memberId: member.memberId,
-          groupInstanceId: member.groupInstanceId ?? null,
-          metadata: hide("subscription", member.metadata),
-        }),
-      ),
+      members: answer.members.map((member) => ({
+        memberId: member.memberId,
+        groupInstanceId: member.groupInstanceId ?? null,
+        metadata: hide("subscription", member.metadata),
+      })),
     });
   }
 

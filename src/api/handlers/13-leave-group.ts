@@ -13,7 +13,6 @@ import {
   type LeaveGroupResponse,
   leaveGroupApi,
   newLeaveGroupResponse,
-  newMemberResponse,
 } from "../../protocol/messages/leave-group.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
@@ -36,9 +35,11 @@ export class LeaveGroupHandler extends BaseHandler<LeaveGroupRequest, LeaveGroup
     if (typeof results === "string") return newLeaveGroupResponse({ errorCode: groupErrorCode(results) });
     if (!hasMany) return newLeaveGroupResponse({ errorCode: groupErrorCode(results[0]?.error) });
     return newLeaveGroupResponse({
-      members: results.map(({ memberId, groupInstanceId, error }) =>
-        newMemberResponse({ memberId, groupInstanceId: groupInstanceId ?? null, errorCode: groupErrorCode(error) }),
-      ),
+      members: results.map(({ memberId, groupInstanceId, error }) => ({
+        memberId,
+        groupInstanceId: groupInstanceId ?? null,
+        errorCode: groupErrorCode(error),
+      })),
     });
   }
 }

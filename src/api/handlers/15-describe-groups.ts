@@ -12,7 +12,6 @@ import {
   type DescribeGroupsResponse,
   describeGroupsApi,
   newDescribedGroup,
-  newDescribedGroupMember,
   newDescribeGroupsResponse,
 } from "../../protocol/messages/describe-groups.ts";
 import { AclResource } from "../../security/authorizer.ts";
@@ -55,16 +54,14 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, De
       groupState: found.state,
       protocolType: found.protocolType,
       protocolData: found.protocolName,
-      members: found.members.map((member) =>
-        newDescribedGroupMember({
-          memberId: member.memberId,
-          groupInstanceId: apiVersion >= FIRST_WITH_INSTANCE_IDS ? (member.groupInstanceId ?? null) : null,
-          clientId: member.clientId,
-          clientHost: member.clientHost,
-          memberMetadata: hide("subscription", member.metadata),
-          memberAssignment: hide("assignment", member.assignment),
-        }),
-      ),
+      members: found.members.map((member) => ({
+        memberId: member.memberId,
+        groupInstanceId: apiVersion >= FIRST_WITH_INSTANCE_IDS ? (member.groupInstanceId ?? null) : null,
+        clientId: member.clientId,
+        clientHost: member.clientHost,
+        memberMetadata: hide("subscription", member.metadata),
+        memberAssignment: hide("assignment", member.assignment),
+      })),
     });
   }
 }

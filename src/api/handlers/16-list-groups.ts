@@ -8,7 +8,6 @@ import {
   type ListGroupsRequest,
   type ListGroupsResponse,
   listGroupsApi,
-  newListedGroup,
   newListGroupsResponse,
 } from "../../protocol/messages/list-groups.ts";
 import { groupErrorCode } from "../group-answers.ts";
@@ -38,14 +37,12 @@ export class ListGroupsHandler extends BaseHandler<ListGroupsRequest, ListGroups
     const isShown = (groupId: string): boolean => isEveryShown || isAllowed(this.services, context, PERMISSIONS[16].group, groupId, true);
     const groups = listed.filter((group) => isWanted(types, group.type) && isWanted(states, group.state) && isShown(group.groupId));
     return newListGroupsResponse({
-      groups: groups.map(({ groupId, type, protocolType, state }) =>
-        newListedGroup({
-          groupId,
-          protocolType,
-          groupState: apiVersion >= 4 ? state : "",
-          groupType: apiVersion >= 5 ? type : "",
-        }),
-      ),
+      groups: groups.map(({ groupId, type, protocolType, state }) => ({
+        groupId,
+        protocolType,
+        groupState: apiVersion >= 4 ? state : "",
+        groupType: apiVersion >= 5 ? type : "",
+      })),
     });
   }
 }

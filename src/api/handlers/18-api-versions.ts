@@ -15,10 +15,7 @@ import {
   type ApiVersionsRequest,
   type ApiVersionsResponse,
   apiVersionsApi,
-  newApiVersion,
   newApiVersionsResponse,
-  newFinalizedFeatureKey,
-  newSupportedFeatureKey,
 } from "../../protocol/messages/api-versions.ts";
 import { STORED_NAMES } from "../../protocol/tenants/name-prefix.ts";
 import { findEndpoint } from "../answers.ts";
@@ -48,7 +45,7 @@ export class ApiVersionsHandler extends BaseHandler<ApiVersionsRequest, ApiVersi
   handle(request: ApiVersionsRequest, context: RequestContext): ApiVersionsResponse {
     const { apiVersion, connection } = context;
     if (apiVersion < this.minVersion || apiVersion > this.maxVersion) {
-      const own = newApiVersion({ apiKey: this.api.key, minVersion: this.minVersion, maxVersion: this.maxVersion });
+      const own = { apiKey: this.api.key, minVersion: this.minVersion, maxVersion: this.maxVersion };
       return newApiVersionsResponse({ errorCode: ErrorCodes.UNSUPPORTED_VERSION, apiKeys: [own] });
     }
     if (apiVersion >= 3) {
@@ -93,22 +90,20 @@ export class ApiVersionsHandler extends BaseHandler<ApiVersionsRequest, ApiVersi
   #list(apiVersion: number): ApiVersionsResponse {
     const { image } = this.services.metadata;
     const apiKeys = this.#handlers
-      .map((handler) =>
-        newApiVersion({
-          apiKey: handler.api.key,
-          minVersion: handler.api.key === PRODUCE_KEY ? 0 : handler.minVersion,
-          maxVersion: handler.maxVersion,
-        }),
-      )
+      .map((handler) => ({
+        apiKey: handler.api.key,
+        minVersion: handler.api.key === PRODUCE_KEY ? 0 : handler.minVersion,
+        maxVersion: handler.maxVersion,
+      }))
       .sort((a, b) => a.apiKey - b.apiKey);
     const response = newApiVersionsResponse({ apiKeys, finalizedFeaturesEpoch: BigInt(image.slot) });
     for (const { name, min, max } of SUPPORTED_FEATURES) {
       // Clients of v3 refuse a minimum of 0 (KAFKA-17011).
-      if (min > 0 || apiVersion >= 4) response.supportedFeatures.push(newSupportedFeatureKey({ name, minVersion: min, maxVersion: max }));
+      if (min > 0 || apiVersion >= 4) response.supportedFeatures.push({ name, minVersion: min, maxVersion: max });
     }
     for (const [name, level] of image.getFinalizedFeatures()) {
       if (level === 0 || !SUPPORTED_FEATURES.some((feature) => feature.name === name)) continue;
-      response.finalizedFeatures.push(newFinalizedFeatureKey({ name, minVersionLevel: level, maxVersionLevel: level }));
+      response.finalizedFeatures.push({ name, minVersionLevel: level, maxVersionLevel: level });
     }
     return response;
   }

@@ -27,7 +27,6 @@ import {
   type CreateTopicsRequest,
   type CreateTopicsResponse,
   createTopicsApi,
-  newCreatableTopicConfigs,
   newCreatableTopicResult,
   newCreateTopicsResponse,
 } from "../../protocol/messages/create-topics.ts";
@@ -186,14 +185,18 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
       const hidden = newCreatableTopicResult({ name: plan.name, errorMessage: null, topicConfigErrorCode: right.refusal });
       return created === undefined ? hidden : { ...hidden, topicId: created.topicId };
     }
-    const configs = describeCreatedConfigs(this.services.config, plan.configs).map(({ name, value, source }) =>
-      newCreatableTopicConfigs({ name, value, configSource: source, readOnly: false, isSensitive: false }),
-    );
+    const configs = describeCreatedConfigs(this.services.config, plan.configs).map(({ name, value, source }) => ({
+      name,
+      value,
+      configSource: source,
+      readOnly: false,
+      isSensitive: false,
+    }));
     const ofFork = new Map(plan.fork === undefined ? [] : describeFork(this.services.metadata.image, plan.fork, created));
     if (plan.isWithheld === true) ofFork.set(FORK_INHERITED, "false");
     if (plan.leftTable !== undefined) ofFork.set(FORK_LEFT_TABLE, plan.leftTable);
     for (const [name, value] of ofFork) {
-      configs.push(newCreatableTopicConfigs({ name, value, configSource: ConfigSource.DYNAMIC_TOPIC, readOnly: true, isSensitive: false }));
+      configs.push({ name, value, configSource: ConfigSource.DYNAMIC_TOPIC, readOnly: true, isSensitive: false });
     }
     const result = newCreatableTopicResult({
       name: plan.name,

@@ -15,7 +15,6 @@ import {
   type DeleteTopicsRequest,
   type DeleteTopicsResponse,
   deleteTopicsApi,
-  newDeletableTopicResult,
   newDeleteTopicsResponse,
 } from "../../protocol/messages/delete-topics.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
@@ -172,10 +171,10 @@ function unknownTopic(name: string | null): ApiError {
 }
 
 function describe(ref: TopicRef, error: ApiError | undefined): DeletableTopicResult {
-  return newDeletableTopicResult({
+  return {
     name: ref.name,
     topicId: ref.topicId,
     errorCode: error?.code ?? ErrorCodes.NONE,
     errorMessage: error?.message ?? null,
-  });
+  };
 }

@@ -21,7 +21,6 @@ import {
   deleteRecordsApi,
   newDeleteRecordsPartitionResult,
   newDeleteRecordsResponse,
-  newDeleteRecordsTopicResult,
 } from "../../protocol/messages/delete-records.ts";
 import { clampDeadline } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
@@ -50,7 +49,7 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
         if (!isAllowed(this.services, context, PERMISSIONS[21].topic, name)) return refuse(name, partitions);
         const topic = image.getTopic(name);
         const results = await Promise.all(partitions.map((partition) => this.#prepare(topic, partition, deletions, evenCompacted)));
-        return newDeleteRecordsTopicResult({ name, partitions: results });
+        return { name, partitions: results };
       }),
     );
     if (deletions.length > 0) await this.#delete(deletions, request.timeoutMs);
@@ -113,6 +112,6 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
 
 function refuse(name: string, partitions: readonly DeleteRecordsPartition[]) {
   const errorCode = PERMISSIONS[21].topic.refusal;
-  const results = partitions.map(({ partitionIndex }) => newDeleteRecordsPartitionResult({ partitionIndex, lowWatermark: -1n, errorCode }));
-  return newDeleteRecordsTopicResult({ name, partitions: results });
+  const results = partitions.map(({ partitionIndex }) => ({ partitionIndex, lowWatermark: -1n, errorCode }));
+  return { name, partitions: results };
 }

@@ -9,7 +9,6 @@ import {
   type EpochEndOffset,
   newEpochEndOffset,
   newOffsetForLeaderEpochResponse,
-  newOffsetForLeaderTopicResult,
   type OffsetForLeaderEpochRequest,
   type OffsetForLeaderEpochResponse,
   type OffsetForLeaderPartition,
@@ -32,7 +31,7 @@ export class OffsetForLeaderEpochHandler extends BaseHandler<OffsetForLeaderEpoc
       const answers = isAllowed(this.services, context, right, topic)
         ? await Promise.all(partitions.map((partition) => this.#findEpochEnd(topic, partition)))
         : partitions.map(({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal }));
-      response.topics.push(newOffsetForLeaderTopicResult({ topic, partitions: answers }));
+      response.topics.push({ topic, partitions: answers });
     }
     return response;
   }

@@ -15,9 +15,7 @@ import {
   type AddPartitionsToTxnTopic,
   type AddPartitionsToTxnTopicResult,
   addPartitionsToTxnApi,
-  newAddPartitionsToTxnPartitionResult,
   newAddPartitionsToTxnResponse,
-  newAddPartitionsToTxnResult,
   newAddPartitionsToTxnTopicResult,
 } from "../../protocol/messages/add-partitions-to-txn.ts";
 import type { TransactionVersion } from "../../transaction/transaction-entry.ts";
@@ -56,9 +54,10 @@ export class AddPartitionsToTxnHandler extends BaseHandler<AddPartitionsToTxnReq
       return newAddPartitionsToTxnResponse({ resultsByTopicV3AndBelow: await this.#add(addition, context) });
     }
     const resultsByTransaction = await Promise.all(
-      request.transactions.map(async (addition) =>
-        newAddPartitionsToTxnResult({ transactionalId: addition.transactionalId, topicResults: await this.#add(addition, context) }),
-      ),
+      request.transactions.map(async (addition) => ({
+        transactionalId: addition.transactionalId,
+        topicResults: await this.#add(addition, context),
+      })),
     );
     return newAddPartitionsToTxnResponse({ resultsByTransaction });
   }
@@ -103,9 +102,10 @@ export class AddPartitionsToTxnHandler extends BaseHandler<AddPartitionsToTxnReq
 export function refuseAdditions(request: AddPartitionsToTxnRequest, apiVersion: number, errorCode: number): AddPartitionsToTxnResponse {
   const refuse = (topics: readonly AddPartitionsToTxnTopic[]) => answer(listPartitions(topics), () => errorCode);
   if (apiVersion < FIRST_OF_BROKERS) return newAddPartitionsToTxnResponse({ resultsByTopicV3AndBelow: refuse(request.v3AndBelowTopics) });
-  const resultsByTransaction = request.transactions.map(({ transactionalId, topics }) =>
-    newAddPartitionsToTxnResult({ transactionalId, topicResults: refuse(topics) }),
-  );
+  const resultsByTransaction = request.transactions.map(({ transactionalId, topics }) => ({
+    transactionalId,
+    topicResults: refuse(topics),
+  }));
   return newAddPartitionsToTxnResponse({ resultsByTransaction });
 }
 
@@ -117,7 +117,7 @@ function answer(partitions: readonly TopicPartition[], codeOf: (index: number) =
   const topics = new Map<string, AddPartitionsToTxnTopicResult>();
   partitions.forEach(({ topic, partition }, index) => {
     const result = topics.getOrInsertComputed(topic, () => newAddPartitionsToTxnTopicResult({ name: topic }));
-    result.resultsByPartition.push(newAddPartitionsToTxnPartitionResult({ partitionIndex: partition, partitionErrorCode: codeOf(index) }));
+    result.resultsByPartition.push({ partitionIndex: partition, partitionErrorCode: codeOf(index) });
   });
   return [...topics.values()];
 }

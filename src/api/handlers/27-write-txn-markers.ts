@@ -11,9 +11,6 @@ import type { TransactionMarker } from "../../partition/transaction-ports.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { ONLY_FIRST_OFFSET } from "../../protocol/lag/transaction-abort.ts";
 import {
-  newWritableTxnMarkerPartitionResult,
-  newWritableTxnMarkerResult,
-  newWritableTxnMarkerTopicResult,
   newWriteTxnMarkersResponse,
   type WritableTxnMarker,
   type WritableTxnMarkerResult,
@@ -66,34 +63,28 @@ export class WriteTxnMarkersHandler extends BaseHandler<WriteTxnMarkersRequest, 
     // No producer has such an id: there is nothing to end.
     const results = marker.producerId < 0 ? [] : await this.services.markers.write(marker, partitions, closed);
     let next = 0;
-    const topics = wanted.topics.map(({ name, partitionIndexes }) =>
-      newWritableTxnMarkerTopicResult({
-        name,
-        partitions: partitionIndexes.map((partitionIndex) => {
-          const result = results[next++];
-          return newWritableTxnMarkerPartitionResult({
-            partitionIndex,
-            errorCode: result === undefined ? ErrorCodes.INVALID_PRODUCER_ID_MAPPING : CODES[result],
-          });
-        }),
+    const topics = wanted.topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map((partitionIndex) => {
+        const result = results[next++];
+        return {
+          partitionIndex,
+          errorCode: result === undefined ? ErrorCodes.INVALID_PRODUCER_ID_MAPPING : CODES[result],
+        };
       }),
-    );
-    return newWritableTxnMarkerResult({ producerId: wanted.producerId, topics });
+    }));
+    return { producerId: wanted.producerId, topics };
   }
 }
 
 export function refuseMarkers({ markers }: WriteTxnMarkersRequest, errorCode: number): WriteTxnMarkersResponse {
   return newWriteTxnMarkersResponse({
-    markers: markers.map(({ producerId, topics }) =>
-      newWritableTxnMarkerResult({
-        producerId,
-        topics: topics.map(({ name, partitionIndexes }) =>
-          newWritableTxnMarkerTopicResult({
-            name,
-            partitions: partitionIndexes.map((partitionIndex) => newWritableTxnMarkerPartitionResult({ partitionIndex, errorCode })),
-          }),
-        ),
-      }),
-    ),
+    markers: markers.map(({ producerId, topics }) => ({
+      producerId,
+      topics: topics.map(({ name, partitionIndexes }) => ({
+        name,
+        partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode })),
+      })),
+    })),
   });
 }

@@ -7,8 +7,6 @@ import {
   type DescribeAclsRequest,
   type DescribeAclsResponse,
   describeAclsApi,
-  newAclDescription,
-  newDescribeAclsResource,
   newDescribeAclsResponse,
 } from "../../protocol/messages/describe-acls.ts";
 import { readAcls, storedResourceName } from "../../security/acl-store.ts";
@@ -36,10 +34,13 @@ export class DescribeAclsHandler extends BaseHandler<DescribeAclsRequest, Descri
     const matching = [...readAcls(metadata.image)].filter((acl) => scope.matches(filter, acl));
     const resources = [...Map.groupBy(matching, storedResourceName).values()].map((acls) => {
       const [{ resourceType, resourceName, patternType }] = acls as [(typeof acls)[number]];
-      const described = acls.map(({ principal, host, operation, permission }) =>
-        newAclDescription({ principal, host, operation, permissionType: permission }),
-      );
-      return newDescribeAclsResource({ resourceType, resourceName, patternType, acls: described });
+      const described = acls.map(({ principal, host, operation, permission }) => ({
+        principal,
+        host,
+        operation,
+        permissionType: permission,
+      }));
+      return { resourceType, resourceName, patternType, acls: described };
     });
     return newDescribeAclsResponse({ errorMessage: null, resources });
   }

@@ -9,7 +9,6 @@ import {
   type CreateAclsRequest,
   type CreateAclsResponse,
   createAclsApi,
-  newAclCreationResult,
   newCreateAclsResponse,
 } from "../../protocol/messages/create-acls.ts";
 import { type Acl, PatternType, Permission } from "../../security/acl.ts";
@@ -46,7 +45,7 @@ export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAcls
 }
 
 function describe(error: ApiError | undefined) {
-  return newAclCreationResult({ errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null });
+  return { errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
 }
 
 function toAcl({ resourceType, resourceName, resourcePatternType, principal, host, operation, permissionType }: AclCreation): Acl {

@@ -15,10 +15,8 @@ import {
   type DescribeConfigsResponse,
   type DescribeConfigsResult,
   describeConfigsApi,
-  newDescribeConfigsResourceResult,
   newDescribeConfigsResponse,
   newDescribeConfigsResult,
-  newDescribeConfigsSynonym,
 } from "../../protocol/messages/describe-configs.ts";
 import type { ApiError } from "../answers.ts";
 import { invalidRequest, NO_LOGGERS } from "../config-alteration.ts";
@@ -128,16 +126,14 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
 }
 
 function describe(fields: ConfigFields, options: Options) {
-  return newDescribeConfigsResourceResult({
+  return {
     name: fields.name,
     value: fields.value,
     readOnly: fields.isReadOnly,
     configSource: fields.source,
     isSensitive: fields.isSensitive,
-    synonyms: options.withSynonyms
-      ? fields.synonyms.map(({ name, value, source }) => newDescribeConfigsSynonym({ name, value, source }))
-      : [],
+    synonyms: options.withSynonyms ? fields.synonyms.map(({ name, value, source }) => ({ name, value, source })) : [],
     configType: fields.type,
     documentation: options.withDocumentation ? fields.doc : null,
-  });
+  };
 }

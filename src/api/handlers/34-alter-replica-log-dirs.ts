@@ -8,9 +8,7 @@ import {
   type AlterReplicaLogDirsRequest,
   type AlterReplicaLogDirsResponse,
   alterReplicaLogDirsApi,
-  newAlterReplicaLogDirPartitionResult,
   newAlterReplicaLogDirsResponse,
-  newAlterReplicaLogDirTopicResult,
 } from "../../protocol/messages/alter-replica-log-dirs.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
@@ -29,9 +27,9 @@ export class AlterReplicaLogDirsHandler extends BaseHandler<AlterReplicaLogDirsR
           const isThere = partitionIndex >= 0 && partitionIndex < partitionCount;
           const missing = isThere ? ErrorCodes.NONE : ErrorCodes.REPLICA_NOT_AVAILABLE;
           const errorCode = path === config.objectStore.logDir ? missing : ErrorCodes.LOG_DIR_NOT_FOUND;
-          return newAlterReplicaLogDirPartitionResult({ partitionIndex, errorCode });
+          return { partitionIndex, errorCode };
         });
-        return newAlterReplicaLogDirTopicResult({ topicName: name, partitions });
+        return { topicName: name, partitions };
       }),
     );
     return newAlterReplicaLogDirsResponse({ results });
@@ -39,12 +37,10 @@ export class AlterReplicaLogDirsHandler extends BaseHandler<AlterReplicaLogDirsR
 
   override refuse({ dirs }: AlterReplicaLogDirsRequest, { code }: ApiError): AlterReplicaLogDirsResponse {
     const results = dirs.flatMap(({ topics }) =>
-      topics.map(({ name, partitions }) =>
-        newAlterReplicaLogDirTopicResult({
-          topicName: name,
-          partitions: partitions.map((partitionIndex) => newAlterReplicaLogDirPartitionResult({ partitionIndex, errorCode: code })),
-        }),
-      ),
+      topics.map(({ name, partitions }) => ({
+        topicName: name,
+        partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode: code })),
+      })),
     );
     return newAlterReplicaLogDirsResponse({ results });
   }

@@ -17,7 +17,6 @@ import {
   type CreatePartitionsTopicResult,
   createPartitionsApi,
   newCreatePartitionsResponse,
-  newCreatePartitionsTopicResult,
 } from "../../protocol/messages/create-partitions.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
@@ -159,5 +158,5 @@ export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest
 }
 
 function describe(name: string, error: ApiError | undefined): CreatePartitionsTopicResult {
-  return newCreatePartitionsTopicResult({ name, errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null });
+  return { name, errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
 }

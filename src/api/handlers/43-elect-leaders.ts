@@ -9,8 +9,6 @@ import {
   type ElectLeadersResponse,
   electLeadersApi,
   newElectLeadersResponse,
-  newPartitionResult,
-  newReplicaElectionResult,
 } from "../../protocol/messages/elect-leaders.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
@@ -36,10 +34,8 @@ export class ElectLeadersHandler extends BaseHandler<ElectLeadersRequest, ElectL
       const results = partitions.map((partitionId) => ({ partitionId, error: elect(topic, partitionId) }));
       // Asked about everything, Kafka leaves out the partitions that are as they should be.
       const told = topicPartitions === null ? results.filter(({ error }) => error.code !== ErrorCodes.ELECTION_NOT_NEEDED) : results;
-      const partitionResult = told.map(({ partitionId, error }) =>
-        newPartitionResult({ partitionId, errorCode: error.code, errorMessage: error.message }),
-      );
-      return newReplicaElectionResult({ topic, partitionResult });
+      const partitionResult = told.map(({ partitionId, error }) => ({ partitionId, errorCode: error.code, errorMessage: error.message }));
+      return { topic, partitionResult };
     });
     return newElectLeadersResponse({ errorCode: isKnownType ? ErrorCodes.NONE : unknownType.code, replicaElectionResults });
   }
@@ -49,12 +45,10 @@ export class ElectLeadersHandler extends BaseHandler<ElectLeadersRequest, ElectL
     { code, message }: ApiError,
     { apiVersion }: RequestContext,
   ): ElectLeadersResponse {
-    const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) =>
-      newReplicaElectionResult({
-        topic,
-        partitionResult: partitions.map((partitionId) => newPartitionResult({ partitionId, errorCode: code, errorMessage: message })),
-      }),
-    );
+    const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) => ({
+      topic,
+      partitionResult: partitions.map((partitionId) => ({ partitionId, errorCode: code, errorMessage: message })),
+    }));
     // The first version has no place for it.
     return newElectLeadersResponse({ errorCode: apiVersion === 0 ? ErrorCodes.NONE : code, replicaElectionResults });
   }

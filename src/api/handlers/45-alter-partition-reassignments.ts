@@ -20,8 +20,6 @@ import {
   type AlterPartitionReassignmentsResponse,
   alterPartitionReassignmentsApi,
   newAlterPartitionReassignmentsResponse,
-  newReassignablePartitionResponse,
-  newReassignableTopicResponse,
   type ReassignablePartition,
 } from "../../protocol/messages/alter-partition-reassignments.ts";
 import { OWNER_MOVE } from "../../protocol/own-tags.ts";
@@ -69,9 +67,9 @@ export class AlterPartitionReassignmentsHandler extends BaseHandler<
     const responses = planned.map(({ name, partitions }) => {
       const answers = partitions.map(({ partitionIndex, plan }) => {
         const error = "code" in plan ? plan : errors.get(plan);
-        return newReassignablePartitionResponse({ partitionIndex, errorCode: error?.code ?? 0, errorMessage: error?.message ?? null });
+        return { partitionIndex, errorCode: error?.code ?? 0, errorMessage: error?.message ?? null };
       });
-      return newReassignableTopicResponse({ name, partitions: answers });
+      return { name, partitions: answers };
     });
     return newAlterPartitionReassignmentsResponse({ errorMessage: null, allowReplicationFactorChange, responses });
   }

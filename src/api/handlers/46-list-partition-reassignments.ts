@@ -8,8 +8,6 @@ import {
   type ListPartitionReassignmentsResponse,
   listPartitionReassignmentsApi,
   newListPartitionReassignmentsResponse,
-  newOngoingPartitionReassignment,
-  newOngoingTopicReassignment,
   type OngoingPartitionReassignment,
 } from "../../protocol/messages/list-partition-reassignments.ts";
 import { type ApiError, clampDeadline } from "../answers.ts";
@@ -35,7 +33,7 @@ export class ListPartitionReassignmentsHandler extends BaseHandler<ListPartition
       const told =
         wantedPartitions === undefined ? ofTopic : ofTopic.filter(({ partition }) => wantedPartitions.get(name)?.has(partition) === true);
       const partitions = told.map((move) => describeMove(image, replicas, topic, move));
-      return partitions.length === 0 ? [] : [newOngoingTopicReassignment({ name, partitions })];
+      return partitions.length === 0 ? [] : [{ name, partitions }];
     });
     return newListPartitionReassignmentsResponse({ errorMessage: null, topics });
   }
@@ -57,10 +55,10 @@ function describeMove(
   const assigned = assignment.target ?? assignment.replicas;
   const after = replicas.list(toNodeId, assigned?.length ?? topic.replicationFactor, assigned ?? []);
   const removingReplicas = before.filter((nodeId) => !after.includes(nodeId));
-  return newOngoingPartitionReassignment({
+  return {
     partitionIndex: partition,
     replicas: [...after, ...removingReplicas],
     addingReplicas: after.filter((nodeId) => !before.includes(nodeId)),
     removingReplicas,
-  });
+  };
 }

@@ -11,7 +11,6 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newOffsetDeleteResponse,
   newOffsetDeleteResponsePartition,
-  newOffsetDeleteResponseTopic,
   type OffsetDeleteRequest,
   type OffsetDeleteResponse,
   type OffsetDeleteResponsePartition,
@@ -45,7 +44,7 @@ export class OffsetDeleteHandler extends BaseHandler<OffsetDeleteRequest, Offset
         } else answer.errorCode = ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
         return answer;
       });
-      return newOffsetDeleteResponseTopic({ name, partitions: answered });
+      return { name, partitions: answered };
     });
     const results = await this.services.groups.deleteOffsets(request.groupId, known);
     if (typeof results === "string") return newOffsetDeleteResponse({ errorCode: groupErrorCode(results) });

@@ -6,9 +6,6 @@ import {
   type DescribeClientQuotasResponse,
   describeClientQuotasApi,
   newDescribeClientQuotasResponse,
-  newEntityData,
-  newEntryData,
-  newValueData,
 } from "../../protocol/messages/describe-client-quotas.ts";
 import { isQuotaEntityType, type QuotaEntity, type QuotaEntityType, readQuotas } from "../../security/quota-entity.ts";
 import type { ApiError } from "../answers.ts";
@@ -31,12 +28,10 @@ export class DescribeClientQuotasHandler extends BaseHandler<DescribeClientQuota
     if (!(filter instanceof Map)) return this.refuse(undefined, filter);
     const entries = readQuotas(this.services.metadata.image)
       .filter(({ entity }) => matches(entity, filter, strict))
-      .map(({ entity, values }) =>
-        newEntryData({
-          entity: Array.from(entity, ([entityType, entityName]) => newEntityData({ entityType, entityName })),
-          values: Array.from(values, ([key, value]) => newValueData({ key, value })),
-        }),
-      );
+      .map(({ entity, values }) => ({
+        entity: Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName })),
+        values: Array.from(values, ([key, value]) => ({ key, value })),
+      }));
     return newDescribeClientQuotasResponse({ errorMessage: "", entries: [...entries] });
   }
 

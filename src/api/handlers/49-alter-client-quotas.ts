@@ -13,8 +13,6 @@ import {
   type AlterClientQuotasResponseEntryData,
   alterClientQuotasApi,
   newAlterClientQuotasResponse,
-  newAlterClientQuotasResponseEntityData,
-  newAlterClientQuotasResponseEntryData,
   type OpData,
 } from "../../protocol/messages/alter-client-quotas.ts";
 import {
@@ -129,9 +127,9 @@ function describeEntity(entity: ReadonlyMap<string, string | null>): string {
 }
 
 function describeAnswer(entity: ReadonlyMap<string, string | null>, error: ApiError | undefined): AlterClientQuotasResponseEntryData {
-  return newAlterClientQuotasResponseEntryData({
+  return {
     errorCode: error?.code ?? ErrorCodes.NONE,
     errorMessage: error?.message ?? null,
-    entity: Array.from(entity, ([entityType, entityName]) => newAlterClientQuotasResponseEntityData({ entityType, entityName })),
-  });
+    entity: Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName })),
+  };
 }

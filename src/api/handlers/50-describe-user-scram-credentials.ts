@@ -8,7 +8,6 @@ import {
   type DescribeUserScramCredentialsRequest,
   type DescribeUserScramCredentialsResponse,
   describeUserScramCredentialsApi,
-  newCredentialInfo,
   newDescribeUserScramCredentialsResponse,
   newDescribeUserScramCredentialsResult,
 } from "../../protocol/messages/describe-user-scram-credentials.ts";
@@ -44,7 +43,7 @@ export class DescribeUserScramCredentialsHandler extends BaseHandler<
       }
       const credentialInfos = SCRAM_MECHANISMS.flatMap((mechanism) => {
         const iterations = credentials.find(user, mechanism)?.iterations;
-        return iterations === undefined ? [] : [newCredentialInfo({ mechanism: scramTypeOf(mechanism), iterations })];
+        return iterations === undefined ? [] : [{ mechanism: scramTypeOf(mechanism), iterations }];
       });
       if (credentialInfos.length > 0) return newDescribeUserScramCredentialsResult({ user, errorMessage: null, credentialInfos });
       const errorMessage = `Attempt to describe a user credential that does not exist: ${user}`;

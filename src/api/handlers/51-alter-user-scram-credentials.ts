@@ -13,7 +13,6 @@ import {
   type AlterUserScramCredentialsResponse,
   alterUserScramCredentialsApi,
   newAlterUserScramCredentialsResponse,
-  newAlterUserScramCredentialsResult,
 } from "../../protocol/messages/alter-user-scram-credentials.ts";
 import type { CredentialChange } from "../../security/credential-store.ts";
 import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
@@ -56,7 +55,7 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScram
       unique.map(async (each) => {
         const error = repeated.has(each.user) ? firstError(planned, each.user) : "code" in each ? each : await this.#apply(each);
         const { code = ErrorCodes.NONE, message = null } = error ?? {};
-        return newAlterUserScramCredentialsResult({ user: each.user, errorCode: code, errorMessage: message });
+        return { user: each.user, errorCode: code, errorMessage: message };
       }),
     );
     return newAlterUserScramCredentialsResponse({ results });
@@ -64,9 +63,7 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScram
 
   override refuse({ deletions, upsertions }: AlterUserScramCredentialsRequest, error: ApiError): AlterUserScramCredentialsResponse {
     const users = new Set([...deletions, ...upsertions].map(({ name }) => name));
-    const results = [...users]
-      .sort()
-      .map((user) => newAlterUserScramCredentialsResult({ user, errorCode: error.code, errorMessage: error.message }));
+    const results = [...users].sort().map((user) => ({ user, errorCode: error.code, errorMessage: error.message }));
     return newAlterUserScramCredentialsResponse({ results });
   }
 

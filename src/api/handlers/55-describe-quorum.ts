@@ -11,9 +11,6 @@ import {
   describeQuorumApi,
   newDescribeQuorumResponse,
   newDescribeQuorumResponsePartitionData,
-  newDescribeQuorumResponseTopicData,
-  newListener,
-  newNode,
   newReplicaState,
 } from "../../protocol/messages/describe-quorum.ts";
 import { type ApiError, MAX_DEADLINE_MS } from "../answers.ts";
@@ -56,10 +53,8 @@ export class DescribeQuorumHandler extends BaseHandler<DescribeQuorumRequest, De
     const nodes = image
       .brokers()
       .filter(({ nodeId }) => runningIds.has(nodeId))
-      .map(({ nodeId, listeners }) =>
-        newNode({ nodeId, listeners: listeners.map(({ name, host, port }) => newListener({ name, host, port })) }),
-      );
-    const answered = [newDescribeQuorumResponseTopicData({ topicName: METADATA_TOPIC, partitions: [partition] })];
+      .map(({ nodeId, listeners }) => ({ nodeId, listeners: listeners.map(({ name, host, port }) => ({ name, host, port })) }));
+    const answered = [{ topicName: METADATA_TOPIC, partitions: [partition] }];
     return newDescribeQuorumResponse({ topics: answered, nodes: apiVersion >= 2 ? nodes : [] });
   }
 
@@ -72,13 +67,9 @@ export class DescribeQuorumHandler extends BaseHandler<DescribeQuorumRequest, De
 function refuse(topics: DescribeQuorumRequest["topics"]): DescribeQuorumResponse {
   const errorMessage = "This server does not host this topic-partition.";
   const errorCode = ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
-  const answered = topics.map(({ topicName, partitions }) =>
-    newDescribeQuorumResponseTopicData({
-      topicName,
-      partitions: partitions.map(({ partitionIndex }) =>
-        newDescribeQuorumResponsePartitionData({ partitionIndex, errorCode, errorMessage }),
-      ),
-    }),
-  );
+  const answered = topics.map(({ topicName, partitions }) => ({
+    topicName,
+    partitions: partitions.map(({ partitionIndex }) => newDescribeQuorumResponsePartitionData({ partitionIndex, errorCode, errorMessage })),
+  }));
   return newDescribeQuorumResponse({ topics: answered });
 }

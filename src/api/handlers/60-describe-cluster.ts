@@ -8,7 +8,6 @@ import {
   type DescribeClusterRequest,
   type DescribeClusterResponse,
   describeClusterApi,
-  newDescribeClusterBroker,
   newDescribeClusterResponse,
 } from "../../protocol/messages/describe-cluster.ts";
 import { type ApiError, findEndpoint } from "../answers.ts";
@@ -58,15 +57,13 @@ export class DescribeClusterHandler extends BaseHandler<DescribeClusterRequest, 
       if (isFenced && (context.apiVersion < 2 || !request.includeFencedBrokers || image.isGone(broker.nodeId))) continue;
       const endpoint = findEndpoint(broker, context.connection.listenerName);
       if (endpoint === undefined) continue;
-      response.brokers.push(
-        newDescribeClusterBroker({
-          brokerId: broker.nodeId,
-          host: endpoint.host,
-          port: endpoint.port,
-          rack: broker.rack ?? null,
-          isFenced,
-        }),
-      );
+      response.brokers.push({
+        brokerId: broker.nodeId,
+        host: endpoint.host,
+        port: endpoint.port,
+        rack: broker.rack ?? null,
+        isFenced,
+      });
     }
     if (request.includeClusterAuthorizedOperations) {
       response.clusterAuthorizedOperations = listClusterOperations(this.services, context, PERMISSIONS[60].reports);

@@ -14,8 +14,6 @@ import {
   describeProducersApi,
   newDescribeProducersResponse,
   newPartitionResponse,
-  newProducerState,
-  newTopicResponse,
   type PartitionResponse,
   type ProducerState,
 } from "../../protocol/messages/describe-producers.ts";
@@ -34,7 +32,7 @@ export class DescribeProducersHandler extends BaseHandler<DescribeProducersReque
     for (const { name, partitionIndexes } of request.topics) {
       const partitions: PartitionResponse[] = [];
       for (const partitionIndex of partitionIndexes) partitions.push(await this.#describe(name, partitionIndex, context));
-      response.topics.push(newTopicResponse({ name, partitions }));
+      response.topics.push({ name, partitions });
     }
     return response;
   }
@@ -61,12 +59,12 @@ export class DescribeProducersHandler extends BaseHandler<DescribeProducersReque
 }
 
 function describeProducer(entry: ProducerEntry): ProducerState {
-  return newProducerState({
+  return {
     producerId: BigInt(entry.producerId),
     producerEpoch: entry.epoch,
     lastSequence: getLastSequence(entry),
     lastTimestamp: BigInt(entry.lastTimestampMs),
     coordinatorEpoch: entry.coordinatorEpoch,
     currentTxnStartOffset: BigInt(entry.transactionFirstOffset),
-  });
+  };
 }

@@ -10,7 +10,6 @@ import {
   type DescribeTransactionsResponse,
   describeTransactionsApi,
   newDescribeTransactionsResponse,
-  newTopicData,
   newTransactionState,
   type TopicData,
   type TransactionState,
@@ -51,5 +50,5 @@ export class DescribeTransactionsHandler extends BaseHandler<DescribeTransaction
 
 function byTopic(partitions: readonly TopicPartition[]): TopicData[] {
   const topics = Map.groupBy(partitions, ({ topic }) => topic);
-  return Array.from(topics, ([topic, own]) => newTopicData({ topic, partitions: own.map(({ partition }) => partition) }));
+  return Array.from(topics, ([topic, own]) => ({ topic, partitions: own.map(({ partition }) => partition) }));
 }

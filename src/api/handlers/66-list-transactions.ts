@@ -12,7 +12,6 @@ import {
   type ListTransactionsResponse,
   listTransactionsApi,
   newListTransactionsResponse,
-  newTransactionState,
 } from "../../protocol/messages/list-transactions.ts";
 import { transactionErrorCode } from "../../transaction/transaction-errors.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
@@ -38,9 +37,11 @@ export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest
     );
     return newListTransactionsResponse({
       unknownStateFilters: [...listed.unknownStateNames],
-      transactionStates: shown.map(({ transactionalId, producerId, state }) =>
-        newTransactionState({ transactionalId, producerId: BigInt(producerId), transactionState: state }),
-      ),
+      transactionStates: shown.map(({ transactionalId, producerId, state }) => ({
+        transactionalId,
+        producerId: BigInt(producerId),
+        transactionState: state,
+      })),
     });
   }
 }

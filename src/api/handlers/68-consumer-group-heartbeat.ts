@@ -12,9 +12,7 @@ import {
   type ConsumerGroupHeartbeatRequest,
   type ConsumerGroupHeartbeatResponse,
   consumerGroupHeartbeatApi,
-  newAssignment,
   newConsumerGroupHeartbeatResponse,
-  newConsumerGroupHeartbeatResponseTopicPartitions,
 } from "../../protocol/messages/consumer-group-heartbeat.ts";
 import type { ApiError } from "../answers.ts";
 import { clientHostOf, type ErrorFields, groupErrorCode, isBlank, isConsumerProtocolServed, withMessage } from "../group-answers.ts";
@@ -127,9 +125,7 @@ function toOwned({ topicPartitions }: ConsumerGroupHeartbeatRequest): Assignment
 }
 
 function toAssignment(assignment: Assignment) {
-  return newAssignment({
-    topicPartitions: Array.from(assignment, ([topicId, partitions]) =>
-      newConsumerGroupHeartbeatResponseTopicPartitions({ topicId, partitions: [...partitions] }),
-    ),
-  });
+  return {
+    topicPartitions: Array.from(assignment, ([topicId, partitions]) => ({ topicId, partitions: [...partitions] })),
+  };
 }

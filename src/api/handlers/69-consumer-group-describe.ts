@@ -14,11 +14,8 @@ import {
   consumerGroupDescribeApi,
   type DescribedGroup,
   type Member,
-  newAssignment,
   newConsumerGroupDescribeResponse,
   newDescribedGroup,
-  newMember,
-  newTopicPartitions,
 } from "../../protocol/messages/consumer-group-describe.ts";
 import { AclResource } from "../../security/authorizer.ts";
 import { listAuthorized } from "../authorized-operations.ts";
@@ -71,7 +68,7 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
   }
 
   #describeMember(member: ConsumerMemberDescription): Member {
-    return newMember({
+    return {
       memberId: member.memberId,
       instanceId: member.instanceId ?? null,
       rackId: member.rackId ?? null,
@@ -83,7 +80,7 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
       assignment: this.#describeAssignment(member.assigned),
       targetAssignment: this.#describeAssignment(member.target),
       memberType: member.isClassic ? CLASSIC_MEMBER : CONSUMER_MEMBER,
-    });
+    };
   }
 
   /** Topics that are gone are left out: they have no name. */
@@ -92,9 +89,9 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
     const topicPartitions = [];
     for (const [topicId, partitions] of assignment) {
       const topic = image.getTopicById(topicId);
-      if (topic !== undefined) topicPartitions.push(newTopicPartitions({ topicId, topicName: topic.name, partitions: [...partitions] }));
+      if (topic !== undefined) topicPartitions.push({ topicId, topicName: topic.name, partitions: [...partitions] });
     }
-    return newAssignment({ topicPartitions });
+    return { topicPartitions };
   }
 }
 

@@ -9,7 +9,6 @@ import {
   type ListConfigResourcesRequest,
   type ListConfigResourcesResponse,
   listConfigResourcesApi,
-  newConfigResource,
   newListConfigResourcesResponse,
 } from "../../protocol/messages/list-config-resources.ts";
 import type { ApiError } from "../answers.ts";
@@ -30,7 +29,7 @@ export class ListConfigResourcesHandler extends BaseHandler<ListConfigResourcesR
       apiVersion === 0 ? [ConfigResourceType.CLIENT_METRICS] : resourceTypes.length === 0 ? ALL_TYPES : [...new Set(resourceTypes)];
     return newListConfigResourcesResponse({
       configResources: asked.flatMap((resourceType) =>
-        [...this.#list(resourceType)].map((resourceName) => newConfigResource({ resourceName, resourceType })),
+        [...this.#list(resourceType)].map((resourceName) => ({ resourceName, resourceType })),
       ),
     });
   }

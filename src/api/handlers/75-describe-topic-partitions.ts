@@ -12,7 +12,6 @@ import {
   type DescribeTopicPartitionsResponseTopic,
   describeTopicPartitionsApi,
   newDescribeTopicPartitionsResponse,
-  newDescribeTopicPartitionsResponseCursor,
   newDescribeTopicPartitionsResponsePartition,
   newDescribeTopicPartitionsResponseTopic,
 } from "../../protocol/messages/describe-topic-partitions.ts";
@@ -51,7 +50,7 @@ export class DescribeTopicPartitionsHandler extends BaseHandler<DescribeTopicPar
     for (const name of names.filter(mayDescribe)) {
       const first = cursor !== null && name === from ? cursor.partitionIndex : 0;
       if (left === 0) {
-        response.nextCursor = newDescribeTopicPartitionsResponseCursor({ topicName: name, partitionIndex: first });
+        response.nextCursor = { topicName: name, partitionIndex: first };
         break;
       }
       const topic = image.getTopic(name);
@@ -63,7 +62,7 @@ export class DescribeTopicPartitionsHandler extends BaseHandler<DescribeTopicPar
       response.topics.push({ ...describeTopic(replicas, topic, first, end), topicAuthorizedOperations: operationsOn(name) });
       left -= Math.max(0, end - first);
       if (end < topic.partitionCount) {
-        response.nextCursor = newDescribeTopicPartitionsResponseCursor({ topicName: name, partitionIndex: end });
+        response.nextCursor = { topicName: name, partitionIndex: end };
         break;
       }
     }

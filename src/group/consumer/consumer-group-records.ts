@@ -16,15 +16,11 @@ import { decodeRecordKey } from "../../protocol/coordinator-record.ts";
 import {
   type ConsumerGroupCurrentMemberAssignmentValue,
   consumerGroupCurrentMemberAssignmentRecord,
-  newTopicPartitions,
   type TopicPartitions,
 } from "../../protocol/messages/records/consumer-group-current-member-assignment.ts";
 import {
   type ConsumerGroupMemberMetadataValue,
   consumerGroupMemberMetadataRecord,
-  newClassicMemberMetadata,
-  newClassicProtocol,
-  newConsumerGroupMemberMetadataValue,
 } from "../../protocol/messages/records/consumer-group-member-metadata.ts";
 import { consumerGroupMetadataRecord, newConsumerGroupMetadataValue } from "../../protocol/messages/records/consumer-group-metadata.ts";
 import { consumerGroupPartitionMetadataRecord } from "../../protocol/messages/records/consumer-group-partition-metadata.ts";
@@ -72,7 +68,7 @@ export function encodeChange(groupId: string, change: GroupChange): GroupRecord 
 
 function toMember(subscription: MemberSubscription): ConsumerGroupMemberMetadataValue {
   const { classic } = subscription;
-  return newConsumerGroupMemberMetadataValue({
+  return {
     instanceId: subscription.instanceId ?? null,
     rackId: subscription.rackId ?? null,
     clientId: subscription.clientId,
@@ -84,11 +80,11 @@ function toMember(subscription: MemberSubscription): ConsumerGroupMemberMetadata
     classicMemberMetadata:
       classic === undefined
         ? null
-        : newClassicMemberMetadata({
+        : {
             sessionTimeoutMs: classic.sessionTimeoutMs,
-            supportedProtocols: classic.protocols.map(({ name, metadata }) => newClassicProtocol({ name, metadata })),
-          }),
-  });
+            supportedProtocols: classic.protocols.map(({ name, metadata }) => ({ name, metadata })),
+          },
+  };
 }
 
 function toProgress(progress: MemberProgress): ConsumerGroupCurrentMemberAssignmentValue {
@@ -102,9 +98,7 @@ function toProgress(progress: MemberProgress): ConsumerGroupCurrentMemberAssignm
 }
 
 function toTopicPartitions(owned: OwnedPartitions): TopicPartitions[] {
-  return Array.from(owned, ([topicId, epochs]) =>
-    newTopicPartitions({ topicId, partitions: [...epochs.keys()], assignmentEpochs: [...epochs.values()] }),
-  );
+  return Array.from(owned, ([topicId, epochs]) => ({ topicId, partitions: [...epochs.keys()], assignmentEpochs: [...epochs.values()] }));
 }
 
 // --- decode ---
