@@ -46,7 +46,7 @@ export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts, hasLa
   metrics.observedGauge("weir_group_members", "Members of the groups coordinated here.", () => counts.countMembers());
   metrics.observedGauge(
     "weir_group_cross_zone_partitions",
-    "Partitions that are assigned to a member in another zone than their owner, in the consumer, share and streams groups coordinated here.",
+    "Partitions that are assigned to a member in another zone than their leader, in the consumer, share and streams groups coordinated here.",
     () => counts.countCrossing(),
   );
   metrics.observedGauge("weir_group_offsets", "Committed offsets kept for the groups coordinated here.", () => counts.countOffsets());

@@ -197,7 +197,7 @@ export class AclAuthorizer implements Authorizer {
     };
     const what = `${fields.operation} on ${fields.resourceType} ${name === undefined ? "(any)" : JSON.stringify(name)}`;
     const hint = who.groups !== undefined && this.#areGroupsIgnored() ? `. ${GROUPS_IGNORED}` : "";
-    const message = `${JSON.stringify(who.principal)} ${isLogOnly ? "would be refused" : "was refused"} ${what}${hint}`;
+    const message = `${JSON.stringify(who.principal)} ${isLogOnly ? "would be denied" : "was denied"} ${what}${hint}`;
     logger.info(isLogOnly ? "acl.would-refuse" : "acl.refused", message, fields);
     return isLogOnly;
   }

@@ -289,7 +289,7 @@ export class KafkaServer {
     if (ended.length === 0) return;
     this.closes.get("tenant")?.add(ended.length);
     for (const connection of ended) connection.terminate();
-    this.options.logger.info("login.ended", "a tenant was closed or created; the connections of its members were closed", {
+    this.options.logger.info("login.ended", "a tenant was closed or created; the connections of its users were closed", {
       closed: ended.length,
     });
   }

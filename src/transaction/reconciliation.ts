@@ -87,7 +87,7 @@ export class Reconciliation {
     this.#ended = { commit: count("commit"), abort: count("abort") };
     metrics.observedGauge(
       "weir_transactions_in_doubt",
-      "Transactions that a lost WAL may have left open in partitions of this broker, and that wait for an answer of their coordinator.",
+      "Transactions that a lost WAL may have left open in partitions of this broker, and that wait for a response from their coordinator.",
       () => this.#doubts.size,
     );
     peers.handle(REVIEW, (_from, request) => transactions.review(request));

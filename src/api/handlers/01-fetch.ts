@@ -75,7 +75,7 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
     this.#relayed = services.relay && new RelayedFetch(services, services.relay);
     this.#ignored = new IgnoredReplicas(clock);
     this.#maxBytes = config.getNumber("fetch.max.bytes");
-    this.#bytesOut = metrics.counter("weir_fetched_bytes_total", "Bytes of record batches answered to fetches.");
+    this.#bytesOut = metrics.counter("weir_fetched_bytes_total", "Bytes of record batches returned to fetches.");
     metrics.observedGauge("weir_fetch_sessions", "Incremental fetch sessions held.", () => this.#sessions.size);
     metrics.observedGauge("weir_waiting_fetches", "Fetches that wait for records.", () => waiters.size);
   }

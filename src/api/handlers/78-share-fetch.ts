@@ -77,7 +77,7 @@ export class ShareFetchHandler extends BaseHandler<ShareFetchRequest, ShareFetch
     super(services);
     this.#counts = new RecordCounts(services);
     this.#maxBytes = services.config.getNumber("fetch.max.bytes");
-    this.#bytesOut = services.metrics.counter("weir_share_fetched_bytes_total", "Bytes of record batches answered to share groups.");
+    this.#bytesOut = services.metrics.counter("weir_share_fetched_bytes_total", "Bytes of record batches returned to share groups.");
   }
 
   async handle(request: ShareFetchRequest, context: RequestContext): Promise<ShareFetchResponse> {

@@ -74,7 +74,11 @@ export class ZoneStores {
     }
     const store = PARCEL_BUCKETS.get(metadata.image, brokerEpoch);
     if (store !== undefined) return this.#open(store);
-    throw new Trouble({ code: "parcel-bucket-unknown", message: "the metadata log names no bucket for its writer", retryable: true });
+    throw new Trouble({
+      code: "parcel-bucket-unknown",
+      message: "the metadata log names no zone bucket for the broker that wrote it",
+      retryable: true,
+    });
   }
 
   close(): void {

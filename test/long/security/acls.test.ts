@@ -74,7 +74,7 @@ testIf(hasWeir && hasKafkaTools, noKafkaTools, test.concurrent)(
     const log = await withWeir(folder.path, {}, async (weir) => {
       expect(await use(weir)).toEqual({ codes: [refused, refused, 0, refused], names: ["open"] });
     });
-    expect(log).toContain('acl.refused "User:ANONYMOUS" was refused WRITE on TOPIC "open"');
+    expect(log).toContain('acl.refused "User:ANONYMOUS" was denied WRITE on TOPIC "open"');
 
     const tried = await withWeir(folder.path, { "authorizer.log.only": "true" }, async (weir) => {
       const { codes, names } = await use(weir);

@@ -156,7 +156,7 @@ testIf(hasWeir, weirMissing)(
       / admin\.action "User:root" did CreateAcls: ALLOW User:shop WRITE on TOPIC orders, .*host=127\.0\.0\.1 .*result=NONE/,
     );
     expect(audit).toMatch(/ admin\.action "User:olga" did DeleteTopics: by-olga /);
-    expect(audit).toMatch(/ acl\.refused "User:vera" was refused READ on GROUP "billing" .*api=/);
+    expect(audit).toMatch(/ acl\.refused "User:vera" was denied READ on GROUP "billing" .*api=/);
     expect(audit).not.toContain("-pw");
     expect(weir.log()).not.toMatch(/acl\.refused|admin\.action/);
   },

@@ -234,11 +234,11 @@ test("authorizer.log.only refuses nothing, and logs each refusal once", () => {
   expect([ask("a"), ask("a"), ask("b"), ask("a", Operation.WRITE), ask("a", Operation.READ, BOB)]).toEqual(Array(5).fill(true));
   expect(authorizer.isAllowedOnAny(ALICE, Operation.WRITE, TOPIC)).toBe(true);
   expect(logger.events.map(({ event, message }) => `${event} ${message}`)).toEqual([
-    'acl.would-refuse "User:alice" would be refused READ on TOPIC "a"',
-    'acl.would-refuse "User:alice" would be refused READ on TOPIC "b"',
-    'acl.would-refuse "User:alice" would be refused WRITE on TOPIC "a"',
-    'acl.would-refuse "User:bob" would be refused READ on TOPIC "a"',
-    'acl.would-refuse "User:alice" would be refused WRITE on TOPIC (any)',
+    'acl.would-refuse "User:alice" would be denied READ on TOPIC "a"',
+    'acl.would-refuse "User:alice" would be denied READ on TOPIC "b"',
+    'acl.would-refuse "User:alice" would be denied WRITE on TOPIC "a"',
+    'acl.would-refuse "User:bob" would be denied READ on TOPIC "a"',
+    'acl.would-refuse "User:alice" would be denied WRITE on TOPIC (any)',
   ]);
 });
 

@@ -143,5 +143,5 @@ check("a user without permissions sees no list, and a viewer changes nothing", a
   ] as const)
     expect(await refusal(method, path, body, basicLogin("vera")), path).toStartWith("403 cluster-authorization-failed");
   expect(await readAll()).toEqual(before);
-  await broker.weir.waitForLog('"User:vera" was refused ALTER on CLUSTER', 10_000);
+  await broker.weir.waitForLog('"User:vera" was denied ALTER on CLUSTER', 10_000);
 });
