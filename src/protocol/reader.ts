@@ -265,13 +265,6 @@ export class Reader {
     return values;
   }
 
-  readUuidArray(length: number): string[] {
-    if (length * 16 > this.remaining) throw this.#truncated(length * 16);
-    const values: string[] = [];
-    for (let i = 0; i < length; i++) values.push(this.readUuid());
-    return values;
-  }
-
   readStringArray(length: number, field: string): string[] {
     const values: string[] = [];
     for (let i = 0; i < length; i++) values.push(this.readString(field));
