@@ -37,7 +37,7 @@ test("below its format the zone's bucket is not used, and the log says why once"
 test("a reader opens only a bucket that the log notes, and opens it once", async () => {
   const { clock, metadata, opened, stores } = await setUp(FORMAT_LEVELS.zoneParcels);
   const open = () => drive(clock, stores.openOfEpoch(metadata.brokerEpoch, new AbortController().signal));
-  await expect(open()).rejects.toThrow("names no bucket");
+  await expect(open()).rejects.toThrow("names no zone bucket");
   expect(opened).toEqual([]);
   const own = await drive(clock, stores.tryOpenOwn());
   expect([(await open()) === own, opened]).toEqual([true, [OWN]]);
