@@ -51,15 +51,9 @@ export interface ConsumerGroupsOptions extends ShardGroupsOptions {
   readonly patterns: PatternMatches;
 }
 
-export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
+export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, ConsumerGroupsOptions> {
   readonly kind = "consumer";
   protected readonly decode = decodeChange;
-  readonly #options: ConsumerGroupsOptions;
-
-  constructor(options: ConsumerGroupsOptions) {
-    super(options);
-    this.#options = options;
-  }
 
   protected create(groupId: string): ConsumerGroup {
     return new ConsumerGroup(groupId);
@@ -79,7 +73,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
   async heartbeat(request: ConsumerHeartbeat): Promise<HeartbeatAnswer | Refusal> {
     if (request.memberEpoch < 0) return this.leave(request);
     const { groupId, pattern = "" } = request;
-    const { patterns, image } = this.#options;
+    const { patterns, image } = this.options;
     // What a pattern matches may take long to find among many topics: others are served meanwhile.
     const finding = pattern === "" ? undefined : patterns.prepare(pattern, findNamePrefix(image(), groupId));
     if (finding !== undefined) await finding;
@@ -112,7 +106,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
   }
 
   #findGroup(groupId: string, joins: boolean): FoundGroup<ConsumerGroup> | Refusal {
-    const known = this.#options.groups.get(groupId);
+    const known = this.options.groups.get(groupId);
     const upgrades = joins && known instanceof ClassicGroup && known.state !== "Empty";
     return upgrades ? this.#upgrade(known) : this.findOrCreate(groupId, joins);
   }
@@ -157,7 +151,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
       const timers = group.timersOf(memberId);
       timers.join?.cancel();
       this.startSession(group, memberId);
-      timers.sync ??= this.#options.timers.create(() => this.expireMember(group, memberId, "did not send SyncGroup in time"));
+      timers.sync ??= this.options.timers.create(() => this.expireMember(group, memberId, "did not send SyncGroup in time"));
       timers.sync.start(request.rebalanceTimeoutMs);
       if (group.epoch !== epochBefore) this.noteRebalance(group, `member ${memberId} joins by the classic protocol`);
     });
@@ -178,7 +172,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
     group.timersOf(member.memberId).sync?.cancel();
     this.startSession(group, member.memberId);
     const answer = describeSync(member, request, this.#context(group.groupId));
-    const failure = await this.#options.whenDurable();
+    const failure = await this.options.whenDurable();
     return failure === undefined ? answer : refuseSync(failure);
   }
 
@@ -197,7 +191,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
   /** From the first time that it is told to join again it has its rebalance timeout. */
   #awaitJoin(group: ConsumerGroup, { memberId, subscription }: ConsumerMember): void {
     const timers = group.timersOf(memberId);
-    timers.join ??= this.#options.timers.create(() => this.expireMember(group, memberId, "did not join again in time"));
+    timers.join ??= this.options.timers.create(() => this.expireMember(group, memberId, "did not join again in time"));
     if (!timers.join.isStarted) timers.join.start(subscription.rebalanceTimeoutMs);
   }
 
@@ -228,9 +222,9 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
    * nobody has assigned what those who leave had, and the next coordinator sees it by that.
    */
   #downgrade(group: ConsumerGroup, leaving: ReadonlySet<string>, rebalances: boolean): Promise<GroupError | undefined> {
-    const { groups, wallMs, write, classicHost } = this.#options;
+    const { groups, wallMs, write, classicHost } = this.options;
     const { groupId } = group;
-    const image = this.#options.image();
+    const image = this.options.image();
     const stored = describeDowngraded(group, leaving, wallMs(), (topicId) => image.getTopicById(topicId)?.name);
     const classic = ClassicGroup.restore(groupId, stored, classicHost);
     const assignments = new Map(stored.members.map(({ memberId, assignment }) => [memberId, assignment]));
@@ -245,7 +239,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
   }
 
   #noteConversion(groupId: string, message: string, members: number): void {
-    this.#options.logger.info("group.converted", message, { group: groupId, members });
+    this.options.logger.info("group.converted", message, { group: groupId, members });
   }
 
   protected remove(group: ConsumerGroup, members: readonly ConsumerMember[], why: string): Promise<GroupError | undefined> {
@@ -284,11 +278,11 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
   // --- settings ---
 
   #policyName(): string {
-    return this.#options.config.get("group.consumer.migration.policy").trim().toLowerCase();
+    return this.options.config.get("group.consumer.migration.policy").trim().toLowerCase();
   }
 
   #migration() {
-    const { classicHost } = this.#options;
+    const { classicHost } = this.options;
     return {
       policy: migrationPolicyOf(this.#policyName()),
       classicMaxSize: classicHost.maxSize,
@@ -297,8 +291,8 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
   }
 
   #context(groupId: string): PlanContext {
-    const { config, patterns, topicsVersion, wallMs } = this.#options;
-    const image = this.#options.image();
+    const { config, patterns, topicsVersion, wallMs } = this.options;
+    const image = this.options.image();
     return {
       nowMs: wallMs(),
       patternRefreshIntervalMs: config.getNumber("group.consumer.regex.refresh.interval.ms"),
@@ -317,7 +311,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
 
   /** The first of `group.consumer.assignors`. */
   get #defaultAssignor(): string {
-    return readConsumerAssignors(this.#options.config.get("group.consumer.assignors"))[0] ?? "uniform";
+    return readConsumerAssignors(this.options.config.get("group.consumer.assignors"))[0] ?? "uniform";
   }
 }
 

@@ -47,12 +47,12 @@ export interface FoundGroup<G> {
   readonly records: readonly GroupRecord[];
 }
 
-export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>> {
+export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>, Options extends ShardGroupsOptions = ShardGroupsOptions> {
   abstract readonly kind: GroupType;
-  readonly #options: ShardGroupsOptions;
+  protected readonly options: Options;
 
-  constructor(options: ShardGroupsOptions) {
-    this.#options = options;
+  constructor(options: Options) {
+    this.options = options;
   }
 
   // --- what each type says ---
@@ -79,7 +79,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   /** One record, as the log has it. It replaces the classic group that replayed offsets have made. */
   replay(groupId: string, change: Change<W>): void {
-    const { groups } = this.#options;
+    const { groups } = this.options;
     const known = this.getGroup(groupId);
     if (known !== undefined) {
       known.apply(change);
@@ -113,11 +113,11 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   // --- finding ---
 
   *all(): Generator<G, void> {
-    for (const group of this.#options.groups.values()) if (group.kind === this.kind) yield group as KnownGroup as G;
+    for (const group of this.options.groups.values()) if (group.kind === this.kind) yield group as KnownGroup as G;
   }
 
   getGroup(groupId: string): G | undefined {
-    const group = this.#options.groups.get(groupId);
+    const group = this.options.groups.get(groupId);
     return group?.kind === this.kind ? (group as G) : undefined;
   }
 
@@ -127,13 +127,13 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   }
 
   protected findGroup(groupId: string): G | Refusal {
-    if (!this.#options.groups.has(groupId)) return refuse("group-not-found", `Group ${groupId} not found.`);
+    if (!this.options.groups.has(groupId)) return refuse("group-not-found", `Group ${groupId} not found.`);
     return this.getGroup(groupId) ?? refuse("group-not-found", `Group ${groupId} is not a ${this.kind} group.`);
   }
 
   /** A new group is known only from its first `commit` on. */
   protected findOrCreate(groupId: string, joins: boolean): FoundGroup<G> | Refusal {
-    const known = this.#options.groups.get(groupId);
+    const known = this.options.groups.get(groupId);
     if (known === undefined) {
       if (joins) return { group: this.create(groupId), records: [] };
       return refuse("group-not-found", `${this.kind.charAt(0).toUpperCase()}${this.kind.slice(1)} group ${groupId} not found.`);
@@ -148,7 +148,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     const group = this.findGroup(groupId);
     if (isRefusal(group)) return group;
     const described = describe(group);
-    const failure = await this.#options.whenDurable();
+    const failure = await this.options.whenDurable();
     return failure === undefined ? described : refuse(failure, "");
   }
 
@@ -161,7 +161,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     records: readonly GroupRecord[] = [],
     onApplied: () => void = () => {},
   ): Promise<GroupError | undefined> {
-    const { groups, write, whenDurable } = this.#options;
+    const { groups, write, whenDurable } = this.options;
     const all = [...records, ...changes.map((change) => group.encode(change))];
     if (all.length === 0) {
       onApplied();
@@ -182,7 +182,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   }
 
   protected noteRebalance(group: G, reason: string): void {
-    const { logger, metrics } = this.#options;
+    const { logger, metrics } = this.options;
     metrics.rebalances.add(1);
     logger.debug("group.rebalancing", `the group is rebalancing: ${reason}`, {
       group: group.groupId,
@@ -193,7 +193,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   /** Before a heartbeat is planned. If the assignor can give more members the partitions of their zone, the group's epoch rises. */
   protected reviewZones(group: G): void {
-    const { logger, metrics, wallMs, image } = this.#options;
+    const { logger, metrics, wallMs, image } = this.options;
     const nowMs = wallMs();
     if (!group.zones.isReviewDue(nowMs, group.targetEpoch) || group.epoch > group.targetEpoch || !this.isCurrent(group)) return;
     const { targetEpoch } = group;
@@ -238,7 +238,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     const member = group.getMember(memberId);
     if (member === undefined) return;
     const timers = group.timersOf(memberId);
-    timers.session ??= this.#options.timers.create(() => this.expireMember(group, memberId, "did not send a heartbeat in time"));
+    timers.session ??= this.options.timers.create(() => this.expireMember(group, memberId, "did not send a heartbeat in time"));
     timers.session.start(this.sessionTimeoutMs(group, member));
   }
 
@@ -248,7 +248,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     const timers = group.timersOf(memberId);
     timers.rebalance?.cancel();
     if (!isRevoking(member)) return;
-    timers.rebalance = this.#options.timers.create(() => {
+    timers.rebalance = this.options.timers.create(() => {
       const now = group.getMember(memberId);
       if (now === undefined || now.progress.epoch !== progress.epoch || !isRevoking(now)) return;
       this.expireMember(group, memberId, "did not revoke its partitions in time");
@@ -259,7 +259,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   protected expireMember(group: G, memberId: string, why: string): void {
     const member = group.getMember(memberId);
     if (member === undefined || !this.isCurrent(group)) return;
-    const { logger, metrics } = this.#options;
+    const { logger, metrics } = this.options;
     metrics.expiredMembers.add(1);
     const generation = member.progress.epoch;
     logger.info("group.member-expired", `a group member was removed: it ${why}`, { group: group.groupId, member: memberId, generation });
@@ -268,7 +268,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   /** The group's own value, or the broker's. */
   protected setting(groupId: string, name: string): number {
-    const { config, image } = this.#options;
+    const { config, image } = this.options;
     return Number(getEffectiveGroupSetting(config, image().getConfigs(ConfigResourceType.GROUP, groupId), name));
   }
 }

@@ -22,17 +22,15 @@ import { StateManager } from "./state-manager.ts";
 
 export type ShareGroupsOptions = ShardGroupsOptions & Pick<ShardOptions, "clock" | "settings" | "shareState" | "shareOwners" | "onBug">;
 
-export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
+export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroupsOptions> {
   readonly kind = "share";
   protected readonly decode = decodeShareChange;
-  readonly #options: ShareGroupsOptions;
   readonly #manager: StateManager;
   /** From the end of the load until the shard closes. */
   #isActive = false;
 
   constructor(options: ShareGroupsOptions) {
     super(options);
-    this.#options = options;
     this.#manager = new StateManager({
       ...options,
       calls: new StateCalls({ ...options, patienceMs: options.settings.commitTimeoutMs, isClosed: () => !this.#isActive }),
@@ -88,7 +86,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
       group.isMetadataStale = false;
       group.zones.hear(request);
       this.hear(group, request);
-      this.#manager.watchForLoss(group, this.#options.wallMs());
+      this.#manager.watchForLoss(group, this.options.wallMs());
       if (group.epoch !== epochBefore) this.noteRebalance(group, `member ${memberId} sent a heartbeat`);
       if (plan.changes.some(({ kind }) => kind === "state-index")) this.#manager.settle(group);
     });
@@ -123,8 +121,8 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
   }
 
   #context(groupId: string): ShareContext {
-    const { config, wallMs } = this.#options;
-    const image = this.#options.image();
+    const { config, wallMs } = this.options;
+    const image = this.options.image();
     return {
       nowMs: wallMs(),
       maxSize: config.getNumber("group.share.max.size"),
@@ -144,7 +142,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
   /** By topic id. As in Kafka, there are none if there is no such share group. */
   async listInitialized(groupId: string): Promise<ReadonlyMap<string, NamedPartitions> | Refusal> {
     const { initialized } = this.getGroup(groupId)?.index ?? NO_STATES;
-    const failure = await this.#options.whenDurable();
+    const failure = await this.options.whenDurable();
     return failure === undefined ? initialized : refuse(failure, "");
   }
 
@@ -195,7 +193,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
   #order<Result>(groupId: string, creates: boolean, job: (group: ShareGroup) => Promise<Result>): Promise<Result | Refusal> {
     return this.#manager.order(groupId, async () => {
       if (!this.#isActive) return refuse("not-coordinator", "");
-      const group = creates && !this.#options.groups.has(groupId) ? this.create(groupId) : this.findGroup(groupId);
+      const group = creates && !this.options.groups.has(groupId) ? this.create(groupId) : this.findGroup(groupId);
       if (isRefusal(group)) return group;
       const result = await job(group);
       this.#manager.settle(group);

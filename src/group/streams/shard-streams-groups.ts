@@ -8,7 +8,7 @@ import type { TopologyDescription } from "../../protocol/messages/streams-group-
 import type { GroupError } from "../group-types.ts";
 import { findLeaving, refuseUnknown } from "../members/member-plans.ts";
 import { isRefusal, type LeavingHeartbeat, type Refusal, refuse } from "../members/member-types.ts";
-import { ShardGroups, type ShardGroupsOptions } from "../members/shard-groups.ts";
+import { ShardGroups } from "../members/shard-groups.ts";
 import { readOwnerZones, type Zones } from "../zones/group-zones.ts";
 import { StreamsGroup } from "./streams-group.ts";
 import { decodeStreamsChange } from "./streams-group-records.ts";
@@ -47,12 +47,6 @@ const LOADED_ENDPOINTS_EPOCHS = 2 ** 30;
 export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
   readonly kind = "streams";
   protected readonly decode = decodeStreamsChange;
-  readonly #options: ShardGroupsOptions;
-
-  constructor(options: ShardGroupsOptions) {
-    super(options);
-    this.#options = options;
-  }
 
   protected create(groupId: string): StreamsGroup {
     return new StreamsGroup(groupId);
@@ -67,7 +61,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     for (const member of group.members()) {
       this.#awaitRevocation(group, member);
       // The epoch of the endpoints is not stored. If it began at 0 again, it could meet the number of a member's outdated list.
-      if (member.subscription.endpoint !== undefined) group.endpointsEpoch = Math.floor(this.#options.wallMs()) % LOADED_ENDPOINTS_EPOCHS;
+      if (member.subscription.endpoint !== undefined) group.endpointsEpoch = Math.floor(this.options.wallMs()) % LOADED_ENDPOINTS_EPOCHS;
     }
   }
 
@@ -127,7 +121,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
   }
 
   protected *listPartitions(group: StreamsGroup, { active }: Tasks): Iterable<readonly [string, number]> {
-    const image = this.#options.image();
+    const image = this.options.image();
     const inputIds = new Map<string, readonly string[]>();
     const findInputIds = (id: string): readonly string[] => {
       const part = group.topology?.subtopologies.find(({ subtopologyId }) => subtopologyId === id);
@@ -143,13 +137,13 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     if (group.shutdownBy !== undefined) return;
     group.shutdownBy = memberId;
     const fields = { group: group.groupId, member: memberId };
-    this.#options.logger.warn("group.shutdown-requested", "a member of a streams group asked all members to stop", fields);
+    this.options.logger.warn("group.shutdown-requested", "a member of a streams group asked all members to stop", fields);
   }
 
   // --- time ---
 
   #startInitialDelay(group: StreamsGroup, delayMs: number): void {
-    group.initialDelay ??= this.#options.timers.create(() => {
+    group.initialDelay ??= this.options.timers.create(() => {
       if (!this.isCurrent(group)) return;
       const changes = planDelayedTargets(group, this.#context(group.groupId, false));
       if (changes.length > 0) void this.commit(group, changes);
@@ -167,7 +161,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
   describe(groupId: string): Promise<DescribedStreamsGroup | Refusal> {
     return this.describeGroup(groupId, (group) => {
       const { topology, state, description } = group;
-      const configured = group.getConfigured((name) => this.#options.image().getTopic(name));
+      const configured = group.getConfigured((name) => this.options.image().getTopic(name));
       const isReady = topology !== undefined && configured !== undefined && configured.problem === undefined;
       return {
         state,
@@ -186,7 +180,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
 
   #asksForDescription(group: StreamsGroup, { subscription }: StreamsMember): boolean {
     if (group.description !== undefined || subscription.topologyEpoch !== group.topology?.epoch) return false;
-    const nowMs = this.#options.wallMs();
+    const nowMs = this.options.wallMs();
     if (group.descriptionAskedMs !== undefined && Math.abs(nowMs - group.descriptionAskedMs) < DESCRIPTION_WAIT_MS) return false;
     group.descriptionAskedMs = nowMs;
     return true;
@@ -205,8 +199,8 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
   }
 
   #context(groupId: string, isDelayed: boolean): StreamsContext {
-    const { config, wallMs } = this.#options;
-    const image = this.#options.image();
+    const { config, wallMs } = this.options;
+    const image = this.options.image();
     const tags = getEffectiveGroupSetting(
       config,
       image.getConfigs(ConfigResourceType.GROUP, groupId),

@@ -22,7 +22,7 @@ import { streamsGroupTargetAssignmentMemberRecord as targetRecord } from "../../
 import { streamsGroupTargetAssignmentMetadataRecord as targetEpochRecord } from "../../protocol/messages/records/streams-group-target-assignment-metadata.ts";
 import { streamsGroupTopologyRecord as topologyRecord } from "../../protocol/messages/records/streams-group-topology.ts";
 import type { GroupRecord } from "../group-types.ts";
-import { encode, makeDecoder, toTargetEpoch } from "../members/member-records.ts";
+import { encode, fromTargetEpoch, makeDecoder, toTargetEpoch } from "../members/member-records.ts";
 import type { Decoded } from "../members/member-types.ts";
 import { MEMBER_STATES, type MemberState, type StreamsChange, type StreamsProgress, type StreamsWords } from "./streams-group-types.ts";
 import { fromTaskLists, type HeldTasks, toTaskId, toTaskLists } from "./tasks.ts";
@@ -103,9 +103,7 @@ export function decodeStreamsChange(type: number, key: Uint8Array, bytes: Uint8A
       return { groupId, change: { kind: "member", memberId, value } };
     }
     case targetEpochRecord.type: {
-      const { groupId, value } = decode(targetEpochRecord, ({ assignmentEpoch, assignmentTimestamp }) => {
-        return { epoch: assignmentEpoch, timestampMs: Number(assignmentTimestamp) };
-      });
+      const { groupId, value } = decode(targetEpochRecord, fromTargetEpoch);
       return { groupId, change: { kind: "target-epoch", value } };
     }
     case targetRecord.type: {
