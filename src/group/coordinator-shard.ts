@@ -189,13 +189,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     this.#rewrite.onLoaded();
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
     if (endOffset > 0) {
-      logger.info("group.loaded", "the group coordinator has loaded a partition of __consumer_offsets", {
-        partition,
-        groups: this.#groups.size,
-        offsets: this.offsets.count,
-        endOffset,
-        tookMs,
-      });
+      const message = "the group coordinator has loaded a partition of __consumer_offsets";
+      logger.info("group.loaded", message, { partition, groups: this.#groups.size, offsets: this.offsets.count, endOffset, tookMs });
     }
   }
 
@@ -220,10 +215,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
       onOther: (recordType, key, value) => {
         if (kinds.some((kind) => kind.replayRecord(recordType, key, value))) return;
         const { logger, partition } = this.#options;
-        logger.warn("group.record-ignored", "a record of unknown type in __consumer_offsets is ignored", {
-          partition,
-          recordType,
-        });
+        const message = "a record of unknown type in __consumer_offsets is ignored";
+        logger.warn("group.record-ignored", message, { partition, recordType });
       },
     };
   }

@@ -289,9 +289,8 @@ export class KafkaServer {
     if (ended.length === 0) return;
     this.closes.get("tenant")?.add(ended.length);
     for (const connection of ended) connection.terminate();
-    this.options.logger.info("login.ended", "a tenant was closed or created; the connections of its users were closed", {
-      closed: ended.length,
-    });
+    const message = "a tenant was closed or created; the connections of its users were closed";
+    this.options.logger.info("login.ended", message, { closed: ended.length });
   }
 
   /** Ends the connections that are open now, with their requests. New ones are accepted. */
@@ -441,11 +440,8 @@ export class KafkaServer {
     if (reason !== undefined) {
       this.pausedListeners.add(what);
       this.pauseCount.add(1);
-      logger.warn("server.accept-paused", "the listener has paused accepting; new connections wait in the listen backlog", {
-        listener,
-        reason,
-        connections,
-      });
+      const message = "the listener has paused accepting; new connections wait in the listen backlog";
+      logger.warn("server.accept-paused", message, { listener, reason, connections });
     } else if (this.pausedListeners.delete(what)) {
       logger.info("server.accept-resumed", "new connections are accepted again", { listener, connections });
     }

@@ -43,11 +43,8 @@ export async function loadState(parts: ShareParts, load: StateLoad): Promise<Sha
           startOffset = found?.offset ?? endOffset;
         }
       } catch (error) {
-        logger.warn("share.read-failed", `a share group cannot read a partition: ${messageOf(error)}`, {
-          group: key.groupId,
-          topicId: key.topicId,
-          partition: key.partition,
-        });
+        const message = `a share group cannot read a partition: ${messageOf(error)}`;
+        logger.warn("share.read-failed", message, { group: key.groupId, topicId: key.topicId, partition: key.partition });
         return "unreadable";
       }
       const written = await state.write(key, holder, stored, { startOffset, ranges: [] });

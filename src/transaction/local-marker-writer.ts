@@ -60,11 +60,8 @@ export class LocalMarkerWriter implements MarkerWriter {
       await storage.whenDurable();
       return "written";
     } catch (error) {
-      logger.warn("transaction.marker-waits", `a transaction marker cannot be written yet: ${messageOf(error)}`, {
-        topic,
-        partition,
-        producerId: marker.producerId,
-      });
+      const message = `a transaction marker cannot be written yet: ${messageOf(error)}`;
+      logger.warn("transaction.marker-waits", message, { topic, partition, producerId: marker.producerId });
       return "not-now";
     }
   }

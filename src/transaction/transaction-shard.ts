@@ -201,13 +201,8 @@ export class TransactionShard implements LogShard {
     this.#rewrite.onLoaded();
     if (endOffset === 0) return;
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
-    logger.info("transaction.loaded", "the transaction coordinator has loaded a partition of __transaction_state", {
-      partition,
-      transactionalIds: this.#entries.size,
-      unfinished,
-      endOffset,
-      tookMs,
-    });
+    const message = "the transaction coordinator has loaded a partition of __transaction_state";
+    logger.info("transaction.loaded", message, { partition, transactionalIds: this.#entries.size, unfinished, endOffset, tookMs });
   }
 
   #isClosed(): boolean {

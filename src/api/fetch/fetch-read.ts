@@ -244,11 +244,8 @@ async function openLog(services: ApiServices, one: TargetRead): Promise<void> {
 
 function failRead(services: ApiServices, one: TargetRead, error: unknown): void {
   const { topicName, topicId, partition, fetchOffset } = one.target;
-  services.logger.warn("fetch.read-failed", `records could not be read for a fetch: ${messageOf(error)}`, {
-    topic: topicName || topicId,
-    partition,
-    offset: fetchOffset,
-  });
+  const message = `records could not be read for a fetch: ${messageOf(error)}`;
+  services.logger.warn("fetch.read-failed", message, { topic: topicName || topicId, partition, offset: fetchOffset });
   fail(one, ErrorCodes.KAFKA_STORAGE_ERROR);
 }
 

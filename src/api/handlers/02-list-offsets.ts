@@ -97,10 +97,8 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
       const isDeleted = metadata.image.getTopicById(topic!.topicId) === undefined;
       return isDeleted ? describeError(partitionIndex, ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION) : answer;
     } catch (error) {
-      this.services.logger.warn("list-offsets.read-failed", `a partition could not be read for ListOffsets: ${messageOf(error)}`, {
-        topic: topicName,
-        partition: partitionIndex,
-      });
+      const message = `a partition could not be read for ListOffsets: ${messageOf(error)}`;
+      this.services.logger.warn("list-offsets.read-failed", message, { topic: topicName, partition: partitionIndex });
       return describeError(partitionIndex, ErrorCodes.KAFKA_STORAGE_ERROR);
     }
   }

@@ -101,10 +101,8 @@ export class UpdateFeaturesHandler extends BaseHandler<UpdateFeaturesRequest, Up
     if (validateOnly) return undefined;
     return retryConflicts(this.services, { ...ATTEMPTS, timeoutMs }, async ({ deadlineMs }) => {
       if (!(await metadata.raiseFormat(level, deadlineMs))) return invalid("Upgrade all brokers to this release first.");
-      logger.info("feature.updated", "the cluster format (weir.format) was raised, so brokers may now store data in newer formats", {
-        feature: FORMAT_FEATURE,
-        level,
-      });
+      const message = "the cluster format (weir.format) was raised, so brokers may now store data in newer formats";
+      logger.info("feature.updated", message, { feature: FORMAT_FEATURE, level });
       return undefined;
     });
   }

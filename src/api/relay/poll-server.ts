@@ -131,11 +131,8 @@ export class PollServer {
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       const { topicName: topic, partition, fetchOffset: offset } = target;
-      this.#services.logger.warn("fetch.read-failed", `records could not be read for a fetch: ${messageOf(error)}`, {
-        topic,
-        partition,
-        offset,
-      });
+      const message = `records could not be read for a fetch: ${messageOf(error)}`;
+      this.#services.logger.warn("fetch.read-failed", message, { topic, partition, offset });
       (target as PolledTarget).told = undefined;
       return { ...news, errorCode: ErrorCodes.KAFKA_STORAGE_ERROR, ends: undefined, aborted: [] };
     }

@@ -184,11 +184,8 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   protected noteRebalance(group: G, reason: string): void {
     const { logger, metrics } = this.options;
     metrics.rebalances.add(1);
-    logger.debug("group.rebalancing", `the group is rebalancing: ${reason}`, {
-      group: group.groupId,
-      generation: group.epoch,
-      members: group.size,
-    });
+    const message = `the group is rebalancing: ${reason}`;
+    logger.debug("group.rebalancing", message, { group: group.groupId, generation: group.epoch, members: group.size });
   }
 
   /** Before a heartbeat is planned. If the assignor can give more members the partitions of their zone, the group's epoch rises. */
