@@ -1,11 +1,20 @@
 /** Constructs what a broker does for cluster links, which copy topics from another Kafka cluster. */
 
+import { planTopic } from "../../api/topics/topic-creation.ts";
 import { findUndeleteBlocker } from "../../api/topics/topic-undelete.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
+import { LinkAdmin } from "../../link/admin/link-admin.ts";
+import { LinkController } from "../../link/controller/link-controller.ts";
+import { FollowingTimes } from "../../link/copy/following-times.ts";
+import { OwnedCopies } from "../../link/copy/owned-copies.ts";
+import { PeerCopies } from "../../link/copy/peer-copies.ts";
 import { forwardLetters } from "../../link/forward/dead-letters.ts";
+import { FormerOwners } from "../../link/forward/former-owners.ts";
+import { Forwarder } from "../../link/forward/forwarder.ts";
 import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
 import { PermissionsTask } from "../../link/permissions/permissions-task.ts";
 import { Resync } from "../../link/resync/resync-command.ts";
+import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import type { FetchWaiters } from "../../partition/fetch-waiters.ts";
 import type { Registry } from "../../registry/registry.ts";
 import { type ServingParts, toCommonOptions } from "../parts.ts";
@@ -14,10 +23,7 @@ import type { TablePorts } from "../tables/wire-tables.ts";
 import type { Cluster } from "../wire-cluster.ts";
 import type { Coordinators } from "../wire-coordinators.ts";
 import type { Security } from "../wire-security.ts";
-import { wireCopy } from "./wire-copy.ts";
-import { wireForwarder } from "./wire-forward.ts";
 import { wireGroups } from "./wire-groups.ts";
-import { wireLinkController } from "./wire-link-controller.ts";
 import { wirePlan, wireSchemas, wireSources } from "./wire-source.ts";
 
 export interface LinkInputs extends ServingParts {
@@ -33,15 +39,20 @@ const PEERS_DEADLINE_MS = 10_000;
 
 /** A part that runs in the background adds itself to `services`. */
 export function wireLinks(inputs: LinkInputs, services: Services): LinkServices {
-  const { world, metadata, peers, security, registry } = inputs;
+  const { world, config, metadata, owned, peers, security, registry } = inputs;
+  const common = toCommonOptions(inputs);
   const sources = wireSources(inputs);
-  const { localCopies, clusterCopies, followingTimes } = wireCopy(inputs, sources, services);
-  const forwarder = wireForwarder(inputs, sources, localCopies, services);
+  const localCopies = services.add("answered", new OwnedCopies({ ...common, sources }));
+  const clusterCopies = new PeerCopies({ ...common, owned: localCopies, peers });
+  const followingTimes = new FollowingTimes({ ...common, copies: clusterCopies });
+  const forwarder = services.add("ended", new Forwarder({ ...world, metadata, sources, copies: localCopies }));
+  new FormerOwners({ ...world, nodeId: config.nodeId, metadata, ownership: owned.ownership, peers, forwarder });
+  owned.handOver.beforeFreeze((partitions) => forwarder.holdForMove(partitions));
   inputs.coordinators.deadLetters.forwardWith(forwardLetters(forwarder, metadata));
   const groups = wireGroups(inputs, { sources, clusterCopies }, services);
   const permissions = new PermissionsTask({ metadata, authorizer: security.authorizer, logger: world.logger });
   const findsEarlyBroker = () => findsEarlyRelease(inputs);
-  const resync = new Resync({ ...toCommonOptions(inputs), peers, sources, loadTable: inputs.tables.loadOwn, findsEarlyBroker });
+  const resync = new Resync({ ...common, peers, sources, loadTable: inputs.tables.loadOwn, findsEarlyBroker });
   wireSchemas(registry, clusterCopies);
   const ports: LinkPorts = {
     sources,
@@ -53,6 +64,19 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
     prepareUndelete: (topicIds) => prepareUndelete(inputs, topicIds),
   };
   return { commands: wireLinkController(inputs, ports, services), forwarder };
+}
+
+/** Returns the handler of `weir link` commands. */
+function wireLinkController({ config, world, metadata, peers }: ServingParts, ports: LinkPorts, services: Services): LinkAdmin {
+  const { clock, random, logger, metrics, onBug } = world;
+  const common = { clock, random, logger, metadata, ports };
+  const findTopicError = (topic: NewTopic): string | undefined => {
+    const configs = [...topic.configs].map(([name, value]) => ({ name, value }));
+    const planned = planTopic({ config, metadata }, { ...topic, assignments: [], configs }, { isVisible: () => false });
+    return "code" in planned ? (planned.message ?? `error ${planned.code}`) : undefined;
+  };
+  const linkController = services.add("handed-over", new LinkController({ ...common, config, metrics, onBug, peers, findTopicError }));
+  return new LinkAdmin({ ...common, askLinkController: linkController.ask });
 }
 
 async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]): Promise<string | undefined> {

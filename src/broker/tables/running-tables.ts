@@ -7,30 +7,45 @@ import { TABLE_POINTERS } from "../../metadata/maps/table-pointers.ts";
 import { getRegistryNote } from "../../metadata/registry-notes.ts";
 import type { TableFields } from "../../protocol/tables/table-report.ts";
 import type { RegistryPort } from "../../registry/registry.ts";
+import { Committers } from "../../table/commit/committers.ts";
 import { TableHold } from "../../table/hold/table-hold.ts";
 import { IcebergTables } from "../../table/iceberg/iceberg-tables.ts";
+import { ClusterJobs } from "../../table/jobs/cluster-jobs.ts";
 import { FIRST_SCHEMA } from "../../table/rows/kafka-columns.ts";
 import type { StoredTable } from "../../table/table-commands.ts";
-import type { ServingParts } from "../parts.ts";
+import { type ServingParts, toCommonOptions } from "../parts.ts";
+import type { Service } from "../services.ts";
 import { type Catalogs, wireCatalog } from "./wire-catalog.ts";
-import { wireCommitters } from "./wire-committers.ts";
-import { wireJobs } from "./wire-jobs.ts";
+
+/** Processor time for one record or schema. */
+const RECORD_MS = 5_000;
 
 export class RunningTables {
   readonly catalogs: Catalogs;
-  readonly jobs: ReturnType<typeof wireJobs>;
-  readonly committers: ReturnType<typeof wireCommitters>;
+  readonly jobs: ClusterJobs & Service;
+  readonly committers: Committers & Service;
   readonly hold: TableHold;
   readonly #metadata: Pick<ClusterMetadata, "image">;
 
   constructor(parts: ServingParts, registry: RegistryPort) {
-    const { config, world, metadata } = parts;
+    const { config, world, metadata, peers } = parts;
     this.#metadata = metadata;
     this.catalogs = wireCatalog(parts);
     const { catalog, openFiles } = this.catalogs;
     const tables = new IcebergTables({ ...world, catalog, openFiles });
-    this.jobs = wireJobs(parts, registry, openFiles);
-    this.committers = wireCommitters(parts, tables, this.jobs);
+    const limits = { memoryBytes: config.table.workerMemoryBytes, recordMs: RECORD_MS };
+    this.jobs = new ClusterJobs({ ...toCommonOptions(parts), peers, registry, openFiles, workerCount: config.table.workers, limits });
+    const home = config.table.catalog === undefined ? undefined : config.objectStore.uri;
+    this.committers = new Committers({
+      ...world,
+      nodeId: config.nodeId,
+      config: config.table,
+      home,
+      metadata,
+      peers,
+      tables,
+      jobs: this.jobs,
+    });
     this.hold = new TableHold({ ...world, config, metadata, tables });
   }
 
