@@ -46,3 +46,14 @@ export interface HttpServer {
   renewTls(tls: TlsSettings): void;
   close(): Promise<void>;
 }
+
+export interface HttpPlace {
+  /** Undefined: "http". */
+  readonly name?: HttpListenerName;
+  readonly host: string;
+  readonly port: number;
+  /** Undefined: http. */
+  readonly tls?: TlsSettings | undefined;
+  /** The path of `console.url`. All paths are served below it too. */
+  readonly prefix?: string | undefined;
+}

@@ -16,13 +16,20 @@
 
 import { formatRemote } from "../base/ip-address.ts";
 import { listenOn } from "../base/listen-on.ts";
-import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
 import { noteWork } from "../base/work/loop-work.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../config/security/http-listeners.ts";
 import { answerCatalogRefusal, answerRefusal, answerRegistryRefusal, type Refusal } from "./access/refusal.ts";
 import type { Access, HttpCaller } from "./http-authenticator.ts";
-import { type HttpHandler, type HttpServer, IDLE_MS, isForCatalog, isForRegistry, type ServeHttp } from "./http-listener.ts";
+import {
+  type HttpHandler,
+  type HttpPlace,
+  type HttpServer,
+  IDLE_MS,
+  isForCatalog,
+  isForRegistry,
+  type ServeHttp,
+} from "./http-listener.ts";
 import type { HttpWorld } from "./https-server.ts";
 import { removePrefix } from "./path-prefix.ts";
 
@@ -37,17 +44,6 @@ export interface HttpSources {
   getConsole(): HttpHandler | undefined;
   /** Who may read what names topics and groups. Undefined: everybody. */
   readonly authenticator?: { check(caller: HttpCaller): Promise<Access> } | undefined;
-}
-
-export interface HttpPlace {
-  /** Undefined: "http". */
-  readonly name?: HttpListenerName;
-  readonly host: string;
-  readonly port: number;
-  /** Undefined: http. */
-  readonly tls?: TlsSettings | undefined;
-  /** The path of `console.url`. All paths are served below it too. */
-  readonly prefix?: string | undefined;
 }
 
 /** Above every limit of `access/admission.ts`, whose rejection names the cause. */

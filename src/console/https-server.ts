@@ -8,8 +8,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { Duplex } from "node:stream";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { ConnectionEvents, TlsSettings, Transport, TransportConnection } from "../base/transport.ts";
-import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../config/security/http-listeners.ts";
-import { type HttpServer, IDLE_MS, type ServeHttp } from "./http-listener.ts";
+import { HTTP_LISTENER_SETTINGS } from "../config/security/http-listeners.ts";
+import { type HttpPlace, type HttpServer, IDLE_MS, type ServeHttp } from "./http-listener.ts";
 
 /** Every application of a fleet keeps a connection to the registry, and they may all start at once. */
 const LIMITS = { http: { backlog: 128, maxConnections: 1000 }, registry: { backlog: 1024, maxConnections: 10_000 } } as const;
@@ -96,12 +96,7 @@ class SocketStream extends Duplex implements ConnectionEvents {
 
 /** Throws the Troubles of `Transport.listen`. */
 export function serveHttps(
-  {
-    name = "http",
-    host,
-    port,
-    tls,
-  }: { readonly name?: HttpListenerName; readonly host: string; readonly port: number; readonly tls: TlsSettings },
+  { name = "http", host, port, tls }: HttpPlace & { readonly tls: TlsSettings },
   { transport, clock }: HttpWorld,
   serve: ServeHttp,
 ): HttpServer {

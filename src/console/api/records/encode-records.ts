@@ -26,18 +26,9 @@ export async function encodeRecords(
   records: readonly GivenRecord[],
   sharedKey: GivenRecord["key"],
 ): Promise<readonly GivenRecord[]> {
-  const keys = await encodePart(
-    scope,
-    query,
-    "key",
-    records.map(({ key }) => (key === undefined ? sharedKey : key)),
-  );
-  const values = await encodePart(
-    scope,
-    query,
-    "value",
-    records.map(({ value }) => value),
-  );
+  const encode = (part: RecordPart, pick: (record: GivenRecord) => GivenRecord["key"]) => encodePart(scope, query, part, records.map(pick));
+  const keys = await encode("key", ({ key }) => (key === undefined ? sharedKey : key));
+  const values = await encode("value", ({ value }) => value);
   if (keys === undefined && values === undefined) return records;
   return records.map((record, index) => ({ ...record, key: keys?.[index] ?? record.key, value: values?.[index] ?? record.value }));
 }

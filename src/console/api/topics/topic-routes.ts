@@ -101,10 +101,8 @@ function addReads(api: ApiRouter): void {
         tenant: findTenantOfName(context.var.services.metadata.image, name)?.name ?? null,
         copy: describeCopy(context.var.services.metadata.image, topicId, context.var.user.principal),
       };
-      return context.json(
-        { ...about, ...stats.get(name), ...stats.summarize(name, partitions.length), allowed, missing: [...stats.missing] },
-        200,
-      );
+      const totals = { ...stats.get(name), ...stats.summarize(name, partitions.length) };
+      return context.json({ ...about, ...totals, allowed, missing: stats.missing }, 200);
     },
   );
 
@@ -195,11 +193,9 @@ function addChanges(api: ApiRouter): void {
       },
     }),
     async (context) => {
-      const isPurged = context.req.valid("query").purge === "true";
-      if (context.req.valid("query").acceptDataLoss === "false") {
-        refuseRowLosses(await findDeletionLosses(context.var.kafka, [context.req.valid("param").topic], isPurged));
-      }
-      const [{ kafka }, { topic }] = [context.var, context.req.valid("param")];
+      const [{ kafka }, { topic }, query] = [context.var, context.req.valid("param"), context.req.valid("query")];
+      const isPurged = query.purge === "true";
+      if (query.acceptDataLoss === "false") refuseRowLosses(await findDeletionLosses(kafka, [topic], isPurged));
       await change(context.var, {}, () => deleteTopic(kafka, topic, isPurged));
       const undeleteMs = isPurged ? 0 : (await findUndo(kafka))?.(topic).undeleteMs;
       if (undeleteMs !== undefined) context.header("Weir-Undelete-Ms", String(undeleteMs));

@@ -12,13 +12,12 @@ export interface SectionProps {
 /** `reload` is for a change of ACLs. It also calls `onPermissionsChange`. */
 export function useRows<Row>(path: string, onPermissionsChange?: () => void, filters: Query = {}) {
   const list = useList();
-  const { search, skip, limit } = list;
-  const loaded = useApi<{ items: Row[]; total: number }>(path, { query: { search, skip, limit, ...filters }, refreshMs: 10_000 });
+  const loaded = useApi<{ items: Row[]; total: number }>(path, { query: { ...list.query, ...filters }, refreshMs: 10_000 });
   const reload = () => {
     loaded.reload();
     onPermissionsChange?.();
   };
-  return { list, loaded, reload, isFiltered: skip > 0 || [search, ...Object.values(filters)].some(Boolean) };
+  return { list, loaded, reload, isFiltered: list.skip > 0 || [list.search, ...Object.values(filters)].some(Boolean) };
 }
 
 interface ListCardProps<Row> {

@@ -33,13 +33,12 @@ const COLUMNS: readonly Column<ConnectorRow>[] = [
 
 export function ConnectorsPage() {
   const list = useList();
-  const { search, skip, limit } = list;
-  const connectors = useApi<ConnectorList>("/connectors", { query: { search, skip, limit }, refreshMs: REFRESH_MS });
-  const empty = <Empty icon="connectors" title={search === "" ? "Kafka Connect has no connectors" : "No connector matches"} />;
+  const connectors = useApi<ConnectorList>("/connectors", { query: list.query, refreshMs: REFRESH_MS });
+  const empty = <Empty icon="connectors" title={list.search === "" ? "Kafka Connect has no connectors" : "No connector matches"} />;
   return (
     <>
       <PageHeader title="Connectors" description="The connectors of Kafka Connect. Those with a failure come first." />
-      <Card flush actions={<SearchField label="Search connectors" value={search} onChange={list.setSearch} />}>
+      <Card flush actions={<SearchField label="Search connectors" value={list.search} onChange={list.setSearch} />}>
         <PagedTable
           loaded={connectors}
           list={list}

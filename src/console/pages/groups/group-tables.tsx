@@ -15,6 +15,7 @@ import {
   formatAgo,
   formatCount,
   formatInteger,
+  formatRanges,
   groupUrl,
   PagedTable,
   SearchField,
@@ -83,23 +84,13 @@ export function PartitionsCard({ detail: { group, type, topics } }: { detail: Gr
   );
 }
 
-/** "0–3, 7" of ascending numbers. */
-function formatRanges(numbers: readonly number[]): string {
-  const parts = numbers.map((number, index) => {
-    const [follows, isFollowed] = [numbers[index - 1] === number - 1, numbers[index + 1] === number + 1];
-    if (follows) return isFollowed ? "" : `–${number}`;
-    return index === 0 ? String(number) : `, ${number}`;
-  });
-  return parts.join("");
-}
-
 function Assignment({ parts }: { parts: GroupMember["assigned"] | null | undefined }) {
   if (!parts?.length) return <span class="muted">None</span>;
   return (
     <>
       {parts.slice(0, SHOWN_TOPICS).map(({ name, partitions }) => (
         <div key={name}>
-          <UserText text={name} /> <span class="muted">{formatRanges(partitions)}</span>
+          <UserText text={name} /> <span class="muted">{formatRanges(partitions, "–")}</span>
         </div>
       ))}
       {parts.length > SHOWN_TOPICS && <div class="muted">and {formatInteger(parts.length - SHOWN_TOPICS)} more</div>}
@@ -140,20 +131,19 @@ function listMemberColumns(type: GroupDetail["type"]): readonly Column<GroupMemb
 
 export function MembersCard({ detail: { group, type, members } }: { detail: GroupDetail }) {
   const list = useList();
-  const { search, skip, limit } = list;
-  const loaded = useApi<GroupMemberList>(`${groupUrl(group)}/members`, { query: { search, skip, limit }, refreshMs: REFRESH_MS });
+  const loaded = useApi<GroupMemberList>(`${groupUrl(group)}/members`, { query: list.query, refreshMs: REFRESH_MS });
   const empty =
     members === null ? (
       <Empty icon="access" title="The members cannot be shown">
         They read a topic that you may not describe, or their assignments are malformed.
       </Empty>
     ) : (
-      <Empty icon="groups" title={search ? "No member matches" : "No members"}>
-        {!search && "Nobody reads for this group now, so it can be reset or deleted."}
+      <Empty icon="groups" title={list.search ? "No member matches" : "No members"}>
+        {!list.search && "Nobody reads for this group now, so it can be reset or deleted."}
       </Empty>
     );
   return (
-    <Card flush title="Members" actions={<SearchField label="Search members" value={search} onChange={list.setSearch} />}>
+    <Card flush title="Members" actions={<SearchField label="Search members" value={list.search} onChange={list.setSearch} />}>
       <PagedTable
         loaded={loaded}
         list={list}

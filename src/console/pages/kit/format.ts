@@ -103,3 +103,10 @@ export function formatAgo(epochMs: Maybe<number>, nowMs = Date.now()): string {
 export function toSentence(message: string): string {
   return message.replace(/^[a-z](?=[a-z]*[ ,])/, (first) => first.toUpperCase()) + (/[.?!]$/.test(message) ? "" : ".");
 }
+
+/** "3, 7 to 9" of ascending numbers. */
+export function formatRanges(numbers: readonly number[], to = " to "): string {
+  const starts = numbers.filter((number, at) => numbers[at - 1] !== number - 1);
+  const ends = numbers.filter((number, at) => numbers[at + 1] !== number + 1);
+  return starts.map((start, at) => (start === ends[at] ? `${start}` : `${start}${to}${ends[at]}`)).join(", ");
+}

@@ -7,6 +7,7 @@ import { formatInteger } from "./format.ts";
 import { type Loaded, useQuery } from "./hooks.ts";
 import { Icon } from "./icons.tsx";
 import { Await } from "./states.tsx";
+import type { Query } from "./urls.ts";
 
 export interface Column<Row> {
   /** Empty for a column of buttons. */
@@ -35,8 +36,8 @@ export interface Paging {
 export interface List extends Sorting, Paging {
   readonly search: string;
   readonly setSearch: (search: string) => void;
-  /** For the API. */
-  readonly query: { search: string; sort: string; order: "asc" | "desc"; skip: number; limit: number };
+  /** For the API. A list without a default sort has no `sort` and `order` here. */
+  readonly query: Query;
 }
 
 export function useList({ sort = "", order = "asc", limit = 50 }: { sort?: string; order?: "asc" | "desc"; limit?: number } = {}): List {
@@ -45,7 +46,7 @@ export function useList({ sort = "", order = "asc", limit = 50 }: { sort?: strin
   const query = { search: state.search, sort: state.sort, order: state.order === "desc" ? "desc" : "asc", skip, limit } as const;
   return {
     ...query,
-    query,
+    query: sort === "" ? { search: state.search, skip, limit } : query,
     setSearch: (search) => change({ search, page: "1" }),
     setSort: (sort, order) => change({ sort, order, page: "1" }),
     setSkip: (skip) => change({ page: String(Math.floor(skip / limit) + 1) }, { push: true }),

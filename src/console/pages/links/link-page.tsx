@@ -238,8 +238,7 @@ const NOTE_COLUMNS: readonly Column<LinkNote>[] = [
 
 export function LinkProblemsPage({ link: name = "" }: { link?: string }) {
   const list = useList();
-  const { search, skip, limit } = list;
-  const loaded = useApi<LinkNoteList>(`${linkUrl(name)}/problems`, { query: { search, skip, limit }, refreshMs: REFRESH_MS });
+  const loaded = useApi<LinkNoteList>(`${linkUrl(name)}/problems`, { query: list.query, refreshMs: REFRESH_MS });
   return (
     <LinkFrame name={name} loaded={loaded}>
       {(page) => (

@@ -23,13 +23,6 @@ export interface ImportRun {
 
 const NONE = new Uint8Array();
 
-/** "3, 7 to 9" of ascending numbers. */
-export function listLines(lines: readonly number[]): string {
-  const starts = lines.filter((line, at) => lines[at - 1] !== line - 1);
-  const ends = lines.filter((line, at) => lines[at + 1] !== line + 1);
-  return starts.map((start, at) => (start === ends[at] ? `${start}` : `${start} to ${ends[at]}`)).join(", ");
-}
-
 const listRecordLines = ({ firstLine, lines }: Piece): number[] => lines.flatMap((line, at) => (line.length > 0 ? [firstLine + at] : []));
 
 export class FileImport {

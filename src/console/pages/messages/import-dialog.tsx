@@ -11,13 +11,14 @@ import {
   DialogButton,
   ErrorNotice,
   formatCount,
+  formatRanges,
   Meter,
   Notice,
   type Query,
   toast,
   useAction,
 } from "../kit/kit.ts";
-import { type Answer, FileImport, listLines, type SendPiece } from "./file-import.ts";
+import { type Answer, FileImport, type SendPiece } from "./file-import.ts";
 import { WriteWarnings } from "./part-editor.tsx";
 import { recordsPath } from "./record-urls.ts";
 
@@ -45,7 +46,7 @@ function makeSender(topic: string, choices: Query): SendPiece {
 }
 
 const nameLines = (lines: ReadonlySet<number>): string =>
-  `${lines.size === 1 ? "line" : "lines"} ${listLines([...lines].sort((left, right) => left - right))}`;
+  `${lines.size === 1 ? "line" : "lines"} ${formatRanges([...lines].sort((left, right) => left - right))}`;
 
 function Outcome({ work: { stored, total, nextLine, storedLater, unknown } }: { work: FileImport }) {
   if (stored === 0 && unknown.size === 0) return <Notice>Nothing was stored.</Notice>;

@@ -2,7 +2,7 @@
 import { createContext } from "preact";
 import { useState } from "preact/hooks";
 import type { SubjectList } from "../../api/schemas/subject-schemas.ts";
-import { api, apiUrl, Button, FormDialog, IconButton, TextField, topicUrl, tryStorage, UserText, useApi } from "../kit/kit.ts";
+import { api, apiUrl, DialogButton, FormDialog, IconButton, TextField, topicUrl, tryStorage, UserText, useApi } from "../kit/kit.ts";
 
 const PARTS = ["value", "key"] as const;
 const TITLES = { key: "Key", value: "Value" } as const;
@@ -72,7 +72,7 @@ function SubjectsDialog({ topic, subjects, onChoose, onClose }: SubjectsProps & 
 
 export function SubjectsBar(props: SubjectsProps) {
   const { subjects, onChoose } = props;
-  const [isOpen, setOpen] = useState(false);
+
   const sentences = PARTS.filter((part) => subjects[`${part}Subject`]).map((part) => {
     const [version, message] = [subjects[`${part}Version`], subjects[`${part}Message`]];
     const schema = `${subjects[`${part}Subject`]}${version ? `, version ${version}` : ""}${message ? `, message ${message}` : ""}`;
@@ -80,9 +80,9 @@ export function SubjectsBar(props: SubjectsProps) {
   });
   return (
     <div class="row">
-      <Button small onClick={() => setOpen(true)}>
+      <DialogButton small dialog={(onClose) => <SubjectsDialog {...props} onClose={onClose} />}>
         Decode by a subject
-      </Button>
+      </DialogButton>
       {sentences.length > 0 && (
         <>
           <IconButton icon="close" label="Stop decoding by a subject" onClick={() => onChoose({})} />
@@ -91,7 +91,6 @@ export function SubjectsBar(props: SubjectsProps) {
           </span>
         </>
       )}
-      {isOpen && <SubjectsDialog {...props} onClose={() => setOpen(false)} />}
     </div>
   );
 }

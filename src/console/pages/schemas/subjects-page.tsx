@@ -46,15 +46,14 @@ export function SubjectsPage() {
   const [{ topic, deleted }, change] = useQuery({ topic: "", deleted: "false", page: "1" });
   const [dialog, setDialog] = useState<"register" | "settings">();
   const navigate = useNavigate();
-  const { search, skip, limit } = list;
-  const subjects = useApi<SubjectList>("/subjects", { query: { search, skip, limit, topic, deleted } });
+  const subjects = useApi<SubjectList>("/subjects", { query: { ...list.query, topic, deleted } });
   const { data } = subjects;
   const isWritable = data?.state === "writable";
   const close = () => setDialog(undefined);
 
   const describeEmpty = () => {
     if (data?.total) return <Empty icon="schemas" title="The list ends before this page" />;
-    if (search !== "") {
+    if (list.search !== "") {
       const clear = <Button onClick={() => list.setSearch("")}>Clear the search</Button>;
       return <Empty icon="search" title="No subject has this in its name" action={clear} />;
     }
@@ -97,7 +96,7 @@ export function SubjectsPage() {
       <StateNotice state={data?.state} />
       <Card flush>
         <div class="toolbar">
-          <SearchField label="Search subjects" value={search} onChange={list.setSearch} />
+          <SearchField label="Search subjects" value={list.search} onChange={list.setSearch} />
           <Checkbox label="Deleted subjects" value={deleted === "true"} onChange={(is) => change({ deleted: String(is), page: "1" })} />
           {topic !== "" && (
             <span class="row">

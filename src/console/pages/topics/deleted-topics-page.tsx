@@ -128,9 +128,8 @@ function makeColumns(open: (action: Action, row: DeletedTopicRow) => void): read
 }
 
 export function DeletedTopicsPage() {
-  const list = useList({ sort: "name" });
-  const { search, skip, limit } = list.query;
-  const deleted = useApi<DeletedTopicList>(PATH, { query: { search, skip, limit }, refreshMs: REFRESH_MS });
+  const list = useList();
+  const deleted = useApi<DeletedTopicList>(PATH, { query: list.query, refreshMs: REFRESH_MS });
   const [dialog, setDialog] = useState<{ action: Action; row: DeletedTopicRow }>();
   const close = () => setDialog(undefined);
   return (

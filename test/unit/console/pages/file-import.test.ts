@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { type Answer, FileImport, listLines } from "../../../../src/console/pages/messages/file-import.ts";
+import { formatRanges } from "../../../../src/console/pages/kit/format.ts";
+import { type Answer, FileImport } from "../../../../src/console/pages/messages/file-import.ts";
 
 type Line = readonly [number: number, text: string];
 
@@ -45,7 +46,7 @@ test("after a failure it knows each line, and goes on with those that are not st
   const statuses = ["stored", "not-stored", "stored", "stored", "unknown", "not-stored", "stored"] as const;
   const failure = { outcomes: statuses.map((status) => ({ status })), error: new Error("gone") };
   await run(work, (lines, isCheck) => (!isCheck && lines[0]![0] > 1 ? failure : undefined));
-  expect([work.stored, work.nextLine, listLines([...work.storedLater]), [...work.unknown]]).toEqual([
+  expect([work.stored, work.nextLine, formatRanges([...work.storedLater]), [...work.unknown]]).toEqual([
     5004,
     5002,
     "5003 to 5004, 5007",
