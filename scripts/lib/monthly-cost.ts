@@ -1,6 +1,6 @@
 /** What a steady load costs in a month, with Weir and with Kafka. ../README.md explains the model, and `../cost-model.ts` prints it. */
 import { findExpressBreakEven } from "../../src/client/admin/zones/zone-bucket-costs.ts";
-import { FAST_BUCKET_PACE } from "../../src/config/zones/zone-buckets.ts";
+import { ZONE_BUCKET_PACE } from "../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
 
 /** Prices are in dollars. A GB is 10^9 bytes. The machines are m6i.xlarge and m6in.xlarge of "Size the network" in docs/scaling.md. */
@@ -131,7 +131,7 @@ function getRelayShares(fanOut: number): { readonly relayed: number; readonly in
 
 /** Objects a second that busy brokers write to zone buckets. */
 function countFastObjects(machines: number, mbPerSecond: number): number {
-  return Math.max((machines * 1000) / FAST_BUCKET_PACE.intervalMs, (mbPerSecond * 1e6) / FAST_BUCKET_PACE.sendBytes);
+  return Math.max((machines * 1000) / ZONE_BUCKET_PACE.intervalMs, (mbPerSecond * 1e6) / ZONE_BUCKET_PACE.sendBytes);
 }
 
 /** One broker on each machine. With `express:`, parcels go through the zone buckets too. */
@@ -249,5 +249,5 @@ export function getExpressBreakEven(inputs: Inputs): number {
     ...{ writes: inputs["express-write-price"], reads: inputs["express-read-price"], crossedGb: inputs["express-traffic-price"] },
     ...{ writtenGb: inputs["express-upload-price"], readGb: inputs["express-retrieval-price"] },
   };
-  return findExpressBreakEven(prices, inputs["traffic-price"], FAST_BUCKET_PACE.intervalMs) / 1e6;
+  return findExpressBreakEven(prices, inputs["traffic-price"], ZONE_BUCKET_PACE.intervalMs) / 1e6;
 }

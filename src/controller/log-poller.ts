@@ -8,7 +8,7 @@
  * there is one, and the log is read at once (`reach`).
  *
  * Alone, an active controller asks once a minute (in turn for the next slot and for the floor), so that a replaced one notices; a broker
- * that does not reign asks every half second. An idle cluster of one therefore sends one small request a minute.
+ * that is not the controller asks every half second. An idle cluster of one therefore sends one small request a minute.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";

@@ -75,7 +75,7 @@ export class Liveness {
       peerPlace !== undefined && acceptsConnections(peerPlace, world, ANSWER_WITHIN_MS),
     ]);
     const answering = addresses.find(({ state }) => state === "same-node");
-    if (answering !== undefined) throw this.#alive(nodeId, `it answers at ${answering.host}:${answering.port}`);
+    if (answering !== undefined) throw this.#alive(nodeId, `it responds at ${answering.host}:${answering.port}`);
     if (!isActive) return;
     const unknown = addresses.find(({ state }) => state === "tls-rejected" || state === "unidentified") ?? (hasPeerPort && peerPlace);
     if (unknown && !this.#options.isForced) {

@@ -111,7 +111,7 @@ async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice:
 async function refuseLiving(step: PlanStep): Promise<void> {
   const { world, image, broker } = step;
   const findings = await askListeners({ clusterId: image.clusterId, ...broker }, world, LISTENER_WAIT_MS);
-  if (findings.some(({ state }) => state === "same-node")) throw alive(broker.nodeId, "it answers at its address");
+  if (findings.some(({ state }) => state === "same-node")) throw alive(broker.nodeId, "it responds at its address");
   if (allows(image, "sides")) await suspectAndWait(step);
 }
 

@@ -79,7 +79,7 @@ export class Dispatcher {
       this.#handlers.set(handler.api.key, {
         handler,
         metrics: {
-          requests: metrics.counter("weir_requests_total", "Requests answered.", labels),
+          requests: metrics.counter("weir_requests_total", "Completed requests.", labels),
           seconds: metrics.histogram(
             "weir_request_seconds",
             "Time from the arrival of the complete request to the encoded response.",

@@ -74,7 +74,7 @@ export interface ReadLimits {
 }
 
 /**
- * Of the first batch of a read. "ready": it needs no request to the object store. "coming": the request is under way. "failed": it was
+ * The state of a read's first batch. "ready": it needs no request to the object store. "coming": that is under way. "failed": it was
  * asked for ahead, and could not be read or has left the cache.
  */
 export type Readiness = "ready" | "coming" | "failed" | "absent";

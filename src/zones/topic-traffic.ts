@@ -4,7 +4,7 @@
  * zones even if relayed. The PUTs of an `express:` WAL are counted in the same way.
  */
 import type { Clock } from "../base/clock.ts";
-import { FAST_BUCKET_PACE } from "../config/zones/zone-buckets.ts";
+import { ZONE_BUCKET_PACE } from "../config/zones/zone-buckets.ts";
 import {
   type ExpressWalFields,
   type ParcelCountFields,
@@ -73,7 +73,7 @@ class WalObjectCount {
     }
     this.bytes += bytes;
     this.#waitingBytes += bytes;
-    if (this.#waitingBytes >= FAST_BUCKET_PACE.sendBytes) this.#leavesMs = nowMs;
+    if (this.#waitingBytes >= ZONE_BUCKET_PACE.sendBytes) this.#leavesMs = nowMs;
   }
 }
 

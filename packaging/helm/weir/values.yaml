@@ -21,7 +21,7 @@ objectStore:
 # Each zone gets a workload on the nodes whose zoneLabel has this value. Without zones there is one workload.
 zones: []
 zoneLabel: topology.kubernetes.io/zone
-# A fast bucket for each of the zones, such as us-east-1a: s3://NAME--use1-az4--x-s3/weir?region=us-east-1.
+# A zone bucket for each of the zones, such as us-east-1a: s3://NAME--use1-az4--x-s3/weir?region=us-east-1.
 # wal.kind=express needs at least two. Relayed records go through them too.
 zoneBuckets: {}
 # The setting zone.relay: none, reads or all. With reads, consumers use a broker in their own zone. With all, producers do too.

@@ -4,7 +4,7 @@ import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { WantedBucket } from "../../cluster/sides/bucket-preference.ts";
 import type { Config } from "../../config/config.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
-import { FAST_BUCKET_PACE, getExpressIntervalMs, listSideBuckets } from "../../config/zones/zone-buckets.ts";
+import { getExpressIntervalMs, listSideBuckets, ZONE_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
 import { allowsBucket, FORMAT_LEVELS, type FormatSource, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { SidePace } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
@@ -65,5 +65,5 @@ export function choosePace(config: Config, store: string): SidePace {
   const intervalMs = config.getNumber("wal.s3.interval.ms");
   if (config.walRemote?.kind !== "express") return { intervalMs };
   if (store === CLUSTER_STORE) return { intervalMs: Math.max(intervalMs, STAND_IN_INTERVAL_MS) };
-  return { ...FAST_BUCKET_PACE, intervalMs: getExpressIntervalMs(config), keepsRate: true };
+  return { ...ZONE_BUCKET_PACE, intervalMs: getExpressIntervalMs(config), keepsRate: true };
 }

@@ -4,7 +4,7 @@ import { parseBucket } from "../storage-urls.ts";
 import { badValue, splitList } from "../values.ts";
 
 /** Under load an object leaves after each interval, or earlier when so many bytes wait. */
-export const FAST_BUCKET_PACE = { intervalMs: 5, sendBytes: 512 * 1024 } as const;
+export const ZONE_BUCKET_PACE = { intervalMs: 5, sendBytes: 512 * 1024 } as const;
 
 const FORM = "a list of ZONE=URL, such as a=s3://BUCKET-A/weir,b=s3://BUCKET-B/weir";
 
@@ -33,10 +33,10 @@ export function findOwnBucket({ zoneBuckets, rack }: Pick<Config, "zoneBuckets" 
   return zoneBuckets.find(({ zone }) => zone === rack);
 }
 
-/** Between two objects of a WAL in a fast bucket. Without `express:`, `wal.s3.interval.ms` is meant for another bucket. */
+/** Between two objects of a WAL in a zone bucket. Without `express:`, `wal.s3.interval.ms` is meant for another bucket. */
 export function getExpressIntervalMs(config: Pick<Config, "walRemote" | "isSet" | "getNumber">): number {
   const isSet = config.walRemote?.kind === "express" && config.isSet("wal.s3.interval.ms");
-  return isSet ? config.getNumber("wal.s3.interval.ms") : FAST_BUCKET_PACE.intervalMs;
+  return isSet ? config.getNumber("wal.s3.interval.ms") : ZONE_BUCKET_PACE.intervalMs;
 }
 
 /**

@@ -45,7 +45,7 @@ interface Relative {
   readonly endOffset: number;
 }
 
-/** The runs whose pages the keeper of this log writes now. They do not overlap. When they are paged out, the next call may find deeper ones. */
+/** The runs whose pages the owner of this log writes now. They do not overlap. When they are paged out, the next call may find deeper ones. */
 export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageRules): readonly (readonly RangeEntry[])[] {
   const topic = image.getTopicOrHidden(stream.topicId);
   const log = topic?.partitions[stream.partition];

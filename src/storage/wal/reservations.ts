@@ -4,7 +4,7 @@
  *
  * Invariant: held + reserved + slack <= capacity, for ring and device both. The slack covers what is lost where a commit would wrap.
  *
- * Of large batches, those that have a commit of their own, few are on their way at a time: whatever is appended behind one is acknowledged
+ * Few large batches, which have a commit of their own, are in flight at a time: whatever is appended behind one is acknowledged
  * after it.
  */
 import { assert } from "../../base/assert.ts";

@@ -3,7 +3,7 @@
  * to the cluster's bucket costs far more than one to a zone bucket.
  */
 import type { Config } from "../../config/config.ts";
-import { FAST_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
+import { ZONE_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
 import type { CallTimes } from "./hedged-calls.ts";
 import { PARCEL_DEADLINE_MS } from "./parcel-place.ts";
 
@@ -29,8 +29,8 @@ export const CLUSTER_PACE: ParcelPace = {
 const ZONE_CALLS: CallTimes = { deadlineMs: PARCEL_DEADLINE_MS / 2, hedgeAfterMs: 12, hedgedShare: 0.1 };
 
 export const ZONE_PACE: ParcelPace = {
-  intervalMs: FAST_BUCKET_PACE.intervalMs,
-  fullBytes: FAST_BUCKET_PACE.sendBytes,
+  intervalMs: ZONE_BUCKET_PACE.intervalMs,
+  fullBytes: ZONE_BUCKET_PACE.sendBytes,
   puts: ZONE_CALLS,
   gets: ZONE_CALLS,
   slowMs: CLUSTER_PACE.intervalMs,

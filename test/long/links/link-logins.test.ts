@@ -111,7 +111,7 @@ describe.if(hasWeir && hasKafkaTools)("a link from Apache Kafka (needs dist/weir
         [kafka.makeLinkFile("scram", WRONG), /cannot authenticate to the source.*password/s],
         [kafka.makeLinkFile("tls").replace(/^ssl.truststore.*$/m, ""), /no TLS connection.*ssl\.truststore\.location/s],
         [kafka.makeLinkFile("tls").replace(/^ssl.keystore.*$/gm, ""), /client certificate|certificate required/i],
-        [kafka.makeLinkFile("plain").replace(/^(security|sasl).*$/gm, ""), /needs TLS, a client certificate or a login/],
+        [kafka.makeLinkFile("plain").replace(/^(security|sasl).*$/gm, ""), /needs TLS, a client certificate or SASL/],
       ] as const;
       for (const [file, cause] of mistakes) {
         writeFile("mistake", file);

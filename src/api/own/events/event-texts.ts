@@ -39,9 +39,9 @@ export function wordEvent(nodeId: number | undefined, event: EventFacts): Wordin
     case "forgotten":
       return ["info", `${broker} was removed from the list of brokers.`];
     case "suspected":
-      return ["warning", `${broker} stopped answering${event.by === undefined ? "" : `, as broker ${event.by} noticed`}.`];
+      return ["warning", `${broker} stopped responding${event.by === undefined ? "" : `, as broker ${event.by} noticed`}.`];
     case "answered":
-      return ["info", `${broker} answered again.`];
+      return ["info", `${broker} responds again.`];
     case "failed":
       return ["error", `${broker} failed.`];
     case "taken-over":
