@@ -31,7 +31,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "controller.listener.names": used("A listener named here is not opened, because it belongs to the KRaft controller."),
   "node.id": usedWithDefault(
     "1",
-    "Required by Kafka, optional in Weir. A broker without it takes an id that the cluster has never used, and stores it on its WAL device. With `wal=bucket:` each start takes a new one.",
+    "Required by Kafka, optional in Weir. A broker without it takes an id that the cluster has never used (1 in a new one), and stores it on its WAL device. With `wal=bucket:` each start takes a new one.",
   ),
   "broker.id": used("Older name of `node.id`. If both are set, they must be equal."),
   "broker.rack": used(

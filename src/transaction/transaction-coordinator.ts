@@ -82,7 +82,7 @@ export class TransactionCoordinator implements TransactionGate {
           transactionalIds: count,
         }),
       onOpenFailed: (partition, message) =>
-        logger.warn("transaction.open-failed", `the transaction coordinator cannot open a partition: ${message}`, { partition }),
+        logger.warn("transaction.open-failed", `a partition of __transaction_state cannot be opened: ${message}`, { partition }),
       onTopicNotCreated: (message) =>
         logger.warn("transaction.topic-not-created", `an internal topic could not be created: ${message}`, { topic: TRANSACTIONS_TOPIC }),
     });

@@ -1,4 +1,4 @@
-/** Writes the entries of a cluster link's consumer groups to the metadata log. */
+/** Records in the metadata log whether a cluster link still copies a consumer group's offsets, or has moved the group. */
 import { groupBySize } from "../../base/collections/lists.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
 import { LINKED_GROUPS, LINKS, type LinkedGroup } from "../../metadata/links/link-maps.ts";
