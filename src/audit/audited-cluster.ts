@@ -3,7 +3,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { BlockJobs } from "../base/jobs.ts";
 import type { Random } from "../base/random.ts";
-import { Trouble } from "../base/trouble.ts";
+import { mistake } from "../base/trouble.ts";
 import { findClusterId, remainsTrouble } from "../metadata/log/cluster-id.ts";
 import { listClusterRemains } from "../metadata/log/cluster-remains.ts";
 import { refuseGap } from "../metadata/log/gaps.ts";
@@ -38,13 +38,7 @@ export async function openAuditedCluster(bucket: ObjectStore, world: AuditWorld)
   if (!found.exists) {
     const remains = await listClusterRemains(bucket);
     if (remains.length > 0) throw remainsTrouble(bucket, remains);
-    throw new Trouble({
-      code: "cluster-missing",
-      message: `${bucket.description} holds no cluster`,
-      remedy: "check object.store",
-      retryable: false,
-      exitCode: 2,
-    });
+    throw mistake("cluster-missing", `${bucket.description} holds no cluster`, "check object.store");
   }
   const { clusterId } = found;
   const store = new ScopedStore(bucket, clusterId);

@@ -18,7 +18,7 @@ import { isBelowSettled, isSettled } from "../metadata/maps/settled-counts.ts";
 import { listPages, type ObjectInfo } from "../objectstore/object-store.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 import { countObject, type ObjectCount, type ReportFinding } from "./findings.ts";
-import { MemberAudit } from "./member-audit.ts";
+import { MemberAudit, type MemberAuditOptions } from "./member-audit.ts";
 import { countUncleanedReferences, findReferences } from "./references.ts";
 
 export interface AuditSummary {
@@ -30,11 +30,8 @@ export interface AuditSummary {
   readonly garbage: ObjectCount;
 }
 
-export interface AuditOptions {
-  readonly cluster: AuditedCluster;
+export interface AuditOptions extends MemberAuditOptions {
   readonly clock: Clock;
-  readonly report: ReportFinding;
-  readonly onProgress: (text: string) => void;
 }
 
 /** Writers commit an object in the moment after its upload. */

@@ -4,7 +4,7 @@ import type { Crc32c } from "../base/crc32c.ts";
 import { forEachUse } from "../metadata/object-uses.ts";
 import type { SegmentObject } from "../metadata/range-run.ts";
 import { measureObject, type UsedPart } from "../storage/segment/live-bytes.ts";
-import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../storage/segment/read-index.ts";
+import { readIndexIfWhole } from "../storage/segment/read-index.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 
 export interface LiveBytes {
@@ -29,8 +29,7 @@ export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgre
     for (let partition = 0; partition < topic.partitionCount; partition += 1) {
       forEachUse(topic, partition, ({ object, isUncleaned, storedAs, isCheckpoint, fromOffset, endOffset }) => {
         if (isUncleaned) return;
-        if (!uses.has(object)) uses.set(object, []);
-        uses.get(object)!.push({ storedAs, isCheckpoint, fromOffset, endOffset });
+        uses.getOrInsertComputed(object, () => []).push({ storedAs, isCheckpoint, fromOffset, endOffset });
       });
     }
   }
@@ -43,12 +42,7 @@ export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgre
       return;
     }
     // An object without a readable index counts as alive. The listing and the scrub report it.
-    const index = await readIndex({ store, crc32c, ranges: { getObjectBytes: () => sizeBytes } }, key, SHORT_TAIL_BYTES).catch(
-      (error: unknown) => {
-        if (!isUnreadable(error)) throw error;
-        return undefined;
-      },
-    );
+    const index = await readIndexIfWhole(store, crc32c, key, sizeBytes);
     const liveBytes = index === undefined ? sizeBytes : measureObject(index, parts).liveBytes;
     total.liveBytes += liveBytes;
     total.deadBytes += sizeBytes - liveBytes;

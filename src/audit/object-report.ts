@@ -1,6 +1,6 @@
 /** Explains one segment object or page: who wrote it, what lies in it, which of that is in use, and whether its checksums hold. */
 
-import { Trouble, usage } from "../base/trouble.ts";
+import { nonRetryable, type Trouble, usage } from "../base/trouble.ts";
 import { DamagedBytes } from "../metadata/byte-codec.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { DATA_PREFIX, writerEpochOf } from "../metadata/log/keys.ts";
@@ -231,10 +231,10 @@ function listParts(
 }
 
 function missing(key: string, lost: readonly Reference[]): Trouble {
-  return new Trouble({
-    code: "object-missing",
-    message: `the object ${key} is not in the bucket${lost.length === 0 ? "" : `, and these cannot be read without it: ${lost.map(describeReference).join(", ")}`}`,
-    remedy: lost.length === 0 ? "nothing refers to it; check the key" : "restore it from a backup or an earlier version of the object",
-    retryable: false,
-  });
+  const message = `the object ${key} is not in the bucket${lost.length === 0 ? "" : `, and these cannot be read without it: ${lost.map(describeReference).join(", ")}`}`;
+  return nonRetryable(
+    "object-missing",
+    message,
+    lost.length === 0 ? "nothing refers to it; check the key" : "restore it from a backup or an earlier version of the object",
+  );
 }

@@ -3,7 +3,7 @@
  * can be missing or corrupt. Those of a running broker are temporary. Those of an ended epoch are orphans. They lie in the cluster's
  * bucket, and in the buckets of zones that the metadata log notes.
  */
-import { keepTrouble, Trouble } from "../base/trouble.ts";
+import { keepTrouble, nonRetryable } from "../base/trouble.ts";
 import { allows } from "../metadata/cluster-format.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { PARCEL_PREFIX, parseParcelKey } from "../metadata/log/keys.ts";
@@ -104,7 +104,7 @@ export async function reportParcel(key: string, cluster: AuditedCluster, openSid
   if (place !== undefined) info ??= await withFolder(await openSideStore(place), cluster.clusterId, (bucket) => bucket.head(key));
   if (info === undefined) {
     const message = `${key} is not in the bucket. Brokers delete their relay objects (parcels) after a minute`;
-    throw new Trouble({ code: "object-missing", message, retryable: false });
+    throw nonRetryable("object-missing", message);
   }
   const writer = hasEnded(brokerEpoch, image) ? undefined : image.brokers().find((broker) => broker.brokerEpoch === brokerEpoch);
   const { sizeBytes, lastModifiedMs: writtenMs } = info;

@@ -26,11 +26,7 @@ export interface Reference {
 /** The references to all objects of `keys`, with one pass over the ranges of the image. Without records that are below the log start. */
 export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): ReadonlyMap<string, readonly Reference[]> {
   const found = new Map<string, Reference[]>();
-  const add = (key: string, reference: Reference): void => {
-    const known = found.get(key);
-    if (known === undefined) found.set(key, [reference]);
-    else known.push(reference);
-  };
+  const add = (key: string, reference: Reference) => found.getOrInsertComputed(key, () => []).push(reference);
   for (const topic of image.topicsAndHidden()) {
     for (const [partition, state] of topic.partitions.entries()) {
       const { ranges, checkpoint } = state;

@@ -6,7 +6,7 @@
  * a number that nothing has, from the span that says the same. That is why all pages are repaired together: no number may hide in a lost one.
  */
 import type { Crc32c } from "../base/crc32c.ts";
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable } from "../base/trouble.ts";
 import type { TopicState } from "../metadata/entities.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import { pageMissing } from "../metadata/pages/page-reader.ts";
@@ -88,12 +88,8 @@ function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): read
     unnamed.delete(member);
     const before = found[at - 1];
     if (before === undefined || before.endOffset <= member.baseOffset) continue;
-    throw new Trouble({
-      code: "page-ambiguous",
-      message: `page ${range.object.key} cannot be rebuilt, because ${before.object.key} and ${member.object.key} both hold offset ${member.baseOffset} of ${topic.name}-${partition}`,
-      remedy: "compare them with `weir object inspect`, and move the older one out of the bucket",
-      retryable: false,
-    });
+    const message = `page ${range.object.key} cannot be rebuilt, because ${before.object.key} and ${member.object.key} both hold offset ${member.baseOffset} of ${topic.name}-${partition}`;
+    throw nonRetryable("page-ambiguous", message, "compare them with `weir object inspect`, and move the older one out of the bucket");
   }
   return found;
 }
@@ -154,6 +150,6 @@ class FreeNumbers {
       return number;
     }
     const message = `${key} has the offsets of a lost page, but cannot have been one of its members`;
-    throw new Trouble({ code: "page-ambiguous", message, remedy: "move it out of the bucket", retryable: false });
+    throw nonRetryable("page-ambiguous", message, "move it out of the bucket");
   }
 }

@@ -8,7 +8,7 @@ import { decodePage } from "../metadata/pages/page-format.ts";
 import { describePage, type PageMember, spanMembers } from "../metadata/pages/page-members.ts";
 import type { RangeEntry } from "../metadata/range-run.ts";
 import { listPages, type ObjectInfo } from "../objectstore/object-store.ts";
-import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../storage/segment/read-index.ts";
+import { readIndexIfWhole } from "../storage/segment/read-index.ts";
 import type { StreamId } from "../storage/types.ts";
 import { isPageKey } from "../storage/upload/object-keys.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
@@ -90,11 +90,7 @@ async function describeObject(
     const first = await describeObject(members[0]!.object, search);
     return first && { ...spanMembers(members, { ...object, page: describePage(members) }), storedAs: first.storedAs };
   }
-  const source = { store: search.cluster.store, crc32c: search.crc32c, ranges: { getObjectBytes: () => sizeBytes } };
-  const index = await readIndex(source, key, SHORT_TAIL_BYTES).catch((error: unknown) => {
-    if (!isUnreadable(error)) throw error;
-    return undefined;
-  });
+  const index = await readIndexIfWhole(search.cluster.store, search.crc32c, key, sizeBytes);
   if (index === undefined) return undefined;
   const streams = Array.from({ length: index.streamCount }, (_, at) => index.getStream(at)).filter(({ blockCount }) => blockCount > 0);
   if (streams.length !== 1) return undefined;

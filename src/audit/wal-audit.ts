@@ -8,7 +8,7 @@
  *
  * A side's objects are created after the slot that registers its WAL, so the image after the listing knows every WAL that is in use.
  */
-import { Trouble } from "../base/trouble.ts";
+import { keepTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { isProbeKey } from "../metadata/log/keys.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
@@ -50,8 +50,7 @@ export async function auditWals(options: WalAuditOptions): Promise<WalSummary | 
     try {
       await withFolder(await openSideStore(place), cluster.clusterId, (store) => auditPlace(place, store, summary, options));
     } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-      summary.unlisted.push(error.message);
+      summary.unlisted.push(keepTrouble(error).message);
     }
   }
   for await (const page of listWholeFolder(cluster.store, RESCUED_PREFIX)) {

@@ -1,6 +1,6 @@
 /** Explains one object below `wal/` in the cluster's bucket: whose it is, whether it is needed, and whether its checksums hold. */
 import type { Crc32c } from "../base/crc32c.ts";
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable } from "../base/trouble.ts";
 import { parseSideKey } from "../storage/wal/sides/bucket-keys.ts";
 import { decodeObjectHead, listStoredCommits } from "../storage/wal/sides/bucket-object.ts";
 import { WAL_BLOCK_BYTES } from "../storage/wal/wal-device.ts";
@@ -36,7 +36,7 @@ export async function reportWalObject(key: string, { store, log }: AuditedCluste
   const [info, bytes] = [await store.head(key), await store.get(key)];
   if (info === undefined || bytes === undefined) {
     const remedy = "a WAL's objects are deleted seconds after their upload; those in another bucket than object.store cannot be inspected";
-    throw new Trouble({ code: "object-missing", message: `${key} is not in ${store.description}`, remedy, retryable: false });
+    throw nonRetryable("object-missing", `${key} is not in ${store.description}`, remedy);
   }
   await log.readToEnd();
   const use = describeWalUse(info, log.image);

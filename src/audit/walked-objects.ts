@@ -35,8 +35,7 @@ export class WalkedObjects {
   add(placed: PlacedRange): void {
     const { object } = placed.range;
     const { name, at, length } = locate(object.key);
-    const chunk = this.#chunks.get(name) ?? new Int32Array(length);
-    this.#chunks.set(name, chunk);
+    const chunk = this.#chunks.getOrInsertComputed(name, () => new Int32Array(length));
     const use = USES.indexOf(useOf(placed)) + 1;
     const before = chunk[at]! & USE_MASK;
     if (before !== 0 && before <= use) return;

@@ -6,7 +6,7 @@
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { isObject, tryParseJson } from "../base/text/json.ts";
-import { mistake, Trouble, unlessTrouble } from "../base/trouble.ts";
+import { mistake, nonRetryable, Trouble, unlessTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { BACKUP_KEY } from "../metadata/log/keys.ts";
 import { rereadIfDamaged } from "../metadata/log/log-batch.ts";
@@ -125,12 +125,7 @@ export class Backup {
     const { description } = this.store;
     if (atMs === undefined && damaged.some((number) => number > (point?.number ?? 0))) {
       const message = `the manifest of the newest point of ${description} is damaged`;
-      throw new Trouble({
-        code: "backup-damaged",
-        message,
-        remedy: "choose an older point of `weir backup list` with --at",
-        retryable: false,
-      });
+      throw nonRetryable("backup-damaged", message, "choose an older point of `weir backup list` with --at");
     }
     if (point !== undefined) return point;
     const [oldest] = points;
@@ -154,7 +149,7 @@ export class Backup {
       if (!(error instanceof Trouble) || error.code !== "metadata-damaged") throw error;
       await this.refusePruned(point);
       const message = `the image of point ${point.number} cannot be read: ${error.message}`;
-      throw new Trouble({ code: "backup-damaged", message, remedy: REPAIR_REMEDY, retryable: false });
+      throw nonRetryable("backup-damaged", message, REPAIR_REMEDY);
     }
   }
 
@@ -162,12 +157,7 @@ export class Backup {
   async refusePruned({ number }: Point): Promise<void> {
     if ((await this.readFloor()) <= number) return;
     const message = `point ${number} was pruned while it was read`;
-    throw new Trouble({
-      code: "backup-point-pruned",
-      message,
-      remedy: "choose a newer point, or pause `weir backup create --keep`",
-      retryable: false,
-    });
+    throw nonRetryable("backup-point-pruned", message, "choose a newer point, or pause `weir backup create --keep`");
   }
 }
 
@@ -177,10 +167,5 @@ function decodeOwner(store: ObjectStore, bytes: Uint8Array): string {
   const owner = tryParseJson(new TextDecoder().decode(bytes));
   if (isObject(owner) && typeof owner.clusterId === "string") return owner.clusterId;
   const message = `${BACKUP_KEY} in ${store.description} is damaged`;
-  throw new Trouble({
-    code: "backup-damaged",
-    message,
-    remedy: 'replace it with {"clusterId":"ID"}, with the id of the cluster',
-    retryable: false,
-  });
+  throw nonRetryable("backup-damaged", message, 'replace it with {"clusterId":"ID"}, with the id of the cluster');
 }

@@ -6,7 +6,7 @@
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { renderBytes } from "../base/text/render-bytes.ts";
-import { codeOf, mistake, Trouble, unlessTrouble } from "../base/trouble.ts";
+import { codeOf, mistake, nonRetryable, Trouble, unlessTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { BACKUP_KEY } from "../metadata/log/keys.ts";
 import { depthOf } from "../metadata/pages/page-members.ts";
@@ -78,12 +78,9 @@ export async function createPoint(options: CreateOptions, world: BackupWorld): P
 }
 
 function expiringBackup({ store }: Backup): Trouble {
-  return new Trouble({
-    code: "backup-damaged",
-    message: `no point was added, because ${store.description} has lost ${BACKUP_KEY}, its oldest object. Its points may have lost objects too`,
-    remedy: "remove the lifecycle rule that deletes objects there, then run `weir backup create --repair`",
-    retryable: false,
-  });
+  const message = `no point was added, because ${store.description} has lost ${BACKUP_KEY}, its oldest object. Its points may have lost objects too`;
+  const remedy = "remove the lifecycle rule that deletes objects there, then run `weir backup create --repair`";
+  return nonRetryable("backup-damaged", message, remedy);
 }
 
 /**
@@ -199,12 +196,9 @@ function refuseLosses(newer: ClusterImage, { faults }: CopyResult): void {
   const lost = faults.filter(({ root }) => newer.isReferenced(root.key));
   if (lost.length === 0) return;
   const more = lost.length > FAULTS_NAMED ? ". `weir audit --scrub` lists the others" : "";
-  throw new Trouble({
-    code: "backup-source-damaged",
-    message: `no point was added, because the cluster's bucket lacks data: ${describeFaults(newer, lost.slice(0, FAULTS_NAMED)).join(". ")}${more}`,
-    remedy: "put the objects back, repair pages with `weir object repair`, or delete those records",
-    retryable: false,
-  });
+  const message = `no point was added, because the cluster's bucket lacks data: ${describeFaults(newer, lost.slice(0, FAULTS_NAMED)).join(". ")}${more}`;
+  const remedy = "put the objects back, repair pages with `weir object repair`, or delete those records";
+  throw nonRetryable("backup-source-damaged", message, remedy);
 }
 
 /** Notices when the passes do not get shorter. */

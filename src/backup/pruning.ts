@@ -7,7 +7,7 @@
  */
 
 import { forEachAtOnce } from "../base/collections/lists.ts";
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { DATA_PREFIX, parseWriterKey } from "../metadata/log/keys.ts";
 import { hasEnded } from "../metadata/maps/ended-epochs.ts";
@@ -102,8 +102,7 @@ async function findReached(image: ClusterImage, { store }: Backup, { crc32c, onP
     for (const { key } of objects) reached.add(key);
     const open = async ({ key, page }: SegmentObject): Promise<void> => {
       const members = await readPage(store, crc32c, key, page!.hash);
-      if (members === undefined)
-        throw new Trouble({ code: "backup-damaged", message: `the backup lacks the page ${key}`, retryable: false });
+      if (members === undefined) throw nonRetryable("backup-damaged", `the backup lacks the page ${key}`);
       pageCount += 1;
       onProgress(() => `pruning: ${pageCount} pages read`);
       await visit(members.map(({ object }) => object));

@@ -6,18 +6,11 @@ import type { MetadataRecord } from "../metadata/records.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { patchOffsetAndEpoch } from "../partition/batch/batch-layout.ts";
 import { DataBlock } from "../storage/segment/data-block.ts";
+import type { RepackedBatch } from "../storage/segment/repack-block.ts";
 import { BLOCK_TARGET_BYTES, CODEC_NONE, INDEX_MAX_BYTES } from "../storage/segment/segment-format.ts";
 import { type FinishedBlock, indexBytes, writeSegment } from "../storage/segment/segment-writer.ts";
 import { type StreamId, streamKey } from "../storage/types.ts";
 import { keyPrefixAt, yieldedKey } from "../storage/upload/object-keys.ts";
-
-export interface NewBatch {
-  /** The builder keeps it, and writes offset and leader epoch into it. */
-  readonly bytes: Uint8Array;
-  readonly baseOffset: number;
-  readonly lastOffset: number;
-  readonly maxTimestampMs: number;
-}
 
 export interface SegmentBuilderOptions {
   readonly store: ObjectStore;
@@ -31,7 +24,7 @@ export interface SegmentBuilderOptions {
 interface Section {
   readonly stream: StreamId;
   readonly leaderEpoch: number;
-  readonly blocks: NewBatch[][];
+  readonly blocks: RepackedBatch[][];
   lastBlockBytes: number;
 }
 
@@ -48,8 +41,11 @@ export class SegmentBuilder {
     this.#options = options;
   }
 
-  /** The batches of a partition follow its committed end without a hole. `leaderEpoch` is the partition's. */
-  async add({ topicId, partition }: StreamId, leaderEpoch: number, batch: NewBatch): Promise<void> {
+  /**
+   * The batches of a partition follow its committed end without a hole. `leaderEpoch` is the partition's.
+   * The builder keeps the batch's bytes, and writes offset and leader epoch into them.
+   */
+  async add({ topicId, partition }: StreamId, leaderEpoch: number, batch: RepackedBatch): Promise<void> {
     const stream = { topicId, partition };
     const section = this.#sections.getOrInsertComputed(streamKey(stream), () => ({
       stream,
@@ -108,7 +104,7 @@ export class SegmentBuilder {
   }
 }
 
-function measure(batches: readonly NewBatch[]) {
+function measure(batches: readonly RepackedBatch[]) {
   return {
     baseOffset: batches[0]!.baseOffset,
     endOffset: batches.at(-1)!.lastOffset + 1,
@@ -121,7 +117,7 @@ function toRange({ stream, leaderEpoch, blocks }: Section): CommittedRangeRecord
   return { ...stream, leaderEpoch, ...measure(blocks.flat()), hasCheckpoint: false };
 }
 
-function toBlock(batches: readonly NewBatch[], leaderEpoch: number): FinishedBlock {
+function toBlock(batches: readonly RepackedBatch[], leaderEpoch: number): FinishedBlock {
   const { sizeBytes, ...span } = measure(batches);
   const block = DataBlock.create(batches.length, sizeBytes);
   for (const [index, { bytes, baseOffset, lastOffset, maxTimestampMs }] of batches.entries()) {

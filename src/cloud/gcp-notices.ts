@@ -1,5 +1,5 @@
 /** Reads the preemption notice from Compute Engine's metadata server. It names no time. */
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable } from "../base/trouble.ts";
 import { NO_NOTICES, type NoticeSource } from "./cloud.ts";
 import { type AskMetadata, badAnswer, getText, getZone } from "./metadata-service.ts";
 
@@ -14,12 +14,7 @@ export function makeGcpSource(ask: AskMetadata): NoticeSource {
   return async () => {
     const answer = await ask({ path: PATH, headers: HEADERS });
     if (answer.status === 404) {
-      throw new Trouble({
-        code: NO_NOTICES,
-        message: `the metadata service does not have ${PATH}`,
-        remedy: HIDDEN_REMEDY,
-        retryable: false,
-      });
+      throw nonRetryable(NO_NOTICES, `the metadata service does not have ${PATH}`, HIDDEN_REMEDY);
     }
     const text = getText(answer);
     if (text !== "TRUE" && text !== "FALSE") throw badAnswer(PATH, "neither TRUE nor FALSE");

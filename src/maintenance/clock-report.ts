@@ -1,18 +1,15 @@
 /** Says when this machine's wall clock cannot be trusted. `objectstore/checked-clock.ts` keeps it from doing harm. */
-import type { Clock } from "../base/clock.ts";
-import { PeriodicTasks } from "../base/periodic.ts";
+import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 const REPORTED_FROM_MS = 60_000;
 const LOOK_EVERY_MS = 10_000;
 const LOG_EVERY_MS = 600_000;
 
-export interface ClockReportOptions {
+export interface ClockReportOptions extends PeriodicOptions {
   /** False: only a jump of this machine's clock can be noticed. */
   readonly hasStoreTime: () => boolean;
-  readonly clock: Clock;
   readonly logger: Logger;
-  readonly onBug: (error: unknown) => void;
 }
 
 export class ClockReport {

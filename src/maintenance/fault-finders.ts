@@ -1,7 +1,7 @@
 /** The requests with which `store-checks.ts` detects a broken bucket, such as one that was emptied or that ignores conditional writes. */
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Random } from "../base/random.ts";
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable, Trouble } from "../base/trouble.ts";
 import { findClusterId } from "../metadata/log/cluster-id.ts";
 import { CLUSTER_KEY } from "../metadata/log/keys.ts";
 import type { MetadataLog } from "../metadata/log/metadata-log.ts";
@@ -24,12 +24,9 @@ export function findLostClusterObject(clusterId: string, parts: { store: ObjectS
     if (found instanceof Trouble) return found;
     if (found.exists && found.clusterId === clusterId) return undefined;
     const what = found.exists ? `names the cluster ${found.clusterId}, and this one is ${clusterId}` : "is gone";
-    return new Trouble({
-      code: "cluster-object-missing",
-      message: `the object ${CLUSTER_KEY} in ${parts.store.description} ${what}`,
-      remedy: `${RESTORE} If it is missing, a broker that starts with cluster.id=${clusterId} creates it again.`,
-      retryable: false,
-    });
+    const message = `the object ${CLUSTER_KEY} in ${parts.store.description} ${what}`;
+    const remedy = `${RESTORE} If it is missing, a broker that starts with cluster.id=${clusterId} creates it again.`;
+    return nonRetryable("cluster-object-missing", message, remedy);
   };
 }
 
@@ -44,12 +41,9 @@ export function findLostSlot(log: Pick<MetadataLog, "mark" | "findLoss">, storeD
       mark = next;
       return undefined;
     }
-    return new Trouble({
-      code: "metadata-lost",
-      message: `${storeDescription} has lost the metadata log: ${key} is gone, so the bucket was emptied or replaced by an older copy`,
-      remedy: `${RESTORE} Do not stop the brokers before that, because they may have the only copy of the metadata.`,
-      retryable: false,
-    });
+    const message = `${storeDescription} has lost the metadata log: ${key} is gone, so the bucket was emptied or replaced by an older copy`;
+    const remedy = `${RESTORE} Do not stop the brokers before that, because they may have the only copy of the metadata.`;
+    return nonRetryable("metadata-lost", message, remedy);
   };
 }
 

@@ -15,32 +15,22 @@
  */
 
 import { assert } from "../base/assert.ts";
-import type { Clock } from "../base/clock.ts";
 import { forEachAtOnce } from "../base/collections/lists.ts";
-import { PeriodicTasks } from "../base/periodic.ts";
-import { Trouble } from "../base/trouble.ts";
-import type { Config } from "../config/config.ts";
-import type { ClusterMetadata, LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
+import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
+import { ignoreTrouble, Trouble } from "../base/trouble.ts";
+import type { LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
-import type { Ownership } from "../partition/ownership.ts";
 import type { RecordHold } from "../partition/record-hold.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { CommittedRange, CommittedRangesPort } from "../storage/ports.ts";
 import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
-import type { Logger } from "../telemetry/telemetry.ts";
-import { RetentionGuard } from "./retention-guard.ts";
+import { RetentionGuard, type RetentionGuardOptions } from "./retention-guard.ts";
 
-export interface RetentionOptions {
-  readonly metadata: ClusterMetadata;
-  readonly ownership: Ownership;
+export interface RetentionOptions extends PeriodicOptions, RetentionGuardOptions {
   readonly ranges: CommittedRangesPort;
   readonly topicRules: TopicRulesCache;
   readonly hold?: RecordHold;
-  readonly config: Config;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly onBug: (error: unknown) => void;
 }
 
 /** In Java's longs: -1 is "no limit". */
@@ -256,9 +246,7 @@ export class Retention {
       const start = findRetainedStart(ranges, logStartOffset, this.#getRules(topic), clock.earliestWallMs());
       const front = ranges.find((range) => range.endOffset > start && !isGapRange(range));
       if (front?.page === undefined) return pages;
-      const members = await port.readPage(stream, front).catch((error: unknown) => {
-        if (!(error instanceof Trouble)) throw error;
-      });
+      const members = await port.readPage(stream, front).catch(ignoreTrouble);
       if (members === undefined) return pages;
       pages.set(front.objectKey, members);
     }

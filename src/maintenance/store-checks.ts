@@ -13,8 +13,7 @@
  * A broker that writes checks often. An idle one acknowledges nothing, so it checks seldom or never, and again as soon as it writes.
  * Some stores ignore the condition of a create while they keep versions. So the first answer with a version id makes that check due.
  */
-import type { Clock } from "../base/clock.ts";
-import { PeriodicTasks } from "../base/periodic.ts";
+import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
@@ -32,7 +31,7 @@ const LOG_EVERY_MS = 60_000;
 /** Returns what is wrong, or undefined. It rejects with a Trouble if the store does not say. */
 export type FindFault = (signal: AbortSignal) => Promise<Trouble | undefined>;
 
-export interface StoreChecksOptions {
+export interface StoreChecksOptions extends PeriodicOptions {
   readonly finders: Readonly<Record<StoreFault, FindFault>>;
   /** A number that changes whenever this broker writes, or sees a new slot. */
   readonly getProgress: () => number;
@@ -42,10 +41,8 @@ export interface StoreChecksOptions {
   readonly checksWhenIdle: boolean;
   /** Called after each check with the fault that stops writes. Undefined: there is none. */
   readonly onDistrust: (trouble: Trouble | undefined) => void;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly onBug: (error: unknown) => void;
 }
 
 export class StoreChecks {

@@ -1,7 +1,7 @@
 /** The Rust addon's raw exports (native/src/bindings.rs). Other modules use `addon.ts`. */
 import type { GssContext } from "../base/gssapi.ts";
 import type { UnpackedBlock } from "../base/jobs.ts";
-import type { Addon, OpenDeviceOptions } from "./addon.ts";
+import type { Addon, NativeDevice, OpenDeviceOptions } from "./addon.ts";
 
 export interface RawAddon extends Omit<Addon, "version" | "crc32c" | "crc64Nvme" | "openDevice"> {
   version(): string;
@@ -24,11 +24,7 @@ export interface RawGssContext extends GssContext {
   open(principal: string | undefined, target: string | undefined, store: string[]): Promise<void>;
 }
 
-export interface RawDevice {
-  readonly kind: "file" | "block";
-  readonly capacityBytes: number;
-  readonly strategy: string;
-  readonly logicalBlockBytes: number;
+export interface RawDevice extends Pick<NativeDevice, "kind" | "capacityBytes" | "strategy" | "logicalBlockBytes"> {
   /** An eventfd: readable when completions wait of which the doorbell (`ring`) does not tell. Null: the doorbell tells of all. */
   readonly eventDescriptor?: number | null;
   /** Queues. `bytes` stays alive and unchanged until the completion of `token` is taken. Throws when it queued nothing. */

@@ -34,7 +34,7 @@ async function walk(root: string, folderKey: string, request: Walk): Promise<voi
         if (request.prefix !== "" || codeOf(error) !== "EACCES") throw error;
       });
     } else if (key.startsWith(request.prefix) && (request.after === undefined || key > request.after)) {
-      const info = await statIfThere(join(root, key));
+      const info = await stat(join(root, key)).catch((error: unknown) => (isGone(error) ? undefined : Promise.reject(error)));
       if (info !== undefined) request.found.push({ key, sizeBytes: info.size, lastModifiedMs: Math.floor(info.mtimeMs) });
     }
   }
@@ -49,22 +49,10 @@ function mayHold(key: string, { prefix, after }: Walk): boolean {
 async function sortedNames(folder: string): Promise<string[]> {
   try {
     const entries = await readdir(folder, { withFileTypes: true });
-    const names: string[] = [];
-    for (const entry of entries) {
-      if (!entry.name.startsWith(".")) names.push(entry.isDirectory() ? `${entry.name}/` : entry.name);
-    }
+    const names = entries.filter(({ name }) => !name.startsWith(".")).map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name));
     return names.sort(compareKeys);
   } catch (error) {
     if (isGone(error)) return [];
-    throw error;
-  }
-}
-
-async function statIfThere(path: string): Promise<{ size: number; mtimeMs: number } | undefined> {
-  try {
-    return await stat(path);
-  } catch (error) {
-    if (isGone(error)) return undefined;
     throw error;
   }
 }

@@ -93,7 +93,7 @@ export class DirectoryStore implements ObjectStore {
       });
       return { outcome };
     } catch (error) {
-      throw this.#trouble(error, "createOnce", key, linkedMaybe(error) ? "store-outcome-unknown" : undefined);
+      throw this.#trouble(error, "createOnce", key, error instanceof FolderSyncFailure ? "store-outcome-unknown" : undefined);
     } finally {
       await unlink(temporary).catch(() => {});
     }
@@ -226,10 +226,6 @@ export class DirectoryStore implements ObjectStore {
 /** Marks a failure after the name may have appeared. */
 class FolderSyncFailure extends Error {
   override readonly name = "FolderSyncFailure";
-}
-
-function linkedMaybe(error: unknown): boolean {
-  return error instanceof FolderSyncFailure;
 }
 
 /** Runs `change`, making the folder of `path` when it is missing, and fsyncs the folder after it. */

@@ -22,7 +22,7 @@
  * offset (case M5).
  */
 import type { Crc32c } from "../base/crc32c.ts";
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../base/trouble.ts";
 import { readInt64, viewOf, writeInt64 } from "./batch/batch-layout.ts";
 import type { LeaderEpochStart } from "./leader-epochs.ts";
 import {
@@ -135,12 +135,9 @@ function encodeAborted(view: DataView, at: number, transaction: AbortedTransacti
 }
 
 function damaged(what: string): Trouble {
-  return new Trouble({
-    code: "partition-checkpoint-damaged",
-    message: `a partition's checkpoint cannot be read: ${what}`,
-    retryable: false,
-    remedy: "Run `weir audit`; the partition stays closed until its checkpoint is readable.",
-  });
+  const message = `a partition's checkpoint cannot be read: ${what}`;
+  const remedy = "Run `weir audit`; the partition stays closed until its checkpoint is readable.";
+  return nonRetryable("partition-checkpoint-damaged", message, remedy);
 }
 
 /** Throws Trouble "partition-checkpoint-damaged". */

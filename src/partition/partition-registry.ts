@@ -9,9 +9,9 @@
  */
 
 import { assert } from "../base/assert.ts";
-import type { Clock, TimerHandle } from "../base/clock.ts";
+import type { TimerHandle } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
-import { PeriodicTasks } from "../base/periodic.ts";
+import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, PartitionView } from "../metadata/cluster-metadata.ts";
@@ -43,7 +43,7 @@ export interface FrozenPartition {
   readonly leaderEpoch: number;
 }
 
-export interface PartitionRegistryOptions {
+export interface PartitionRegistryOptions extends PeriodicOptions {
   readonly storage: Storage;
   readonly ownership: Ownership;
   /** Where committed data lies: what is kept below a log start for its producer state. */
@@ -51,14 +51,12 @@ export interface PartitionRegistryOptions {
   readonly metadata: Pick<ClusterMetadata, "image" | "onChange" | "advanceLogStarts">;
   readonly config: Config;
   readonly topicRules: TopicRulesCache;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly crc32c: Crc32c;
   /** Batches between a partition's checkpoints; see `CHECKPOINT_BATCHES`, the default. */
   readonly checkpointBatches?: number;
   /** Default true. False: nobody waits for partitions, and only those that are asked for are opened. */
   readonly hasClients?: boolean;
-  readonly onBug: (error: unknown) => void;
 }
 
 interface Hold {

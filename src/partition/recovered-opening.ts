@@ -6,8 +6,8 @@
  */
 
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
-import type { Clock, TimerHandle } from "../base/clock.ts";
-import { PeriodicTasks } from "../base/periodic.ts";
+import type { TimerHandle } from "../base/clock.ts";
+import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -15,15 +15,13 @@ import type { StreamId } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { Lookup } from "./partition-registry.ts";
 
-export interface RecoveredOpeningOptions {
+export interface RecoveredOpeningOptions extends PeriodicOptions {
   readonly open: (topicId: string, partition: number) => Promise<Lookup>;
   /** The stream is not this broker's: what the WAL holds of it need not be kept, if the metadata log agrees. */
   readonly drop: (id: StreamId) => void;
   readonly metadata: Pick<ClusterMetadata, "image">;
-  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly onBug: (error: unknown) => void;
 }
 
 interface Item {

@@ -5,7 +5,7 @@
  * A place without the WAL's header is unreachable, never empty. A WAL needs no place only if the log never saw it
  * opened, or if no partition depends on it.
  */
-import { keepTrouble, mistake, Trouble } from "../base/trouble.ts";
+import { keepTrouble, mistake, nonRetryable, Trouble } from "../base/trouble.ts";
 import type { Undo } from "../broker/undo.ts";
 import { tryFindNewAddress } from "../broker/wal/wanted-buckets.ts";
 import type { World } from "../broker/world.ts";
@@ -113,7 +113,7 @@ export async function reachReplica({ world, broker, undo }: Omit<SourceStep, "co
   const header = read.kind === "valid" && read.header.walId === broker.walId && hasRemoteSide(read.header) ? read.header : undefined;
   if (header?.side?.number !== sideNumber) {
     const message = `${region.description} is not replica ${sideNumber} of WAL ${broker.walId}`;
-    throw new Trouble({ code: "wal-not-reachable", message, retryable: false });
+    throw nonRetryable("wal-not-reachable", message);
   }
   return showReplica(new SealedSide(region, header, world.crc32c), sideNumber);
 }

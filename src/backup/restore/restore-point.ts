@@ -7,7 +7,7 @@
  */
 import { randomUuid } from "../../base/random.ts";
 import { isObject, tryParseJson } from "../../base/text/json.ts";
-import { ignoreTrouble, mistake, Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble, mistake, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { ImageDraft } from "../../metadata/image-draft.ts";
@@ -75,16 +75,8 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   const point = await choosePoint(earlier, options);
   const image = await backup.loadImage(point);
   const tables = [...image.topics()].filter(({ configs }) => readTableMode(configs) !== undefined).map(({ name }) => name);
-  if (
-    !accept({
-      point,
-      links: listLinks(image)
-        .map(({ name }) => name)
-        .sort(),
-      tables: tables.sort(),
-    })
-  )
-    return undefined;
+  const links = listLinks(image).map(({ name }) => name);
+  if (!accept({ point, links: links.sort(), tables: tables.sort() })) return undefined;
 
   const choices = { clusterId: randomUuid(world.random), nodeId, timeMs: world.clock.wallMs() };
   const wanted: Claim = { ...choices, sourceClusterId: backup.clusterId, pointNumber: point.number, pointMs: point.timeMs };
@@ -99,12 +91,9 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   if (faultCount > 0) await backup.refusePruned(point);
   const described = describeFaults(image, faults);
   if (faultCount > 0 && !isForced) {
-    throw new Trouble({
-      code: "backup-damaged",
-      message: `point ${point.number} lacks ${faultCount} of its objects: ${described.slice(0, FAULTS_NAMED).join(". ")}`,
-      remedy: "add --force to restore without them, or empty object.store and choose another point with --at",
-      retryable: false,
-    });
+    const message = `point ${point.number} lacks ${faultCount} of its objects: ${described.slice(0, FAULTS_NAMED).join(". ")}`;
+    const remedy = "add --force to restore without them, or empty object.store and choose another point with --at";
+    throw nonRetryable("backup-damaged", message, remedy);
   }
 
   const draft = draftRestoredImage(image, claim);

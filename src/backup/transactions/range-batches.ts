@@ -6,11 +6,11 @@ import type { RangeEntry, SegmentObject } from "../../metadata/range-run.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { openBlock } from "../../storage/segment/open-block.ts";
 import { isUnreadable } from "../../storage/segment/read-index.ts";
+import type { RepackedBatch } from "../../storage/segment/repack-block.ts";
 import { SEGMENT_TAIL_BYTES } from "../../storage/segment/segment-format.ts";
 import { SegmentIndex } from "../../storage/segment/segment-index.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { BackupWorld } from "../backup-world.ts";
-import type { NewBatch } from "../segment-builder.ts";
 
 export interface WantedRange extends StreamId, TopicPartition {
   readonly range: Pick<RangeEntry, "baseOffset" | "endOffset">;
@@ -41,7 +41,7 @@ export async function* readBatches(
   object: SegmentObject,
   ranges: readonly WantedRange[],
   world: BackupWorld,
-): AsyncGenerator<readonly [WantedRange, readonly NewBatch[]]> {
+): AsyncGenerator<readonly [WantedRange, readonly RepackedBatch[]]> {
   for (let attempt = 1, yieldedCount = 0; ; attempt++) {
     try {
       for await (const block of readBlocks(store, object, ranges, yieldedCount, world)) {
@@ -61,7 +61,7 @@ async function* readBlocks(
   ranges: readonly WantedRange[],
   skippedCount: number,
   { crc32c, jobs }: BackupWorld,
-): AsyncGenerator<readonly [WantedRange, readonly NewBatch[]]> {
+): AsyncGenerator<readonly [WantedRange, readonly RepackedBatch[]]> {
   const tail = await store.getTail(key, SEGMENT_TAIL_BYTES, { objectBytes: sizeBytes });
   if (tail === undefined) throw objectGone(key);
   const index = SegmentIndex.open(key, tail.bytes, tail.sizeBytes, crc32c);

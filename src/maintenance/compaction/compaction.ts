@@ -13,8 +13,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import type { Clock } from "../../base/clock.ts";
-import { PeriodicTasks } from "../../base/periodic.ts";
+import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { Config } from "../../config/config.ts";
@@ -34,7 +33,7 @@ import type { PageOpener } from "../paging/page-opener.ts";
 import { CompactionNotes } from "./compaction-notes.ts";
 import { type CompactionPlan, compactPartition, type PartitionCompactionOptions, scanHorizons } from "./partition-compaction.ts";
 
-export interface CompactionOptions extends PartitionCompactionOptions {
+export interface CompactionOptions extends PartitionCompactionOptions, PeriodicOptions {
   readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "canReplace" | "getCompactedEnd">;
   readonly ownership: Ownership;
   readonly opener: Pick<PageOpener, "uncover">;
@@ -49,10 +48,8 @@ export interface CompactionOptions extends PartitionCompactionOptions {
   /** Resolves when all records of the WAL are in objects. Rejects with a Trouble, or with `signal.reason`. */
   readonly upload: (signal: AbortSignal) => Promise<void>;
   readonly config: Config;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly onBug: (error: unknown) => void;
 }
 
 interface Candidate {

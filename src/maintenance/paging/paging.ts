@@ -4,9 +4,8 @@
  * upgrade does not delay rule I4.
  */
 import { assert } from "../../base/assert.ts";
-import type { Clock } from "../../base/clock.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
-import { PeriodicTasks } from "../../base/periodic.ts";
+import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { Config } from "../../config/config.ts";
@@ -28,7 +27,7 @@ import type { PageOpener } from "./page-opener.ts";
 import { findYieldedPages, PAGE_WIDTH, type PageRules, planPageIns, planPageOuts } from "./page-plan.ts";
 import type { WholeObjects } from "./whole-objects.ts";
 
-export interface PagingOptions {
+export interface PagingOptions extends PeriodicOptions {
   readonly metadata: {
     readonly image: ClusterImage;
     readonly isController: boolean;
@@ -43,10 +42,8 @@ export interface PagingOptions {
   readonly isCompacting: (stream: StreamId) => boolean;
   readonly pageWidth?: number | undefined;
   readonly config: Config;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly onBug: (error: unknown) => void;
 }
 
 const MAX_PAUSE_MS = 60_000;

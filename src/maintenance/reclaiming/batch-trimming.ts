@@ -3,7 +3,7 @@
  * log compaction, so that clients read it in the same way.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import { CODEC_NONE, readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
 import type { Compress, Decompress } from "../../partition/batch/record-content.ts";
 import { getWalkPosition, nextRecord, startWalk } from "../../partition/batch/record-walk.ts";
@@ -57,7 +57,6 @@ function tryOpenRecords(bytes: Uint8Array, attributes: number, decompress: Decom
   try {
     return openRecords(bytes, attributes, decompress);
   } catch (error) {
-    if (!(error instanceof Trouble)) throw error;
-    return undefined;
+    return ignoreTrouble(error);
   }
 }

@@ -6,7 +6,7 @@
  * The new checkpoint takes the old one's place as a merged copy does, so the metadata log keeps the old end offset. Whoever opens the partition
  * goes by the end that the content names, in every release. The partition's next upload takes an ordinary checkpoint.
  */
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
 import type { Merger, RestatedCheckpoint } from "../../storage/merge/merger.ts";
@@ -58,10 +58,8 @@ export async function restateCheckpoints(
 }
 
 async function takeState(stream: StreamId, { partitions, ranges }: RestatingOptions): Promise<Restated | undefined> {
-  const log = await partitions.open(stream.topicId, stream.partition).catch((error: unknown) => {
-    // One partition must not stop the others. Its clients learn why it cannot be opened.
-    if (!(error instanceof Trouble)) throw error;
-  });
+  // One partition must not stop the others. Its clients learn why it cannot be opened.
+  const log = await partitions.open(stream.topicId, stream.partition).catch(ignoreTrouble);
   if (!(log instanceof PartitionLog) || !log.isServing) return undefined;
   log.requireCheckpoint();
   const place = ranges.getCheckpoint(stream);

@@ -1,13 +1,11 @@
 /** The XML of Azure Blob Storage: listings, and what a rejection means. */
 import type { HttpAnswer, Verdict } from "../http/dialect.ts";
-import type { ObjectInfo } from "../object-store.ts";
+import type { FolderPage, ObjectInfo } from "../object-store.ts";
 
 type Value = Bun.XML.Value | Bun.XML.Value[] | undefined;
 
-export interface BlobListing {
-  /** Without the folders of a hierarchical namespace. */
-  readonly objects: readonly ObjectInfo[];
-  readonly token: string | undefined;
+/** Without the folders of a hierarchical namespace. */
+export interface BlobListing extends FolderPage {
   /** An entry shows that the account has a hierarchical namespace. */
   readonly isHierarchical: boolean;
 }

@@ -10,10 +10,8 @@ import { assert } from "../../base/assert.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
-import type { Crc32c } from "../../base/crc32c.ts";
 import type { BlockJobs } from "../../base/jobs.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
-import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { openBlock } from "../segment/open-block.ts";
 import { type IndexSource, readTail, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged } from "../segment/segment-format.ts";
@@ -65,12 +63,7 @@ interface FetchedRange {
 }
 
 export class SegmentCache {
-  readonly #store: ObjectStore;
-  readonly #bandwidth: SegmentCacheOptions["bandwidth"];
-  readonly #ranges: IndexSource["ranges"];
-  readonly #jobs: BlockJobs;
-  readonly #crc32c: Crc32c;
-  readonly #fetchBudget: MemoryBudget;
+  readonly #options: SegmentCacheOptions;
   /** Its holders wait for nothing but a processor, so one may wait for it with a lease of the fetch budget. */
   readonly #openingBudget: MemoryBudget;
   readonly #rangeBuffers: BufferPool;
@@ -86,12 +79,7 @@ export class SegmentCache {
   #rangeRequests = 0;
 
   constructor(options: SegmentCacheOptions) {
-    this.#store = options.store;
-    this.#bandwidth = options.bandwidth;
-    this.#ranges = options.ranges;
-    this.#jobs = options.jobs;
-    this.#crc32c = options.crc32c;
-    this.#fetchBudget = options.fetchBudget;
+    this.#options = options;
     const indexCapacity = Math.max(Math.floor(options.capacityBytes / 8), SEGMENT_TAIL_BYTES);
     this.#indexes = new LruCache(indexCapacity);
     const smallCapacity = Math.min(Math.floor(options.capacityBytes / 4), SMALL_OBJECTS_MAX_BYTES);
@@ -110,8 +98,8 @@ export class SegmentCache {
 
   /** There is room to fetch what nobody waits for yet. */
   get canReadAhead(): boolean {
-    const hasMemory = this.#fetchBudget.usedBytes * 2 <= this.#fetchBudget.capacityBytes;
-    return hasMemory && this.#bandwidth?.isFull !== true && this.#rangeRequests + this.#indexFlights.size < READ_AHEAD_REQUESTS;
+    const hasMemory = this.#options.fetchBudget.usedBytes * 2 <= this.#options.fetchBudget.capacityBytes;
+    return hasMemory && this.#options.bandwidth?.isFull !== true && this.#rangeRequests + this.#indexFlights.size < READ_AHEAD_REQUESTS;
   }
 
   /** Raw bytes of unread blocks that the cache can keep. A block's memory is rounded up, and other readers need room too. */
@@ -136,18 +124,18 @@ export class SegmentCache {
     const cached = this.#indexes.get(objectKey);
     if (cached !== undefined) return Promise.resolve(cached);
     return this.#singleFlight(this.#indexFlights, objectKey, () =>
-      this.#fetchIndex(objectKey, stream, objectBytes ?? this.#ranges?.getObjectBytes?.(objectKey)),
+      this.#fetchIndex(objectKey, stream, objectBytes ?? this.#options.ranges?.getObjectBytes?.(objectKey)),
     );
   }
 
   async #fetchIndex(objectKey: string, stream: StreamId, objectBytes: number | undefined): Promise<SegmentIndex | undefined> {
     // The object of one large range has a small index, and the rest of a long tail would be read for nothing.
-    const isShort = this.#ranges?.isShared?.(objectKey) === false && (objectBytes ?? 0) > SEGMENT_TAIL_BYTES;
-    const lease = await this.#fetchBudget.acquire(SEGMENT_TAIL_BYTES);
+    const isShort = this.#options.ranges?.isShared?.(objectKey) === false && (objectBytes ?? 0) > SEGMENT_TAIL_BYTES;
+    const lease = await this.#options.fetchBudget.acquire(SEGMENT_TAIL_BYTES);
     try {
-      const tail = await readTail(this.#store, objectKey, isShort ? SHORT_TAIL_BYTES : SEGMENT_TAIL_BYTES, { objectBytes });
+      const tail = await readTail(this.#options.store, objectKey, isShort ? SHORT_TAIL_BYTES : SEGMENT_TAIL_BYTES, { objectBytes });
       if (tail === undefined) return undefined;
-      const index = SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, this.#crc32c);
+      const index = SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, this.#options.crc32c);
       this.#indexes.set(objectKey, index, index.sizeBytes);
       this.#adoptCheckpoints(index, tail.bytes, tail.sizeBytes - tail.bytes.length);
       if (tail.bytes.length === tail.sizeBytes) await this.#adoptBlocks(index, stream, tail.bytes);
@@ -245,14 +233,14 @@ export class SegmentCache {
     const start = entries[0]?.position ?? 0;
     const last = entries.at(-1);
     const end = (last?.position ?? 0) + (last?.storedBytes ?? 0);
-    const lease = await this.#fetchBudget.acquire(end - start);
+    const lease = await this.#options.fetchBudget.acquire(end - start);
     const memory = this.#rangeBuffers.take(end - start);
     const release = (): void => {
       this.#rangeBuffers.give(memory);
       lease.release();
     };
     try {
-      const bytes = await this.#store.get(objectKey, { start, end }, { priority: "reads", into: memory.subarray(0, end - start) });
+      const bytes = await this.#options.store.get(objectKey, { start, end }, { priority: "reads", into: memory.subarray(0, end - start) });
       if (bytes !== undefined) return { position: start, bytes, release };
     } catch (error) {
       release();
@@ -265,7 +253,7 @@ export class SegmentCache {
   async #shareRange(whole: Promise<Uint8Array | undefined>, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
     const bytes = await whole;
     if (bytes === undefined) return undefined;
-    const lease = await this.#fetchBudget.acquire(entries.reduce((sum, { storedBytes }) => sum + storedBytes, 0));
+    const lease = await this.#options.fetchBudget.acquire(entries.reduce((sum, { storedBytes }) => sum + storedBytes, 0));
     return { position: 0, bytes, release: () => lease.release() };
   }
 
@@ -302,7 +290,7 @@ export class SegmentCache {
     const lease = await this.#openingBudget.acquire(entry.rawBytes);
     const memory = this.#blockBuffers.take(entry.rawBytes);
     try {
-      const block = await openBlock(stream, { objectKey: index.objectKey, entry, stored }, this.#jobs, memory);
+      const block = await openBlock(stream, { objectKey: index.objectKey, entry, stored }, this.#options.jobs, memory);
       return new HeldBlock(block, memory, this.#blockBuffers, 1);
     } catch (error) {
       this.#blockBuffers.give(memory);
@@ -323,11 +311,11 @@ export class SegmentCache {
     const range = isSmall
       ? { start, end: index.position }
       : { start: checkpoint.position, end: checkpoint.position + checkpoint.sizeBytes };
-    const read = isSmall ? await this.#getCheckpoints(index.objectKey, range) : await this.#store.get(index.objectKey, range);
+    const read = isSmall ? await this.#getCheckpoints(index.objectKey, range) : await this.#options.store.get(index.objectKey, range);
     if (read === undefined) return undefined;
     const at = checkpoint.position - range.start;
     const bytes = read.slice(at, at + checkpoint.sizeBytes);
-    if (bytes.length !== checkpoint.sizeBytes || this.#crc32c(bytes, 0, bytes.length) !== checkpoint.crc) {
+    if (bytes.length !== checkpoint.sizeBytes || this.#options.crc32c(bytes, 0, bytes.length) !== checkpoint.crc) {
       this.#checkpoints.delete(index.objectKey);
       throw segmentDamaged(index.objectKey, `checkpoint of ${streamKey(entry.stream)}`, "wrong CRC32C");
     }
@@ -339,7 +327,7 @@ export class SegmentCache {
     const cached = this.#checkpoints.get(objectKey);
     if (cached !== undefined) return Promise.resolve(cached);
     return this.#singleFlight(this.#checkpointFlights, objectKey, async () => {
-      const bytes = await this.#store.get(objectKey, range);
+      const bytes = await this.#options.store.get(objectKey, range);
       if (bytes !== undefined) this.#checkpoints.set(objectKey, bytes, bytes.length);
       return bytes;
     });

@@ -30,6 +30,12 @@ export async function readIndex(
   return tail && SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, crc32c);
 }
 
+/** As `readIndex`, for an object of known size. Undefined also if the index is unreadable. */
+export function readIndexIfWhole(store: ObjectStore, crc32c: Crc32c, key: string, sizeBytes: number): Promise<SegmentIndex | undefined> {
+  const source = { store, crc32c, ranges: { getObjectBytes: () => sizeBytes } };
+  return readIndex(source, key, SHORT_TAIL_BYTES).catch((error: unknown) => (isUnreadable(error) ? undefined : Promise.reject(error)));
+}
+
 /** As `readIndex`. Returns the end of the object, with the whole index. */
 export async function readTail(
   store: ObjectStore,

@@ -66,7 +66,7 @@
  * One read of the last SEGMENT_TAIL_BYTES always holds index and footer (the writer keeps the index that small), so any batch
  * is found with two ranged reads: the tail, then its block.
  */
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, Trouble } from "../../base/trouble.ts";
 
 export const SEGMENT_VERSION = 1;
 export const HEADER_BYTES = 16;
@@ -103,12 +103,9 @@ export function hasMagic(bytes: Uint8Array, position: number, magic: Uint8Array)
 
 /** `part` names what is damaged: "footer", "index", "block 3 of topic-0 [0, 17)", ... */
 export function segmentDamaged(objectKey: string, part: string, detail: string): Trouble {
-  return new Trouble({
-    code: "segment-damaged",
-    message: `segment object ${objectKey}: ${part} is damaged: ${detail}`,
-    retryable: false,
-    remedy: "Compare the object with a backup or another replica of the bucket; nothing was deleted.",
-  });
+  const message = `segment object ${objectKey}: ${part} is damaged: ${detail}`;
+  const remedy = "Compare the object with a backup or another replica of the bucket; nothing was deleted.";
+  return nonRetryable("segment-damaged", message, remedy);
 }
 
 /** `content`: what the metadata log says that it holds. */
@@ -122,12 +119,8 @@ export function segmentMissing(objectKey: string, content: string): Trouble {
 }
 
 export function segmentVersionUnknown(objectKey: string, version: number): Trouble {
-  return new Trouble({
-    code: "segment-version-unknown",
-    message: `segment object ${objectKey} has format version ${version}; this program reads version ${SEGMENT_VERSION}`,
-    retryable: false,
-    remedy: "Run the newer version that wrote it.",
-  });
+  const message = `segment object ${objectKey} has format version ${version}; this program reads version ${SEGMENT_VERSION}`;
+  return nonRetryable("segment-version-unknown", message, "Run the newer version that wrote it.");
 }
 
 /** Kafka's 22-character base64url form of a topic id as its 16 bytes. */

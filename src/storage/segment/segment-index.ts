@@ -8,20 +8,14 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import { type StreamId, streamKey } from "../types.ts";
 import { getInt64, getUint64 } from "./integers.ts";
 import * as format from "./segment-format.ts";
+import type { FinishedBlock } from "./segment-writer.ts";
 
-export interface BlockEntry {
+export interface BlockEntry extends Omit<FinishedBlock, "stored" | "codec"> {
   /** Number of the block in its object: with the object's key, its identity. */
   readonly number: number;
   readonly position: number;
   readonly storedBytes: number;
-  readonly rawBytes: number;
   readonly crc: number;
-  readonly leaderEpoch: number;
-  readonly baseOffset: number;
-  readonly endOffset: number;
-  readonly maxTimestampMs: number;
-  readonly maxTimestampBaseOffset: number;
-  readonly batchCount: number;
   readonly codec: number;
 }
 

@@ -118,22 +118,12 @@ export class CatchUpReader implements TailSource {
   /** The limits of the read-ahead from objects, for one consumer. */
   readonly windowLimits: WindowLimits;
   readonly #deviceAhead: DeviceReadAhead;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
-  readonly #sliceBudget: MemoryBudget;
-  readonly #largeSliceBudget: MemoryBudget;
-  readonly #loadBudget: MemoryBudget;
-  readonly #largeLoadBudget: MemoryBudget;
+  readonly #options: CatchUpReaderOptions;
 
   constructor(options: CatchUpReaderOptions) {
     this.wal = options.wal;
     this.objects = options.objects;
-    this.#clock = options.clock;
-    this.#logger = options.logger;
-    this.#sliceBudget = options.sliceBudget;
-    this.#largeSliceBudget = options.largeSliceBudget;
-    this.#loadBudget = options.loadBudget;
-    this.#largeLoadBudget = options.largeLoadBudget;
+    this.#options = options;
     this.#deviceAhead = new DeviceReadAhead(options.clock);
     const usualBytes = Math.min(Math.max(Math.floor(options.sliceBudget.capacityBytes / 8), 64 * 1024), WINDOW_USUAL_BYTES);
     const room = new ReadAheadRoom(options.clock, options.objects.cache.readAheadBytes);
@@ -145,7 +135,7 @@ export class CatchUpReader implements TailSource {
   }
 
   claimLoadBytes(bytes: number): Promise<MemoryLease> {
-    return (bytes > LARGE_BATCH_BYTES ? this.#largeLoadBudget : this.#loadBudget).acquire(bytes);
+    return (bytes > LARGE_BATCH_BYTES ? this.#options.largeLoadBudget : this.#options.loadBudget).acquire(bytes);
   }
 
   async read(
@@ -244,7 +234,7 @@ export class CatchUpReader implements TailSource {
     if (!this.wal.isOnDevice(index.lsn(sequence)) || this.wal.isInRing(index.location(sequence))) return undefined;
     const selection = selectOnDevice(log, sequence, fromOffset, limits);
     const { sizeBytes, nextOffset } = selection;
-    const budget = this.#sliceBudget;
+    const budget = this.#options.sliceBudget;
     const hasRoom = sizeBytes > 0 && sizeBytes <= LARGE_BATCH_BYTES && 2 * (budget.usedBytes + sizeBytes) <= budget.capacityBytes;
     const lease = hasRoom ? budget.tryAcquire(sizeBytes) : undefined;
     return lease && { nextOffset, slice: this.#readSelected(log, fromOffset, selection, lease).catch(ignoreTrouble) };
@@ -317,7 +307,7 @@ export class CatchUpReader implements TailSource {
     if (!(error instanceof Trouble)) return false;
     if (error.code === "wal-range-gone") return true;
     if (error.code !== "wal-damaged" || first.baseOffset >= log.committedEndOffset) return false;
-    this.#logger.warn("wal.copy-damaged", error.message);
+    this.#options.logger.warn("wal.copy-damaged", error.message);
     return true;
   }
 
@@ -329,7 +319,7 @@ export class CatchUpReader implements TailSource {
   ): Promise<RecordsSlice> {
     const cursor = readAhead.take(fromOffset);
     const isSequential = cursor.windowBytes > 0;
-    const maxBytes = Math.min(limits.maxBytes, LARGE_BATCH_BYTES, this.#sliceBudget.capacityBytes);
+    const maxBytes = Math.min(limits.maxBytes, LARGE_BATCH_BYTES, this.#options.sliceBudget.capacityBytes);
     let lease: MemoryLease | undefined = await this.#acquire(maxBytes, signal);
     let selection: Selection | undefined;
     try {
@@ -340,9 +330,9 @@ export class CatchUpReader implements TailSource {
         cursor.noteAnnounced(FIRST_WINDOW_BYTES);
         objects.topUp(id, cursor, limits.endOffset);
       }
-      const startMs = this.#clock.monotonicMs();
+      const startMs = this.#options.clock.monotonicMs();
       selection = await objects.select(id, fromOffset, { ...limits, maxBytes, windowBytes });
-      const waitedMs = this.#clock.monotonicMs() - startMs;
+      const waitedMs = this.#options.clock.monotonicMs() - startMs;
       const { firstOffset, nextOffset, sizeBytes, pieces } = selection;
       cursor.noteRead(nextOffset, sizeBytes, waitedMs);
       // Also after an empty read: a batch that does not fit into this answer comes with a later one.
@@ -375,11 +365,11 @@ export class CatchUpReader implements TailSource {
   }
 
   async #acquire(bytes: number, signal: AbortSignal | undefined): Promise<MemoryLease> {
-    const budget = bytes > LARGE_BATCH_BYTES ? this.#largeSliceBudget : this.#sliceBudget;
+    const budget = bytes > LARGE_BATCH_BYTES ? this.#options.largeSliceBudget : this.#options.sliceBudget;
     const lease = signal?.aborted ? undefined : budget.tryAcquire(bytes);
     if (lease !== undefined) return lease;
-    if (budget === this.#sliceBudget) this.#deviceAhead.dropAll();
-    const timeout = new CallTimeout(this.#clock, BUDGET_WAIT_MS, signal, catchUpBusy);
+    if (budget === this.#options.sliceBudget) this.#deviceAhead.dropAll();
+    const timeout = new CallTimeout(this.#options.clock, BUDGET_WAIT_MS, signal, catchUpBusy);
     try {
       return await budget.acquire(bytes, timeout.signal);
     } finally {

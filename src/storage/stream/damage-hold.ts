@@ -5,7 +5,7 @@
  *
  * A stream that came into being after this start has nothing in a gap.
  */
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable } from "../../base/trouble.ts";
 import { type StreamId, type StreamKey, streamKey } from "../types.ts";
 import type { DamageReport, RecoveredEntry } from "../wal/wal.ts";
 
@@ -46,12 +46,9 @@ export class DamageHold {
   /** Throws Trouble "stream-damaged". */
   refuse(key: StreamKey): void {
     if (!this.#held.has(key)) return;
-    throw new Trouble({
-      code: "stream-damaged",
-      message: `partition ${key} is offline: the WAL cannot be read at LSN ${this.#gaps}, and acknowledged records of the partition may be lost there`,
-      retryable: false,
-      remedy: "restore the WAL's volume from a snapshot, or delete the topic; see docs/alerts.md#held-partitions",
-    });
+    const message = `partition ${key} is offline: the WAL cannot be read at LSN ${this.#gaps}, and acknowledged records of the partition may be lost there`;
+    const remedy = "restore the WAL's volume from a snapshot, or delete the topic; see docs/alerts.md#held-partitions";
+    throw nonRetryable("stream-damaged", message, remedy);
   }
 }
 

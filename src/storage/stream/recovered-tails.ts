@@ -5,7 +5,7 @@
  * Only entries of the present ownership count (`findOwnEntries`).
  */
 import { assert } from "../../base/assert.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { mistake, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import type { CommittedRangesPort } from "../ports.ts";
 import type { OpenStreamOptions } from "../storage.ts";
 import { type StreamId, type StreamKey, streamKey } from "../types.ts";
@@ -43,9 +43,7 @@ export class RecoveredTails {
     this.#damageHold = damageHold;
     for (const entry of own) {
       const key = streamKey(entry.stream);
-      const entries = this.#entries.get(key);
-      if (entries === undefined) this.#entries.set(key, [entry]);
-      else entries.push(entry);
+      this.#entries.getOrInsertComputed(key, () => []).push(entry);
       if (entry.lastOffset < ranges.getCommittedEnd(entry.stream)) continue;
       const waiting = this.#waiting.get(key) ?? { id: entry.stream, bytes: 0 };
       waiting.bytes += entry.location.length;
@@ -116,20 +114,14 @@ export class RecoveredTails {
 }
 
 function logBehind(key: StreamKey, entryLeaderEpoch: number, knownLeaderEpoch: number, lsn: number): Trouble {
-  return new Trouble({
-    code: "bucket-behind",
-    message: `the WAL holds records of stream ${key} under leader epoch ${entryLeaderEpoch} at LSN ${lsn}, but the metadata log has only reached leader epoch ${knownLeaderEpoch}`,
-    remedy: "the bucket is an older copy or another one: point object.store at the one that this WAL was used with",
-    retryable: false,
-    exitCode: 2,
-  });
+  const message = `the WAL holds records of stream ${key} under leader epoch ${entryLeaderEpoch} at LSN ${lsn}, but the metadata log has only reached leader epoch ${knownLeaderEpoch}`;
+  const remedy = "the bucket is an older copy or another one: point object.store at the one that this WAL was used with";
+  return mistake("bucket-behind", message, remedy);
 }
 
 function streamDamaged(key: StreamKey, expectedOffset: number, entry: RecoveredEntry): Trouble {
-  return new Trouble({
-    code: "stream-damaged",
-    message: `stream ${key}: the WAL holds offsets ${entry.baseOffset}-${entry.lastOffset} at LSN ${entry.location.lsn} where ${expectedOffset} must follow; the records between are lost or damaged`,
-    retryable: false,
-    remedy: "the partition is offline and nothing was changed: run `weir wal verify` on the device, and see docs/alerts.md#held-partitions",
-  });
+  const message = `stream ${key}: the WAL holds offsets ${entry.baseOffset}-${entry.lastOffset} at LSN ${entry.location.lsn} where ${expectedOffset} must follow; the records between are lost or damaged`;
+  const remedy =
+    "the partition is offline and nothing was changed: run `weir wal verify` on the device, and see docs/alerts.md#held-partitions";
+  return nonRetryable("stream-damaged", message, remedy);
 }

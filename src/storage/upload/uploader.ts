@@ -16,7 +16,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
-import { messageOf, Trouble } from "../../base/trouble.ts";
+import { messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import { noteWork } from "../../base/work/loop-work.ts";
 import type { EndlessRetry } from "../../objectstore/endless-retry.ts";
@@ -539,9 +539,5 @@ export class Uploader {
 }
 
 function storageClosed(): Trouble {
-  return new Trouble({
-    code: "storage-closed",
-    message: "storage is closed; records that are not uploaded yet stay in the WAL",
-    retryable: false,
-  });
+  return nonRetryable("storage-closed", "storage is closed; records that are not uploaded yet stay in the WAL");
 }

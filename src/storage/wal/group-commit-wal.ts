@@ -21,7 +21,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { TimerHandle } from "../../base/clock.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, Trouble } from "../../base/trouble.ts";
 import type { MemoryRing } from "../ring/memory-ring.ts";
 import type { Lsn, Reservation, WalPosition } from "../types.ts";
 import { type Commit, endOf, openCommit, waitFor } from "./commit.ts";
@@ -542,7 +542,7 @@ export class GroupCommitWal implements Wal {
 
   #assertNotReused({ lsn, offset }: WalLocation): void {
     if (lsn + Math.floor((offset - ENTRY_HEADER_BYTES) / WAL_BLOCK_BYTES) >= this.#headLsn - this.#keptBlocks) return;
-    throw new Trouble({ code: "wal-range-gone", message: `LSN ${lsn} of WAL ${this.walId} has been reused`, retryable: false });
+    throw nonRetryable("wal-range-gone", `LSN ${lsn} of WAL ${this.walId} has been reused`);
   }
 
   #reuseBelow(lsn: Lsn): void {

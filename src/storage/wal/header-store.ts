@@ -1,6 +1,6 @@
 /** Reads and writes the two copies of the WAL's header in turn. Each write is durable before the next, so a crash leaves one whole copy. */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { mistake, Trouble } from "../../base/trouble.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { decodeHeader, encodeHeader, HEADER_COPIES, SIDES_HEADER_VERSION, type WalHeader } from "./wal-format.ts";
 
@@ -66,13 +66,7 @@ export async function confirmHeader(
 
 /** Something that a later release wrote is rejected; it is neither skipped nor called damaged. */
 export function newerFormat(device: Pick<WalDevice, "description">, what: string): Trouble {
-  return new Trouble({
-    code: "wal-newer-format",
-    message: `WAL ${device.description} ${what}`,
-    remedy: "run the version that wrote it, or a later one",
-    retryable: false,
-    exitCode: 2,
-  });
+  return mistake("wal-newer-format", `WAL ${device.description} ${what}`, "run the version that wrote it, or a later one");
 }
 
 /** Writes the next generation, to the copy whose turn it is; returns the header as written. */

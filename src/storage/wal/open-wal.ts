@@ -9,7 +9,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { mistake, type Trouble } from "../../base/trouble.ts";
 import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
 import { MemoryRing } from "../ring/memory-ring.ts";
 import type { Lsn, WalPosition } from "../types.ts";
@@ -46,12 +46,8 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
   const capacityBlocks = capacityBlocksOf((layout.regionBlocks ?? 0) * WAL_BLOCK_BYTES || device.capacityBytes);
   if (capacityBlocks === 0) {
     const neededBytes = (MIN_CAPACITY_BLOCKS + DATA_START_BLOCK) * WAL_BLOCK_BYTES;
-    throw new Trouble({
-      code: "wal-device-too-small",
-      message: `WAL ${device.description} has ${device.capacityBytes} bytes; at least ${neededBytes} are needed`,
-      retryable: false,
-      exitCode: 2,
-    });
+    const message = `WAL ${device.description} has ${device.capacityBytes} bytes; at least ${neededBytes} are needed`;
+    throw mistake("wal-device-too-small", message);
   }
   // Fence and scratch blocks too, so that nothing of an earlier use is taken for a fence.
   await device.write(new Uint8Array((DATA_START_BLOCK - 2) * WAL_BLOCK_BYTES), 2 * WAL_BLOCK_BYTES);
@@ -118,34 +114,20 @@ async function readOrFormat(options: OpenWalOptions): Promise<WalHeader> {
       });
     const neededBytes = (read.header.dataStartBlock + read.header.capacityBlocks) * WAL_BLOCK_BYTES;
     if (device.capacityBytes >= neededBytes) return read.header;
-    throw new Trouble({
-      code: "wal-device-too-small",
-      message: `WAL ${device.description} has ${device.capacityBytes} bytes; its header says ${neededBytes}`,
-      remedy: "the volume was made smaller or copied only in part: attach the complete volume",
-      retryable: false,
-      exitCode: 2,
-    });
+    const message = `WAL ${device.description} has ${device.capacityBytes} bytes; its header says ${neededBytes}`;
+    throw mistake("wal-device-too-small", message, "the volume was made smaller or copied only in part: attach the complete volume");
   }
   if (options.formatBlankWith !== undefined) return formatWal(device, crc32c, options.formatBlankWith);
-  throw new Trouble({
-    code: "wal-not-formatted",
-    message: `WAL ${device.description} has no Weir header`,
-    remedy: "run `weir wal format DEVICE` once for a new volume; if it should hold data, this is the wrong device",
-    retryable: false,
-    exitCode: 2,
-  });
+  const message = `WAL ${device.description} has no Weir header`;
+  const remedy = "run `weir wal format DEVICE` once for a new volume; if it should hold data, this is the wrong device";
+  throw mistake("wal-not-formatted", message, remedy);
 }
 
 function assertOwn(options: OpenWalOptions, header: WalHeader): void {
   const owner = header.claimedBy;
   if (owner === undefined || (owner.clusterId === options.clusterId && owner.nodeId === options.nodeId)) return;
-  throw new Trouble({
-    code: "wal-foreign",
-    message: `WAL ${options.device.description} (${header.walId}) belongs to cluster ${owner.clusterId} node ${owner.nodeId}; this broker is cluster ${options.clusterId} node ${options.nodeId}`,
-    remedy: "give this broker its own device, or set node.id and the object store of the WAL's owner",
-    retryable: false,
-    exitCode: 2,
-  });
+  const message = `WAL ${options.device.description} (${header.walId}) belongs to cluster ${owner.clusterId} node ${owner.nodeId}; this broker is cluster ${options.clusterId} node ${options.nodeId}`;
+  throw mistake("wal-foreign", message, "give this broker its own device, or set node.id and the object store of the WAL's owner");
 }
 
 /** The WAL remembers how far the metadata log was; a log that is not there yet is an older copy of the bucket, or another one. */
@@ -176,23 +158,13 @@ async function assertHistoriesAgree(
 }
 
 export function walBehind(device: Pick<WalDevice, "description">, header: WalHeader, known: WalPosition): Trouble {
-  return new Trouble({
-    code: "wal-behind",
-    message: `WAL ${device.description} (${header.walId}, epoch ${header.walEpoch}) does not hold LSN ${known.lsn} of epoch ${known.walEpoch}, up to which the bucket has its data`,
-    remedy: "this is an older copy of the volume or another one: attach the volume that the broker used last",
-    retryable: false,
-    exitCode: 2,
-  });
+  const message = `WAL ${device.description} (${header.walId}, epoch ${header.walEpoch}) does not hold LSN ${known.lsn} of epoch ${known.walEpoch}, up to which the bucket has its data`;
+  return mistake("wal-behind", message, "this is an older copy of the volume or another one: attach the volume that the broker used last");
 }
 
 function bucketBehind(options: OpenWalOptions, message: string): Trouble {
-  return new Trouble({
-    code: "bucket-behind",
-    message: `${message} (${options.device.description})`,
-    remedy: "the bucket is an older copy or another one: point object.store at the one that this WAL was used with",
-    retryable: false,
-    exitCode: 2,
-  });
+  const remedy = "the bucket is an older copy or another one: point object.store at the one that this WAL was used with";
+  return mistake("bucket-behind", `${message} (${options.device.description})`, remedy);
 }
 
 type CommitLimits = Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks" | "largestCommitBlocks">;
@@ -225,12 +197,7 @@ function deriveLimits(options: OpenWalOptions, header: WalHeader): CommitLimits 
     ),
   );
   if (maxCommitBlocks < 2) {
-    throw new Trouble({
-      code: "ring-too-small",
-      message: `the memory ring has ${options.ring.length} bytes; at least ${8 * WAL_BLOCK_BYTES} are needed`,
-      retryable: false,
-      exitCode: 2,
-    });
+    throw mistake("ring-too-small", `the memory ring has ${options.ring.length} bytes; at least ${8 * WAL_BLOCK_BYTES} are needed`);
   }
   return {
     writeDepth: options.writeDepth ?? DEFAULT_WRITE_DEPTH,

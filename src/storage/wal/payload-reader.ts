@@ -8,7 +8,7 @@
  */
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable } from "../../base/trouble.ts";
 import { MemoryBudget } from "../cache/memory-budget.ts";
 import type { OwnPayload, PayloadPlace, ReadPurpose, TakePayload } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
@@ -130,12 +130,8 @@ export class PayloadReader {
       header.payloadBytes === location.length;
     if (isExpected && crc32c(bytes, payloadAt, payloadAt + location.length) === header.payloadChecksum) return;
     const wanted = `${stream.topicId}-${stream.partition} offset ${baseOffset} leader epoch ${leaderEpoch}`;
-    throw new Trouble({
-      code: "wal-damaged",
-      message: `WAL ${device.description}: LSN ${location.lsn} byte ${location.offset} does not hold ${wanted}`,
-      remedy: "check the volume",
-      retryable: false,
-    });
+    const message = `WAL ${device.description}: LSN ${location.lsn} byte ${location.offset} does not hold ${wanted}`;
+    throw nonRetryable("wal-damaged", message, "check the volume");
   }
 }
 

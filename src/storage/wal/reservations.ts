@@ -8,7 +8,7 @@
  * after it.
  */
 import { assert } from "../../base/assert.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { WaitingLine } from "../../base/waiting-line.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import type { Reservation } from "../types.ts";
@@ -200,11 +200,7 @@ export class Reservations {
 
   #tooLarge(bytes: number, entries: number): Trouble {
     const { maxPayloadBytes, ringBlocks, deviceBlocks } = this.#limits;
-    return new Trouble({
-      code: "batch-too-large",
-      message: `${bytes} bytes in ${entries} batches do not fit: a batch has at most ${maxPayloadBytes} bytes, ring and WAL take ${Math.min(ringBlocks(), deviceBlocks()) * WAL_BLOCK_BYTES} together`,
-      remedy: "send smaller batches, or give the broker a larger ring or WAL",
-      retryable: false,
-    });
+    const message = `${bytes} bytes in ${entries} batches do not fit: a batch has at most ${maxPayloadBytes} bytes, ring and WAL take ${Math.min(ringBlocks(), deviceBlocks()) * WAL_BLOCK_BYTES} together`;
+    return nonRetryable("batch-too-large", message, "send smaller batches, or give the broker a larger ring or WAL");
   }
 }

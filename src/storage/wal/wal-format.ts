@@ -165,6 +165,7 @@ export interface EntryFields {
   readonly kind: number;
   readonly stream: StreamId;
   readonly leaderEpoch: number;
+  /** Offsets that the payload covers, both ends included. */
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly maxTimestampMs: number;

@@ -16,6 +16,7 @@ import type { Lsn, Reservation, StreamId, WalPosition } from "../types.ts";
 import type { RemoteSides } from "./sides/remote-sides.ts";
 import type { WalSide } from "./sides/wal-side.ts";
 import type { WalDevice } from "./wal-device.ts";
+import type { EntryFields } from "./wal-format.ts";
 
 /** Kind of an entry that holds a batch of a stream. Other kinds (0..255) are the caller's; the WAL gives them no meaning. */
 export const BATCH_ENTRY_KIND = 0;
@@ -23,17 +24,7 @@ export const BATCH_ENTRY_KIND = 0;
 /** A mirror gives up a device that fails or hangs for so long. It is then taken over from its remote side. */
 export const MIRROR_DEVICE_LIMIT_MS = 2_000;
 
-interface WalEntryFacts {
-  readonly stream: StreamId;
-  readonly kind: number;
-  readonly leaderEpoch: number;
-  /** Offsets that the payload covers, both ends included. */
-  readonly baseOffset: number;
-  readonly lastOffset: number;
-  readonly maxTimestampMs: number;
-}
-
-export interface WalEntryInput extends WalEntryFacts {
+export interface WalEntryInput extends EntryFields {
   /** The payload is source[start, end), never empty; copied before `append` returns. */
   readonly source: Uint8Array;
   readonly start: number;
@@ -73,7 +64,7 @@ export type TakePayload = (index: number, bytes: Uint8Array) => void;
 export type ReadPurpose = "upload" | "catch-up";
 
 /** What the recovery scan found, without its payload (read it with `Wal.read`). */
-export interface RecoveredEntry extends WalEntryFacts {
+export interface RecoveredEntry extends EntryFields {
   readonly location: WalLocation;
 }
 

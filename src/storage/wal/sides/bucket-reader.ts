@@ -9,7 +9,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { findFirstIndex } from "../../../base/collections/lists.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";
 import type { Random } from "../../../base/random.ts";
-import { Trouble } from "../../../base/trouble.ts";
+import { nonRetryable, Trouble } from "../../../base/trouble.ts";
 import type { ObjectStore, StoreCallOptions } from "../../../objectstore/object-store.ts";
 import { Semaphore } from "../../../objectstore/semaphore.ts";
 import { WAL_BLOCK_BYTES } from "../wal-device.ts";
@@ -119,7 +119,7 @@ export class BucketReader {
   }
 
   close(): void {
-    this.#closed.abort(new Trouble({ code: "wal-closed", message: "the sealed side is closed", retryable: false }));
+    this.#closed.abort(nonRetryable("wal-closed", "the sealed side is closed"));
     this.#cache.clear();
   }
 

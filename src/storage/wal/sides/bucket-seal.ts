@@ -8,7 +8,7 @@
  * keys are followed further. The scan learns where the side ends, and reports every break before that end as damage.
  */
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
-import { Trouble } from "../../../base/trouble.ts";
+import { nonRetryable, Trouble } from "../../../base/trouble.ts";
 import type { StoreCallOptions } from "../../../objectstore/object-store.ts";
 import type { Lsn, WalPosition } from "../../types.ts";
 import { WAL_BLOCK_BYTES } from "../wal-device.ts";
@@ -169,11 +169,8 @@ export class BucketSeal {
 
   #damaged(lsn: number): Trouble {
     const { store, walId, sideNumber } = this.#place;
-    return new Trouble({
-      code: "wal-damaged",
-      message: `${commitsKey(walId, sideNumber, lsn)} in ${store.description} is damaged, and it is the last object of its WAL replica`,
-      remedy: "restore the object, or evacuate the broker's device; if its records are lost for good, use `weir wal abandon --force`",
-      retryable: false,
-    });
+    const message = `${commitsKey(walId, sideNumber, lsn)} in ${store.description} is damaged, and it is the last object of its WAL replica`;
+    const remedy = "restore the object, or evacuate the broker's device; if its records are lost for good, use `weir wal abandon --force`";
+    return nonRetryable("wal-damaged", message, remedy);
   }
 }

@@ -9,7 +9,7 @@
 import { BufferPool } from "../../../base/buffer-pool.ts";
 import type { TimerHandle } from "../../../base/clock.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";
-import { Trouble } from "../../../base/trouble.ts";
+import { nonRetryable, Trouble } from "../../../base/trouble.ts";
 import type { Lsn } from "../../types.ts";
 import { encodeHeader, type WalHeader } from "../wal-format.ts";
 import { commitsKey, sideHeaderKey, sidePrefix } from "./bucket-keys.ts";
@@ -150,7 +150,7 @@ export class BucketSide implements WalSide {
     this.#waiting.length = 0;
     this.#trimmer.close();
     this.#headerWatch?.close();
-    this.#writer.close(new Trouble({ code: "wal-closed", message: `${this.description} is closed`, retryable: false }));
+    this.#writer.close(nonRetryable("wal-closed", `${this.description} is closed`));
   }
 
   #getIntervalLeftMs(): number {

@@ -4,21 +4,18 @@
  *
  * Invariant: a fence is never deleted. What is left when the side is closed is swept (`controller/gc/wal-sweep.ts`).
  */
-import type { Clock } from "../../../base/clock.ts";
-import { type PeriodicTask, PeriodicTasks } from "../../../base/periodic.ts";
+import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../../base/periodic.ts";
 import { keepTrouble } from "../../../base/trouble.ts";
 import { listWholeFolder, type ObjectStore } from "../../../objectstore/object-store.ts";
 import type { Logger } from "../../../telemetry/telemetry.ts";
 import type { Lsn } from "../../types.ts";
 import { isFence, parseSideKey } from "./bucket-keys.ts";
 
-export interface BucketTrimmerOptions {
+export interface BucketTrimmerOptions extends PeriodicOptions {
   readonly store: ObjectStore;
   /** From `sidePrefix`. */
   readonly folder: string;
-  readonly clock: Clock;
   readonly logger: Logger;
-  readonly onBug: (error: unknown) => void;
 }
 
 export interface StoredObject {

@@ -1,6 +1,6 @@
 /** Reads durable WAL commits back from the local device, to fill a new WAL replica. A damaged commit is never copied. */
 import type { Crc32c } from "../../../base/crc32c.ts";
-import { Trouble } from "../../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../../base/trouble.ts";
 import type { Lsn } from "../../types.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
 import { commitChecksumMatches, decodeCommitHeader, deviceOffsetOf, type WalHeader, writtenBytesOf } from "../wal-format.ts";
@@ -40,9 +40,5 @@ export async function readCommits(source: CommitSource, fromLsn: Lsn, toLsn: Lsn
 }
 
 function damaged({ device }: CommitSource, lsn: Lsn): Trouble {
-  return new Trouble({
-    code: "wal-damaged",
-    message: `the commit at LSN ${lsn} of WAL ${device.description} is damaged`,
-    retryable: false,
-  });
+  return nonRetryable("wal-damaged", `the commit at LSN ${lsn} of WAL ${device.description} is damaged`);
 }

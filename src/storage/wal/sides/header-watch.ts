@@ -5,13 +5,12 @@
  * A WAL that changes sides leaves this one. Any other WAL writes the header again, but only when everything that the bucket may have lost
  * is in segment objects. Otherwise a takeover would take the rest for the whole side.
  */
-import type { Clock } from "../../../base/clock.ts";
-import { type PeriodicTask, PeriodicTasks } from "../../../base/periodic.ts";
+import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import type { Logger } from "../../../telemetry/telemetry.ts";
 
-export interface HeaderWatchOptions {
+export interface HeaderWatchOptions extends PeriodicOptions {
   readonly store: ObjectStore;
   /** The header, which is durable. */
   readonly key: string;
@@ -26,9 +25,7 @@ export interface HeaderWatchOptions {
   readonly confirmByLog: () => Promise<void>;
   /** Undefined: the WAL cannot change sides. */
   readonly onLost: ((trouble: Trouble) => void) | undefined;
-  readonly clock: Clock;
   readonly logger: Logger;
-  readonly onBug: (error: unknown) => void;
 }
 
 const BUSY_PAUSE_MS = 1_000;

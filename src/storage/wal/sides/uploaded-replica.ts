@@ -10,7 +10,7 @@
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { copyBytes } from "../../../base/copy-bytes.ts";
 import { type Random, randomUuid } from "../../../base/random.ts";
-import { Trouble } from "../../../base/trouble.ts";
+import { nonRetryable, Trouble } from "../../../base/trouble.ts";
 import { listWholeFolder, type ObjectStore } from "../../../objectstore/object-store.ts";
 import type { WalPosition } from "../../types.ts";
 import { walBehind } from "../open-wal.ts";
@@ -112,5 +112,5 @@ function headerKey({ name, endLsn }: UploadedReplica): string {
 }
 
 function unreachable(key: string, store: ObjectStore): Trouble {
-  return new Trouble({ code: "wal-not-reachable", message: `${key} in ${store.description} is missing or damaged`, retryable: false });
+  return nonRetryable("wal-not-reachable", `${key} in ${store.description} is missing or damaged`);
 }
