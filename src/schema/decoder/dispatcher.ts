@@ -6,10 +6,12 @@
  * - Memory counts only against the first step of a new process. Earlier jobs may have left the memory behind.
  * - A process that has exceeded a limit or broken the protocol is killed, and nothing more of its output is read.
  */
+
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { BrokenProtocol, frame } from "../../machine/child-frames.ts";
 import { type ConfinedProcess, CRASHES, type ProcessListener } from "../../machine/confined-process.ts";
+import { Watchdog } from "../../machine/watchdog.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { type DecoderMetrics, declareDecoderMetrics } from "./decoder-metrics.ts";
 import { type Answer, AnswerReader, type ChildLimits, MAX_MESSAGE_BYTES } from "./frames.ts";
@@ -44,6 +46,7 @@ const MAX_BATCH_OUTPUT_BYTES = 64 * 1024 ** 2;
 
 interface Child {
   readonly process: ConfinedProcess;
+  readonly watchdog: Watchdog;
   readonly startedMs: number;
   isReady: boolean;
   requestCount: number;
@@ -54,8 +57,6 @@ interface Running {
   readonly child: Child;
   /** Undefined for a check. It has one record, and a read of /proc would cost more than a small batch. */
   readonly startProcessorMs: number | undefined;
-  /** When the current step was first seen. Undefined: it has begun since the last check. */
-  stepProcessorMs: number | undefined;
 }
 
 export class Dispatcher {
@@ -122,14 +123,11 @@ export class Dispatcher {
       if (job.isSettled) continue;
       job.sinceMs = this.#nowMs();
       child.requestCount += 1;
-      const startProcessorMs = job.task.verb === "check" ? undefined : this.#readProcessorMs(child);
-      this.#running = { job, child, startProcessorMs, stepProcessorMs: startProcessorMs };
+      const startProcessorMs = job.task.verb === "check" ? undefined : (child.process.readProcessorMs() ?? this.#nowMs());
+      this.#running = { job, child, startProcessorMs };
+      child.watchdog.beginStep(startProcessorMs);
       child.process.write(job.beginRequest());
     }
-  }
-
-  #readProcessorMs(child: Child): number {
-    return child.process.readProcessorMs() ?? this.#nowMs();
   }
 
   #tryStart(): Child | undefined {
@@ -144,7 +142,7 @@ export class Dispatcher {
           this.#advance();
         },
       });
-      const child: Child = { process, startedMs: this.#nowMs(), isReady: false, requestCount: 0 };
+      const child: Child = { process, watchdog: new Watchdog(process), startedMs: this.#nowMs(), isReady: false, requestCount: 0 };
       this.#child = child;
       this.metrics.starts.add(1);
       const { memoryBytes, timeoutMs } = this.#parts.limits;
@@ -191,7 +189,7 @@ export class Dispatcher {
     else if (kind === "bug") this.#reportBug(job, readMessage(body));
     else if (kind !== "paused" || !job.hasAdvanced) throw new BrokenProtocol(`"${kind}" at the wrong time`);
     if (kind === "invalid") job.outputBytes += body.length;
-    running.stepProcessorMs = undefined;
+    running.child.watchdog.beginStep();
     job.sinceMs = this.#nowMs();
     if (kind === "paused" || job.isRequestAnswered) this.#continueLater(this.#endRequest(running));
     else if (job.outputBytes > MAX_BATCH_OUTPUT_BYTES) this.#continueLater(this.#stop()!);
@@ -304,15 +302,13 @@ export class Dispatcher {
     this.#advance();
   }
 
-  #checkRunning(running: Running, overdueMs: number): void {
-    const { job, child } = running;
+  #checkRunning({ job, child }: Running, overdueMs: number): void {
     const { timeoutMs, memoryBytes } = this.#parts.limits;
-    const processorMs = this.#readProcessorMs(child);
-    running.stepProcessorMs ??= processorMs;
-    if (processorMs - running.stepProcessorMs > timeoutMs) {
+    const exceeded = child.watchdog.check(timeoutMs, memoryBytes, this.#nowMs());
+    if (exceeded === "time") {
       this.#stop();
       this.#refuse(job, `${timeoutMs} ms of processor time`, "schema.decoder.timeout.ms", "time");
-    } else if (child.process.readMemoryBytes() > memoryBytes) {
+    } else if (exceeded === "memory") {
       this.#exceedMemory("resident memory");
     } else if (job.sinceMs < overdueMs) {
       const message = "The schema decoder is stopped, or gets too little processor time.";

@@ -5,12 +5,14 @@
  * - Only a limit, a crash or a bug is `WorkerExhausted`. A kill from outside and a starved worker are other Troubles.
  * - After any failure the process is killed, and nothing more of its output is read.
  */
+
 import type { z } from "zod";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { escapeControls, messageOf, Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import { BrokenProtocol, type Message, MessageReader } from "../../machine/child-frames.ts";
 import { CRASHES, type ProcessListener, type StreamingProcess } from "../../machine/confined-process.ts";
+import { Watchdog } from "../../machine/watchdog.ts";
 import { parseMessage, RANGES, SCHEMA_QUESTION, STEP } from "./answers.ts";
 import {
   encodeHeading,
@@ -84,6 +86,7 @@ export function fileDamaged(message: string): Trouble {
 export class WorkerProcess {
   readonly #parts: WorkerParts;
   readonly #process: StreamingProcess;
+  readonly #watchdog: Watchdog;
   readonly #reader = new MessageReader(WORKER_KINDS, MAX_WORKER_MESSAGE_BYTES);
   #failure: Error | undefined;
   /** The handlers of the order under way. */
@@ -92,9 +95,6 @@ export class WorkerProcess {
   #wake = (): void => {};
   #timer: TimerHandle | undefined;
   #stepLimitMs = 0;
-  /** Undefined: the step has begun since the last check. */
-  #stepStartMs: number | undefined;
-  #processorMs = 0;
   /** Undefined: the worker waits for its parent. */
   #aliveMs: number | undefined;
   /** The current measurement of its CPU share. Undefined: it is not confined to idle cores. */
@@ -112,6 +112,7 @@ export class WorkerProcess {
     } catch (error) {
       throw workerFailed(`cannot be started (${messageOf(error)})`);
     }
+    this.#watchdog = new Watchdog(this.#process);
   }
 
   get hasEnded(): boolean {
@@ -228,14 +229,14 @@ export class WorkerProcess {
       return;
     }
     // Each schema gets the whole limit.
-    if (kind === "schema") this.#stepStartMs = undefined;
+    if (kind === "schema") this.#watchdog.beginStep();
     this.#inbox = message;
     this.#wake();
   }
 
   #beginStep(at: Step["at"]): void {
     this.#stepLimitMs = at === "files" ? FILES_LIMIT_MS : this.#parts.limits.recordMs;
-    this.#stepStartMs = undefined;
+    this.#watchdog.beginStep();
     this.#aliveMs = this.#parts.clock.monotonicMs();
   }
 
@@ -244,14 +245,12 @@ export class WorkerProcess {
     this.#timer = this.#replies && clock.schedule(CHECK_EVERY_MS, () => this.#check());
     if (this.#replies === undefined || this.#aliveMs === undefined) return;
     const nowMs = clock.monotonicMs();
+    const beforeMs = this.#watchdog.processorMs;
     // Where the system does not tell the processor time, only the stall timeout applies.
-    const processorMs = this.#process.readProcessorMs() ?? this.#processorMs;
-    if (processorMs > this.#processorMs) this.#aliveMs = nowMs;
-    this.#processorMs = processorMs;
-    this.#stepStartMs ??= processorMs;
-    if (processorMs - this.#stepStartMs > this.#stepLimitMs) {
-      this.end(new WorkerExhausted(`needs more than ${this.#stepLimitMs} ms of processor time`, true));
-    } else if (this.#process.readMemoryBytes() > limits.memoryBytes) this.end(this.#exceedMemory());
+    const exceeded = this.#watchdog.check(this.#stepLimitMs, limits.memoryBytes);
+    if (this.#watchdog.processorMs > beforeMs) this.#aliveMs = nowMs;
+    if (exceeded === "time") this.end(new WorkerExhausted(`needs more than ${this.#stepLimitMs} ms of processor time`, true));
+    else if (exceeded === "memory") this.end(this.#exceedMemory());
     else if (nowMs - this.#aliveMs > STALL_TIMEOUT_MS) this.end(workerFailed("is stopped, or gets no processor time"));
     else this.#checkShare();
   }
@@ -260,8 +259,8 @@ export class WorkerProcess {
     if (this.#share === undefined) return;
     this.#share.waitedMs += CHECK_EVERY_MS;
     if (this.#share.waitedMs < STARVED.ms) return;
-    this.#isStarved = this.#processorMs - this.#share.startMs < STARVED.share * STARVED.ms;
-    this.#share = { waitedMs: 0, startMs: this.#processorMs };
+    this.#isStarved = this.#watchdog.processorMs - this.#share.startMs < STARVED.share * STARVED.ms;
+    this.#share = { waitedMs: 0, startMs: this.#watchdog.processorMs };
     if (this.#isStarved) this.end(workerFailed("has found no idle core, so the next ones take a small share of busy cores"));
   }
 
