@@ -1,5 +1,5 @@
 /** Converts a Trouble (an operational error) to the problem that a cluster link's status or plan shows. */
-import { keepTrouble, Trouble } from "../base/trouble.ts";
+import { keepTrouble, nonRetryable, type Trouble } from "../base/trouble.ts";
 import type { LinkProblem } from "../protocol/links/link-reports.ts";
 
 /** Any other error than a Trouble is a bug, and is thrown again. */
@@ -11,5 +11,5 @@ export function toProblem(error: unknown): LinkProblem {
 /** Rejects a command that would destroy records or rows for good. `message` names them. */
 export function lossNotAccepted(message: string, alternative: string): Trouble {
   const remedy = `${alternative}. If the loss is acceptable, add --accept-data-loss`;
-  return new Trouble({ code: "link-data-loss-not-accepted", message, remedy, retryable: false });
+  return nonRetryable("link-data-loss-not-accepted", message, remedy);
 }

@@ -7,7 +7,7 @@
 
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import { Trouble } from "../base/trouble.ts";
+import { mistake, type Trouble } from "../base/trouble.ts";
 import { tryWalKindAt } from "../config/wal-kinds.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 
@@ -53,11 +53,9 @@ export async function findRemoteWalTrouble(
   const filePath = tryWalKindAt(walPlace)?.filePath;
   const kind = filePath === undefined ? undefined : await world.findNetworkFileSystem(filePath);
   if (kind === undefined) return undefined;
-  return new Trouble({
-    code: "wal-network-file-system",
-    message: `broker ${nodeId} gets no failover: its WAL ${walPlace} is on ${kind}, where a free lock does not prove that it has ended`,
-    remedy: `start broker ${nodeId} again. Its partitions wait for that. For automatic failover, put the WAL on a local file system or a block device`,
-    retryable: false,
-    exitCode: 2,
-  });
+  return mistake(
+    "wal-network-file-system",
+    `broker ${nodeId} gets no failover: its WAL ${walPlace} is on ${kind}, where a free lock does not prove that it has ended`,
+    `start broker ${nodeId} again. Its partitions wait for that. For automatic failover, put the WAL on a local file system or a block device`,
+  );
 }

@@ -8,7 +8,7 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
 import { tryReadFile } from "../base/system/try-read-file.ts";
-import { messageOf, Trouble } from "../base/trouble.ts";
+import { messageOf, Trouble, usage } from "../base/trouble.ts";
 
 /** Tells `weir start` and `weir wal evacuate` to read their settings from stdin. */
 export const INHERIT_FLAG = "--inherit";
@@ -54,8 +54,7 @@ export function readInheritance(): unknown {
     // The name is only a convenience, and missing settings are reported below.
   }
   if (envelope?.content !== undefined) return envelope.content;
-  const message = `${INHERIT_FLAG} is only for processes that Weir starts`;
-  throw new Trouble({ code: "usage", message, remedy: "use --config", retryable: false, exitCode: 2 });
+  throw usage(`${INHERIT_FLAG} is only for processes that Weir starts`, "use --config");
 }
 
 export interface ChildOptions<Stderr> {

@@ -2,7 +2,7 @@
 
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit, LinkEditor } from "../../metadata/links/link-edits.ts";
@@ -32,14 +32,10 @@ export interface NamedTopic {
 /** For the responses of the link controller and the owners, which do not ask the source for them. */
 export const REPORT_DEADLINE_MS = 1_500;
 
-export function refusal(code: string, message: string, remedy?: string): Trouble {
-  return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false });
-}
-
 /** A rejection rejects with a Trouble. */
 export async function edit({ metadata }: AdminParts, change: LinkEdit): Promise<void> {
   const refused = await metadata.editLinks(change, EDIT_DEADLINE_MS);
-  if (refused !== undefined) throw refusal(refused.code, refused.message);
+  if (refused !== undefined) throw nonRetryable(refused.code, refused.message);
 }
 
 /** In order of name, in all states. */
@@ -60,7 +56,8 @@ export function chooseTopics<Topic extends { readonly name: string }>(
 ): Topic[] {
   const idle = patterns.find((pattern) => !topics.some(({ name }) => matchesPattern(pattern, name)));
   if (idle === undefined) return topics.filter(({ name }) => matchesAny(patterns, name));
-  throw refusal("link-no-match", `no topic of the link ${link.name} matches ${idle}`, `\`weir link status ${link.name}\` lists its topics`);
+  const remedy = `\`weir link status ${link.name}\` lists its topics`;
+  throw nonRetryable("link-no-match", `no topic of the link ${link.name} matches ${idle}`, remedy);
 }
 
 /** By topic id. During a move two owners can report one partition, and the higher end counts. */

@@ -1,12 +1,12 @@
 /** Handles the requests of `weir link`, the command for cluster links. The caller has checked the request and the client's permissions. */
 
-import { ignoreTrouble } from "../../base/trouble.ts";
+import { ignoreTrouble, nonRetryable } from "../../base/trouble.ts";
 import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-maps.ts";
 import type { LinkAnswer, LinkQuestion } from "../../protocol/links/link-call.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { toProblem } from "../link-problems.ts";
 import type { LinkCommands } from "../link-services.ts";
-import { type AdminParts, REPORT_DEADLINE_MS, readOnBriefly, refusal } from "./admin-parts.ts";
+import { type AdminParts, REPORT_DEADLINE_MS, readOnBriefly } from "./admin-parts.ts";
 import { failOver } from "./failover.ts";
 import { createLink, deleteLink, updateLink } from "./link-changes.ts";
 import { readStatus } from "./link-status.ts";
@@ -72,7 +72,7 @@ export class LinkAdmin implements LinkCommands {
 
   #getLink(name: string): Link {
     const link = LINKS.get(this.#parts.metadata.image, name);
-    if (link === undefined) throw refusal("link-unknown", `there is no link ${name}`, "`weir link status` lists the links");
+    if (link === undefined) throw nonRetryable("link-unknown", `there is no link ${name}`, "`weir link status` lists the links");
     return link;
   }
 }

@@ -1,7 +1,7 @@
 /** Creates, updates and deletes cluster links. Each function rejects with a Trouble that gives the reason. */
 
 import type { Random } from "../../base/random.ts";
-import { ignoreTrouble } from "../../base/trouble.ts";
+import { ignoreTrouble, nonRetryable } from "../../base/trouble.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { LinkSettings } from "../../metadata/links/link-edits.ts";
 import { isCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
@@ -14,16 +14,7 @@ import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";
 import { listSome } from "../permissions/source-permissions.ts";
-import {
-  type AdminParts,
-  edit,
-  listTopics,
-  type NamedTopic,
-  REPORT_DEADLINE_MS,
-  readOnBriefly,
-  refusal,
-  reportCopies,
-} from "./admin-parts.ts";
+import { type AdminParts, edit, listTopics, type NamedTopic, REPORT_DEADLINE_MS, readOnBriefly, reportCopies } from "./admin-parts.ts";
 import { findCopyProblem } from "./link-status.ts";
 
 const DEFAULTS = { from: null, topics: [], excludes: [], forwards: false, acls: "once" } as const;
@@ -53,12 +44,12 @@ function toSettings({ from, ...others }: LinkDefinition): Partial<LinkSettings> 
 }
 
 function linkExists(name: string) {
-  return refusal("link-exists", `the link ${name} exists already, with other options`, `\`weir link update ${name}\` changes it`);
+  return nonRetryable("link-exists", `the link ${name} exists already, with other options`, `\`weir link update ${name}\` changes it`);
 }
 
 export async function createLink(parts: AdminParts, name: string, definition: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { metadata, clock, random, logger } = parts;
-  if (!allows(metadata.image, "links")) throw refusal("cluster-format-old", describeFormatNeed("links", "A link"));
+  if (!allows(metadata.image, "links")) throw nonRetryable("cluster-format-old", describeFormatNeed("links", "A link"));
   const wanted = { ...DEFAULTS, ...toSettings(definition), name };
   const existing = LINKS.get(metadata.image, name);
   if (existing !== undefined && !isSame(existing, wanted)) throw linkExists(name);
@@ -75,7 +66,7 @@ export async function createLink(parts: AdminParts, name: string, definition: Li
     };
     const refused = await metadata.editLinks({ op: "create", link, producerIdFloor: drawProducerIdFloor(random) }, EDIT_DEADLINE_MS);
     if (refused === undefined) logger.info("link.created", "a cluster link was created", { link: name, sourceClusterId });
-    else if (refused.code !== "link-exists") throw refusal(refused.code, refused.message);
+    else if (refused.code !== "link-exists") throw nonRetryable(refused.code, refused.message);
     else if (!isSame(LINKS.get(metadata.image, name) ?? wanted, wanted)) throw linkExists(name);
   }
   await pollNow(parts, name);
@@ -129,10 +120,10 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
   for (let round = 1; ; round++) {
     const refused = await metadata.editLinks({ op: "delete", name }, EDIT_DEADLINE_MS);
     if (refused === undefined) break;
-    if (refused.code !== "link-has-topics") throw refusal(refused.code, refused.message);
+    if (refused.code !== "link-has-topics") throw nonRetryable(refused.code, refused.message);
     if (!deletesTopics)
-      throw refusal(refused.code, refused.message, "promote the topics first, or delete the copies too with --delete-topics");
-    if (round > DELETE_ROUNDS) throw refusal(refused.code, refused.message, "repeat the command");
+      throw nonRetryable(refused.code, refused.message, "promote the topics first, or delete the copies too with --delete-topics");
+    if (round > DELETE_ROUNDS) throw nonRetryable(refused.code, refused.message, "repeat the command");
     const listCopies = () => listTopics(metadata.image, link).filter(({ entry }) => isCopy(entry));
     const obstacle = await parts.ports.prepareUndelete(listCopies().map(({ topicId }) => topicId));
     if (obstacle !== undefined && !acceptsLoss && round === 1) await expectNoLastCopy(parts, link, listCopies(), obstacle);

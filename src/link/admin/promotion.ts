@@ -11,7 +11,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble, keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
@@ -23,17 +23,7 @@ import { listSourceTopics } from "../controller/source-topics.ts";
 import { UNKNOWN_OUTCOME_MS } from "../forward/unknown-outcomes.ts";
 import type { PartitionCopy } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
-import {
-  type AdminParts,
-  chooseTopics,
-  edit,
-  findStarts,
-  groupCopies,
-  listTopics,
-  type NamedTopic,
-  refusal,
-  reportCopies,
-} from "./admin-parts.ts";
+import { type AdminParts, chooseTopics, edit, findStarts, groupCopies, listTopics, type NamedTopic, reportCopies } from "./admin-parts.ts";
 import { moveGroups } from "./failover.ts";
 import { pollNow } from "./link-changes.ts";
 import { findCopyProblem } from "./link-status.ts";
@@ -93,7 +83,8 @@ export class Promotion {
     const link = this.#link;
     const names = listTopics(metadata.image, link).flatMap(({ name }) => (matchesAny(this.#request.topics, name) ? name : []));
     const report = await pollNow(this.#parts, link.name, names);
-    if (report === undefined) throw refusal("link-controller-silent", "the controller has not reported on the link", "repeat the command");
+    if (report === undefined)
+      throw nonRetryable("link-controller-silent", "the controller has not reported on the link", "repeat the command");
     const linked = listTopics(metadata.image, link);
     // A topic may have been linked since the report.
     const linkedNames = new Set(linked.map(({ name }) => name));
@@ -157,7 +148,7 @@ export class Promotion {
       listSourceTopics(source, names),
       this.#request.isForced ? undefined : ports.switchedGroups.findReaders(source, names),
     ]);
-    const late = () => refusal("source-slow", "the source has not responded in time", "if it is lost, use `weir link failover`");
+    const late = () => nonRetryable("source-slow", "the source has not responded in time", "if it is lost, use `weir link failover`");
     const answer = await withDeadline(clock, PREPARE_MS, asking.catch(keepTrouble), late);
     if (answer instanceof Trouble) return this.#sift(topics, () => toProblem(answer));
     const [listed, readers] = answer;

@@ -4,6 +4,7 @@
  * compare its id. A topic without an id counts as created again.
  */
 import type { Clock } from "../../base/clock.ts";
+import { groupBySize } from "../../base/collections/lists.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import { listLinkedTopics } from "../../metadata/links/link-maps.ts";
@@ -51,12 +52,9 @@ export class GoneTopics {
       }
       return gone.has(topicId) ? [{ topicId, revision, set: { state: "stopped", stop: deletedAtSource(link, name) } }] : [];
     });
-    for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
+    for (const some of groupBySize(edits, TOPICS_AT_ONCE, () => 1)) {
       // It is rejected if a topic has changed its state. The next poll tries again.
-      await metadata.editLinks(
-        { op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs: clock.latestWallMs() },
-        EDIT_DEADLINE_MS,
-      );
+      await metadata.editLinks({ op: "change-topics", edits: some, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS);
     }
   }
 }

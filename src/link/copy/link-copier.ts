@@ -4,8 +4,10 @@
  */
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
+import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
+import { EARLIEST, LATEST } from "../../client/consumer.ts";
 import type { Link, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
@@ -14,7 +16,7 @@ import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer } from "./copy-context.ts";
 import { Fetcher, type FetcherBudget, type FetcherOwner } from "./fetcher.ts";
 import { LostMarkers } from "./lost-markers.ts";
-import { type Answers, EARLIEST, LATEST, SourceQuestions } from "./source-questions.ts";
+import { type Answers, SourceQuestions } from "./source-questions.ts";
 import { recreated, truncated } from "./stops.ts";
 
 const BACKOFF: Backoff = { firstPauseMs: 20, maxPauseMs: 2_000, shares: [0.8, 1.2] };
@@ -206,7 +208,8 @@ export class LinkCopier implements FetcherOwner {
       copy.phase = "checking";
     }
     const closed = copies.filter(({ log }) => log?.isServing !== true || log.isFrozen);
-    this.#openAll([...closed]).catch(this.#options.onBug);
+    const open = async (copy: CopiedPartition) => isChecking(copy) && this.#open(copy);
+    forEachAtOnce(closed.toReversed(), OPENED_AT_ONCE, open).catch(this.#options.onBug);
     copies = [...new Set(copies).difference(new Set(closed))];
     if (copies.length === 0) return;
     try {
@@ -232,13 +235,6 @@ export class LinkCopier implements FetcherOwner {
   #retryAll(copies: readonly CopiedPartition[], error: unknown): void {
     const problem = toProblem(error);
     for (const copy of copies.filter(isChecking)) this.retry(copy, problem);
-  }
-
-  async #openAll(copies: CopiedPartition[]): Promise<void> {
-    const work = async (): Promise<void> => {
-      for (let copy = copies.pop(); copy !== undefined; copy = copies.pop()) if (isChecking(copy)) await this.#open(copy);
-    };
-    await Promise.all(Array.from({ length: Math.min(OPENED_AT_ONCE, copies.length) }, work));
   }
 
   async #open(copy: CopiedPartition): Promise<void> {

@@ -21,8 +21,6 @@ export interface SourceLeader {
   readonly topicId: string | null;
 }
 
-export const LATEST = -1n;
-export const EARLIEST = -2n;
 /** A longer throttle time is taken for a fault of the source. */
 export const MAX_THROTTLE_MS = 300_000;
 /** A source may have to load the records first. */

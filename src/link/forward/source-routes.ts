@@ -57,10 +57,6 @@ export class SourceRoutes {
     );
   }
 
-  get channelCount(): number {
-    return this.#channelCount;
-  }
-
   /** Settles each batch. `closed` stands for the client's connection. */
   send(link: Link, closed: AbortSignal, batches: readonly ChannelBatch[]): void {
     const source = this.#findSource(link);

@@ -1,6 +1,6 @@
 /** The dry run of `weir link create` and `update`: what they would do, and what prevents it. It changes nothing in either cluster. */
 
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable } from "../../base/trouble.ts";
 import { readListings } from "../../client/admin/groups/group-listing.ts";
 import { keyOf } from "../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../client/admin/groups/partition-bounds.ts";
@@ -52,7 +52,7 @@ async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaCl
     if (!warnings.some(({ code }) => code === problem.code)) warnings.push({ ...problem, message: `the plan is incomplete: ${message}` });
   };
   const { clusterId, topics: listed } = await source.metadata(null);
-  if (!clusterId) throw new Trouble({ code: "source-without-cluster-id", message: "the source names no cluster id", retryable: false });
+  if (!clusterId) throw nonRetryable("source-without-cluster-id", "the source names no cluster id");
   const chosen = listed
     .flatMap(({ name, errorCode }) => (name && errorCode === ErrorCodes.NONE && isChosen(link, name) ? [name] : []))
     .sort();

@@ -6,7 +6,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
-import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble, keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import { findForkError } from "../../controller/fork-check.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -70,7 +70,7 @@ export class Resync implements LinkTask {
       const names = (await source.metadata(null)).topics.flatMap(({ name }) => (name !== null && isWanted(name) ? [name] : []));
       if (names.length === 0) {
         const message = `the link ${link.name} chooses no topic of the source that matches ${patterns.join(", ")}`;
-        throw new Trouble({ code: "link-no-topics", message, remedy: `see \`weir link status ${link.name}\``, retryable: false });
+        throw nonRetryable("link-no-topics", message, `see \`weir link status ${link.name}\``);
       }
       const topics = await source.owners(names.sort());
       const readers = await readGroupsByTopic(source);
@@ -118,8 +118,7 @@ export class Resync implements LinkTask {
       await this.#expectNoCircle(source, name);
       return await this.#exchange(link, topic, attemptId, request);
     } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-      const { code, message, remedy = "run the command again" } = error;
+      const { code, message, remedy = "run the command again" } = keepTrouble(error);
       await this.#cancel(link.name, topicId, attemptId, message);
       return { topic: name, outcome: "refused", problem: { code, message, remedy } };
     }
@@ -132,7 +131,7 @@ export class Resync implements LinkTask {
     const sourcePartitionCount = atSource.partitions.length;
     if (sourcePartitionCount < 1 || sourcePartitionCount > MAX_SOURCE_PARTITIONS) {
       const message = `the topic ${name} has ${sourcePartitionCount} partitions at the source`;
-      throw new Trouble({ code: "link-topic-invalid", message, retryable: false });
+      throw nonRetryable("link-topic-invalid", message);
     }
     const hasTable = TABLE_BINDINGS.getText(metadata.image, topicId) !== undefined;
     const ends = await this.#askOwners(topicId, attemptId, hasTable);
@@ -212,12 +211,11 @@ export class Resync implements LinkTask {
   async #expectNoCircle(source: KafkaClient, topic: string): Promise<void> {
     const name = (await readCopiedBack(source, this.#parts.metadata.image.clusterId)).get(topic);
     if (name === undefined) return;
-    throw new Trouble({
-      code: "link-circle",
-      message: `the source copies ${topic} from this cluster, with its link ${name}`,
-      remedy: `run \`weir link promote ${name} --topic ${topic}\` at the source first`,
-      retryable: false,
-    });
+    throw nonRetryable(
+      "link-circle",
+      `the source copies ${topic} from this cluster, with its link ${name}`,
+      `run \`weir link promote ${name} --topic ${topic}\` at the source first`,
+    );
   }
 
   /** If it fails, `poll` tries again. */
@@ -225,11 +223,7 @@ export class Resync implements LinkTask {
     const { metadata, logger } = this.#parts;
     const topic = metadata.image.getTopicById(topicId)?.name ?? topicId;
     logger.warn("link.resync-failed", `the resync of topic ${topic} with its link's source is cancelled: ${reason}`, { link, topic });
-    try {
-      await this.#edit({ op: "cancel-resync", topicId, attemptId });
-    } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-    }
+    await this.#edit({ op: "cancel-resync", topicId, attemptId }).catch(ignoreTrouble);
   }
 
   async #edit(edit: LinkEdit): Promise<void> {

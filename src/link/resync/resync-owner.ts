@@ -3,7 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, Trouble } from "../../base/trouble.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
 import { EARLIEST, LATEST, readOffsets } from "../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
@@ -59,7 +59,7 @@ export async function findEnds(parts: OwnerParts, request: EndsRequest): Promise
   const link = entry && LINKS.get(metadata.image, entry.link);
   const view = metadata.image.getTopicById(topicId);
   if (entry?.resync?.attemptId !== request.attemptId || link === undefined || view === undefined)
-    throw new Trouble({ code: "link-conflict", message: "the resync took too long, or another one has replaced it", retryable: false });
+    throw nonRetryable("link-conflict", "the resync took too long, or another one has replaced it");
   const topic = view.name;
   const { isCompacted, compaction } = topicRules.get(view);
   const expiredBeforeMs = isCompacted ? clock.latestWallMs() - compaction.deleteRetentionMs : undefined;

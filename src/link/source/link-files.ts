@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { decodeTextFile } from "../../base/text/text-file.ts";
-import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { keepTrouble, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { type ClientSettings, type ClientSettingsInput, readClientSettings } from "../../client/settings/client-settings.ts";
 import type { TokenWorld } from "../../client/settings/token-source.ts";
 import { describeFileError, exists } from "../../config/sources/config-files.ts";
@@ -76,7 +76,7 @@ export class LinkFiles {
     const path = this.#tryGetPath(name);
     const missing = (message: string): Trouble => {
       const remedy = `name the source with --from, or give every broker the file ${name}.properties in its link.dir`;
-      return new Trouble({ code: "link-file-missing", message: `broker ${nodeId} ${message}`, remedy, retryable: false });
+      return nonRetryable("link-file-missing", `broker ${nodeId} ${message}`, remedy);
     };
     if (path === undefined) throw missing(`has no file ${name}.properties, because link.dir is not set`);
     const contents = new Map<string, Uint8Array>();
@@ -97,12 +97,7 @@ export class LinkFiles {
       return { settings: readClientSettings({ ...given, world, readFile: read, tokenWorld: { askWeb, clock, getGssapi } }), contents };
     } catch (error) {
       const { message, remedy = "correct the file" } = keepTrouble(error);
-      throw new Trouble({
-        code: "link-file-invalid",
-        message: `broker ${nodeId} cannot use ${path}: ${message}`,
-        remedy,
-        retryable: false,
-      });
+      throw nonRetryable("link-file-invalid", `broker ${nodeId} cannot use ${path}: ${message}`, remedy);
     }
   }
 }

@@ -2,7 +2,7 @@
  * A Kafka client for the source cluster of a link. Each connection takes the settings of that moment, and is checked before anybody uses
  * it. Credentials go only to the addresses beside them in the file, and to the brokers that the cluster there names.
  */
-import { escapeControls, keepTrouble, messageOf, Trouble } from "../../base/trouble.ts";
+import { escapeControls, keepTrouble, messageOf, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { ClientConnection, type ConnectionOptions, formatPlace, type Place } from "../../client/client-connection.ts";
 import { connectionTrouble } from "../../client/client-troubles.ts";
 import { KafkaClient } from "../../client/kafka-client.ts";
@@ -119,7 +119,7 @@ export class SourceClient extends KafkaClient {
     }
     const answer = await connection.request(metadataApi, newMetadataRequest({ topics: [], allowAutoTopicCreation: false }));
     const refuse = (code: string, found: string, remedy: string): Trouble =>
-      new Trouble({ code, message: `broker ${nodeId} finds ${found} at ${place}`, remedy, retryable: false });
+      nonRetryable(code, `broker ${nodeId} finds ${found} at ${place}`, remedy);
     const { clusterId } = answer;
     if (clusterId === ownClusterId)
       throw refuse("source-is-this-cluster", "its own cluster", "give the link an address that leads only to the source");

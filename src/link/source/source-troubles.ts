@@ -1,6 +1,6 @@
 /** Rewords the errors of the Kafka client for the status of a cluster link. The client words them for the command line. */
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
-import { escapeControls, Trouble } from "../../base/trouble.ts";
+import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { hasTimedOut } from "../../client/client-troubles.ts";
 
 const LOGIN_CODES = ["sasl-authentication-failed", "unsupported-sasl-mechanism", "illegal-sasl-state", "no-token"];
@@ -19,7 +19,7 @@ export interface Reacher {
 
 export function tooOld(detail: string): Trouble {
   const message = `the source is older than Kafka 2.1: ${detail}`;
-  return new Trouble({ code: "source-too-old", message, remedy: "upgrade the source", retryable: false });
+  return nonRetryable("source-too-old", message, "upgrade the source");
 }
 
 /**

@@ -6,6 +6,7 @@
  * latest version, or of a request for the next version. These are sent again only if they certainly did nothing.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
+import { LruCache } from "../../base/collections/lru-cache.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { getRegistryNote, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { isAnswering } from "../../peer/peer-network.ts";
@@ -21,7 +22,6 @@ import { NOT_NOW, notNow } from "../registry-error.ts";
 import type { RegistryOptions } from "../registry-options.ts";
 import { RegistryPermissions } from "../registry-permissions.ts";
 import { TenantSubjects } from "../tenant-subjects.ts";
-import { LastingAnswers } from "./lasting-answers.ts";
 import type { Owner } from "./owner.ts";
 import { type Caller, REGISTRY_CALL, type RegistryCall, type RegistryReply } from "./registry-call.ts";
 
@@ -42,12 +42,24 @@ type Queue = keyof typeof QUEUE_BYTES;
 /** Another registry that writes the topic deletes schemas without a note in the metadata log. */
 const TRUSTED_MS = 60_000;
 const MAX_TARGET_LENGTH = 16 * 1024;
+const MAX_CACHED_BYTES = 16 * 1024 ** 2;
+const ENTRY_BYTES = 300;
+
+/** The leader's response to a look-up by id or GUID, and never a "not found". With these, consumers are served while the leader changes. */
+interface LastingAnswer {
+  readonly answer: RegistryAnswer;
+  /** Whoever may read it may have the response. */
+  readonly subject: string;
+  /** By the monotonic clock. */
+  readonly keptAtMs: number;
+}
 
 export class Forwarding {
   readonly #options: RegistryOptions;
   readonly #owner: Owner;
-  readonly #lasting = new LastingAnswers();
+  readonly #lasting = new LruCache<LastingAnswer>(MAX_CACHED_BYTES);
   readonly #takenBytes = { GET: 0, other: 0, large: 0 };
+  #lastingVersion = "";
   #isClosed = false;
 
   constructor(options: RegistryOptions, owner: Owner) {
@@ -65,7 +77,7 @@ export class Forwarding {
     const startedMs = clock.monotonicMs();
     const names = new TenantSubjects(metadata.image, caller);
     const request = { method, target, body, caller, ...(names.member !== undefined && hasStoredNames && { hasStoredNames }) };
-    const found = method === "GET" ? this.#getLasting().get(this.#toKey(request)) : undefined;
+    const found = method === "GET" ? this.#getLasting().peek(this.#toKey(request)) : undefined;
     const known = found !== undefined && new RegistryPermissions(authorizer, caller, names).may("read", found.subject) ? found : undefined;
     if (known !== undefined && startedMs - known.keptAtMs < TRUSTED_MS) return known.answer;
     const failures: Trouble[] = [];
@@ -100,9 +112,11 @@ export class Forwarding {
     this.#isClosed = true;
   }
 
-  #getLasting(): LastingAnswers {
+  #getLasting(): LruCache<LastingAnswer> {
     const { image } = this.#options.metadata;
-    this.#lasting.follow(`${image.getTopic(SCHEMAS_TOPIC)?.topicId} ${getRegistryNote(image, "purges")}`);
+    const version = `${image.getTopic(SCHEMAS_TOPIC)?.topicId} ${getRegistryNote(image, "purges")}`;
+    if (version !== this.#lastingVersion) this.#lasting.clear();
+    this.#lastingVersion = version;
     return this.#lasting;
   }
 
@@ -132,7 +146,9 @@ export class Forwarding {
     if (reply.lasting?.purges === getRegistryNote(metadata.image, "purges")) {
       // The decoded body may be a view of a larger buffer.
       const answer = { status: reply.status, body: reply.body.slice() };
-      this.#getLasting().set(this.#toKey(call), { answer, subject: reply.lasting.subject, keptAtMs: clock.monotonicMs() });
+      const [key, { subject }] = [this.#toKey(call), reply.lasting];
+      const sizeBytes = ENTRY_BYTES + key.length + subject.length + answer.body.length;
+      this.#getLasting().set(key, { answer, subject, keptAtMs: clock.monotonicMs() }, sizeBytes);
     } else if (call.method === "GET" && reply.status === 404) this.#lasting.delete(this.#toKey(call));
     return reply;
   }

@@ -6,7 +6,6 @@
  * - Memory counts only against the first step of a new process. Earlier jobs may have left the memory behind.
  * - A process that has exceeded a limit or broken the protocol is killed, and nothing more of its output is read.
  */
-
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { BrokenProtocol, frame } from "../../machine/child-frames.ts";

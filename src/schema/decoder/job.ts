@@ -2,7 +2,7 @@
  * One call of the schema decoder process, from its first request to its result. A job consists of steps: one for each schema, and then one
  * for the task or one for each record. The limits apply to each step. A job with records can take several requests.
  */
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { MAX_DECODED_BYTES } from "../limits.ts";
 import type { Converted } from "../schema-decoder.ts";
 import { encodeRequest, hasRecords, type Task } from "./frames.ts";
@@ -74,7 +74,7 @@ export class Job<Value = unknown> {
     for (const step of [...this.#order.schemas.keys(), "task" as const]) {
       if (step === "task" && hasRecords(this.task)) break;
       const message = this.#refusals.tryGet(() => (step === "task" ? this.#getTaskKey() : this.#getSchemaKeys()[step]!));
-      if (message !== undefined) this.fail(new Trouble({ code: "schema-too-costly", message, retryable: false }));
+      if (message !== undefined) this.fail(nonRetryable("schema-too-costly", message));
     }
     while (!this.isSettled) {
       const problem = this.#tryGetKnownProblem(this.#results.length);
@@ -113,7 +113,7 @@ export class Job<Value = unknown> {
   /** Fails the current step. Only a record can fail alone. */
   refuseStep(code: "schema-invalid" | "schema-too-costly", message: string): void {
     if (this.isAtRecord) this.#addResult({ problem: message });
-    else this.fail(new Trouble({ code, message, retryable: false }));
+    else this.fail(nonRetryable(code, message));
   }
 
   /** `excess` continues a sentence about the step, such as "needs more than 2000 ms". */

@@ -1,6 +1,6 @@
 /** Implements `SchemaDecoder` with a sandboxed child process. The child is not trusted, so the shape of each result is checked. */
 import { tryParseJson } from "../../base/text/json.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";
 import { startConfinedProcess } from "../../machine/confined-process.ts";
 import { listRunningProgram } from "../../machine/own-program.ts";
@@ -119,7 +119,7 @@ export class ProcessDecoder implements SchemaDecoder {
   }
 }
 
-const invalid = (message: string): Trouble => new Trouble({ code: "schema-invalid", message, retryable: false });
+const invalid = (message: string): Trouble => nonRetryable("schema-invalid", message);
 
 function checkSource({ text, references }: SchemaSource): void {
   const bytes = Buffer.byteLength(text);

@@ -1,6 +1,6 @@
 /** Finds or creates the Iceberg table of a topic, and records which one it is. It stops a table that is not the topic's original one. */
 import { toShellWord } from "../../base/text/shell-word.ts";
-import { escapeControls, Trouble } from "../../base/trouble.ts";
+import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
 import type { TopicTable } from "../../config/tables/table-config.ts";
 import { TABLE_NAME_SETTING, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -34,7 +34,7 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
   }
   // The tenant may be newer than the setting.
   const foreign = bound?.name === wanted.name ? undefined : findForeignTableName(metadata.image, topic.name, wanted.name);
-  if (foreign !== undefined) return { version: undefined, blocker: stop("table-name-taken", foreign.cause, foreign.remedy) };
+  if (foreign !== undefined) return { version: undefined, blocker: nonRetryable("table-name-taken", foreign.cause, foreign.remedy) };
 
   const binder = new Binder(ports, topicId, bound, signal);
   let version = await tables.load(wanted.name);
@@ -64,7 +64,7 @@ export async function loadOwnTable(ports: CommitPorts, topicId: string): Promise
   const bound = TABLE_BINDINGS.get(metadata.image, topicId);
   if (bound?.catalog !== tables.identity) {
     if (bound === undefined) return undefined;
-    throw new Trouble({ code: "table-catalog-changed", message: `it is in the catalog ${bound.catalog}`, retryable: false });
+    throw nonRetryable("table-catalog-changed", `it is in the catalog ${bound.catalog}`);
   }
   const version = await tables.load(bound.name);
   if (version === undefined || !isTableOf(ports, topicId, version) || version.origin?.home !== home) return undefined;
@@ -195,7 +195,7 @@ class Stops {
 
   changedCatalog({ catalog }: TableBinding): Trouble {
     const { nodeId, tables } = this.#ports;
-    return stop(
+    return nonRetryable(
       "table-catalog-changed",
       `the table began in the catalog ${catalog}, and broker ${nodeId} uses the catalog ${tables.identity}`,
       `give all brokers the table.catalog settings and the table.namespace that it began with, or run ${this.#drop} to begin again in the new catalog`,
@@ -203,7 +203,7 @@ class Stops {
   }
 
   changedName({ name }: TableBinding): Trouble {
-    return stop(
+    return nonRetryable(
       "table-name-changed",
       `the topic has the table ${this.#ports.config.namespace}.${name}, and its settings now name ${this.#table}`,
       `run ${this.#set(TABLE_NAME_SETTING, name)} to continue it, or ${this.#drop} to rebuild it from the topic under the new name`,
@@ -211,7 +211,7 @@ class Stops {
   }
 
   changedMode(mode: string): Trouble {
-    return stop(
+    return nonRetryable(
       "table-mode-changed",
       `table ${this.#table} was created with ${TABLE_SETTING}=${mode}, and the setting is now ${this.#wanted.mode}`,
       `run ${this.#set(TABLE_SETTING, mode)} to continue it, or ${this.#dropAnywhere} to rebuild it from the topic`,
@@ -221,17 +221,17 @@ class Stops {
   takenName({ origin }: TableVersion): Trouble {
     const rename = this.#rename;
     const remedy = this.#isOutside ? `${rename}, or drop or rename ${this.#table} in its catalog` : rename;
-    if (origin === undefined) return stop("table-name-taken", `table ${this.#table} exists, and Weir has not created it`, remedy);
+    if (origin === undefined) return nonRetryable("table-name-taken", `table ${this.#table} exists, and Weir has not created it`, remedy);
     if (this.#ports.metadata.image.getTopicById(origin.topicId) !== undefined) {
-      return stop("table-name-taken", `table ${this.#table} belongs to another topic`, rename);
+      return nonRetryable("table-name-taken", `table ${this.#table} belongs to another topic`, rename);
     }
-    return stop("table-name-taken", `table ${this.#table} belongs to a deleted topic, or to a topic of another cluster`, remedy);
+    return nonRetryable("table-name-taken", `table ${this.#table} belongs to a deleted topic, or to a topic of another cluster`, remedy);
   }
 
   otherHome({ origin }: TableVersion): Trouble {
     const { home } = this.#ports;
     const move = `if this cluster has moved, and no longer runs in its former place, set the table's property ${HOME_PROPERTY} to ${home} in its catalog`;
-    return stop(
+    return nonRetryable(
       "table-of-other-cluster",
       `table ${this.#table} belongs to the cluster in ${toLine(origin?.home ?? "an unknown place")}, and this one is in ${home}`,
       `${move}. If it is a copy, ${this.#rename}`,
@@ -239,7 +239,7 @@ class Stops {
   }
 
   ahead(finding: string): Trouble {
-    return stop(
+    return nonRetryable(
       "table-ahead-of-log",
       `table ${this.#table} has records that its topic has lost, and would leave out the new ones at their offsets (${AHEAD_PROPERTY}: ${toLine(finding)})`,
       `${this.#isOutside ? "" : "run "}${this.#dropAnywhere} to rebuild it from the records that the topic has now`,
@@ -265,8 +265,4 @@ class Stops {
   #set(setting: string, value: string): string {
     return `\`weir config set topic ${this.#topic} ${toShellWord(`${setting}=${value}`)}\``;
   }
-}
-
-function stop(code: string, message: string, remedy: string): Trouble {
-  return new Trouble({ code, message, remedy, retryable: false });
 }

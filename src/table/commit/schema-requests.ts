@@ -1,5 +1,5 @@
 /** The new Iceberg schema that a conversion needs, to be committed next. If new schemas never help a partition, the table stops. */
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { findEvolutionError } from "../../schema/columns/check-evolution.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { TableVersion } from "../iceberg/tables.ts";
@@ -25,12 +25,11 @@ export class SchemaRequests {
       if (this.find(version) === undefined) this.#request = ended;
       return undefined;
     }
-    return new Trouble({
-      code: "table-schema-refused",
-      message: `the columns that a record needs cannot be added. ${problem}`,
-      remedy: "check that all brokers run one release, and that no other program changes the table's columns",
-      retryable: false,
-    });
+    return nonRetryable(
+      "table-schema-refused",
+      `the columns that a record needs cannot be added. ${problem}`,
+      "check that all brokers run one release, and that no other program changes the table's columns",
+    );
   }
 
   find(version: TableVersion): TableSchema | undefined {

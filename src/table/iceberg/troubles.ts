@@ -1,5 +1,5 @@
 /** The errors about damaged or externally changed Iceberg tables. They quote other programs, so they are escaped and truncated. */
-import { escapeControls, Trouble } from "../../base/trouble.ts";
+import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
 
 const MAX_MESSAGE_LENGTH = 600;
 const REBUILD = "run `weir table drop TOPIC` to rebuild the table from the topic (drop an outside table in its catalog)";
@@ -9,13 +9,13 @@ const toLine = (text: string): string => escapeControls(text.slice(0, MAX_MESSAG
 /** `what`: "the manifest URI", for example. */
 export function damaged(what: string, problem: string): Trouble {
   const message = toLine(`${what} cannot be read: ${problem}`);
-  return new Trouble({ code: "table-metadata-damaged", message, retryable: false, remedy: `restore the file, or ${REBUILD}` });
+  return nonRetryable("table-metadata-damaged", message, `restore the file, or ${REBUILD}`);
 }
 
 /** Another program has changed the table so that Weir cannot go on. `undo` is how to take that back, if there is a way. */
 export function changedOutside(problem: string, undo?: string): Trouble {
   const remedy = undo === undefined ? REBUILD : `${undo}, or ${REBUILD}`;
-  return new Trouble({ code: "table-changed-outside", message: toLine(problem), retryable: false, remedy: toLine(remedy) });
+  return nonRetryable("table-changed-outside", toLine(problem), toLine(remedy));
 }
 
 /** Nothing was committed. The caller loads the table again, and repeats its jobs. */

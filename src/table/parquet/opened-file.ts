@@ -9,7 +9,7 @@
  * | 4 | the length of the metadata, little-endian |
  * | 4 | `PAR1` |
  */
-import { escapeControls, messageOf, Trouble } from "../../base/trouble.ts";
+import { escapeControls, messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import type { ChunkPlace, Footer, ParquetAddon, ParquetColumn } from "../../native/parquet-addon.ts";
 import type { ReadableFile } from "./parquet-files.ts";
 
@@ -32,12 +32,11 @@ export interface StoredGroup {
 export const getFooterBytes = (tail: Buffer): number => tail.readUInt32LE(tail.length - TRAILER_BYTES) + TRAILER_BYTES;
 
 export function damaged(what: string, problem: string): Trouble {
-  return new Trouble({
-    code: "table-file-damaged",
-    message: escapeControls(`${what} cannot be read: ${problem.slice(0, MAX_PROBLEM_LENGTH)}`),
-    retryable: false,
-    remedy: "restore the file, or rebuild the table from the log with `weir table drop TOPIC`",
-  });
+  return nonRetryable(
+    "table-file-damaged",
+    escapeControls(`${what} cannot be read: ${problem.slice(0, MAX_PROBLEM_LENGTH)}`),
+    "restore the file, or rebuild the table from the log with `weir table drop TOPIC`",
+  );
 }
 
 /** For calls of the addon, whose errors are then those of the file. */

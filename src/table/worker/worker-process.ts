@@ -5,7 +5,6 @@
  * - Only a limit, a crash or a bug is `WorkerExhausted`. A kill from outside and a starved worker are other Troubles.
  * - After any failure the process is killed, and nothing more of its output is read.
  */
-
 import type { z } from "zod";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { escapeControls, messageOf, Trouble } from "../../base/trouble.ts";

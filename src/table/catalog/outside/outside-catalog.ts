@@ -173,7 +173,7 @@ function chooseCredentials(entries: unknown, location: string): StorageAccess {
     .filter(isObject)
     .flatMap(({ prefix, config }) => (typeof prefix === "string" ? [{ prefix: normalizeUri(prefix), config }] : []))
     .filter(({ prefix }) => folder.startsWith(prefix));
-  return toProperties(covering.sort((left, permission) => permission.prefix.length - left.prefix.length)[0]?.config);
+  return toProperties(covering.sort((left, right) => right.prefix.length - left.prefix.length)[0]?.config);
 }
 
 function toLowerCase(type: ColumnType): ColumnType {
