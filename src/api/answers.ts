@@ -11,6 +11,11 @@ export interface ApiError {
   readonly message: string | null;
 }
 
+/** The error fields of a response. Undefined: success. */
+export function errorFieldsOf(error: ApiError | undefined) {
+  return { errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
+}
+
 /** The controller could not be reached in time: the change may or may not be made. */
 export const TIMED_OUT: ApiError = { code: ErrorCodes.REQUEST_TIMED_OUT, message: "The request timed out." };
 

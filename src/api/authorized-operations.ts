@@ -1,4 +1,6 @@
 /** Bit fields of the operations that a client may do on a resource (KIP-430), among those that Kafka knows for its type (AclEntry.supportedOperations). */
+
+import { ErrorCodes } from "../protocol/error-codes.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../security/authorizer.ts";
 import type { RequestContext } from "./handler.ts";
 import { isAllowedOnCluster, type Right } from "./permissions.ts";
@@ -29,4 +31,16 @@ export function listAuthorized(
 /** None without the permission `right`, as in Kafka. */
 export function listClusterOperations(services: Pick<ApiServices, "authorizer">, context: RequestContext, right: Right): number {
   return isAllowedOnCluster(services, context, right) ? listAuthorized(services, context, AclResource.CLUSTER, CLUSTER_NAME) : 0;
+}
+
+/** Fills in the field of each group that was described without an error. */
+export function addGroupOperations(
+  services: Pick<ApiServices, "authorizer">,
+  context: RequestContext,
+  groups: readonly { groupId: string; errorCode: number; authorizedOperations: number }[],
+): void {
+  for (const group of groups) {
+    if (group.errorCode === ErrorCodes.NONE)
+      group.authorizedOperations = listAuthorized(services, context, AclResource.GROUP, group.groupId);
+  }
 }

@@ -17,7 +17,7 @@ import { nameLink } from "../metadata/links/copy-refusals.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
-import type { ApiError } from "./answers.ts";
+import { type ApiError, errorFieldsOf } from "./answers.ts";
 import type { RequestContext } from "./handler.ts";
 import { findConfigRefusal, mayAdoptSchemas, PERMISSIONS } from "./permissions.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
@@ -51,9 +51,9 @@ export const invalidRequest = (message: string): ApiError => ({ code: ErrorCodes
 export const invalidConfig = (message: string): ApiError => ({ code: ErrorCodes.INVALID_CONFIG, message });
 
 /** Faults of one resource's keys that both APIs refuse before anything else. */
-export function findKeyError(names: readonly string[], nulls: readonly string[]): ApiError | undefined {
-  if (findRepeated(names).size > 0) return invalidRequest("Error due to duplicate config keys");
-  return nulls.length > 0 ? invalidRequest(`Null value not supported for : ${nulls.join(", ")}`) : undefined;
+export function findKeyError(configs: readonly { name: string }[], nulls: readonly { name: string }[]): ApiError | undefined {
+  if (findRepeated(configs.map(({ name }) => name)).size > 0) return invalidRequest("Error due to duplicate config keys");
+  return nulls.length > 0 ? invalidRequest(`Null value not supported for : ${nulls.map(({ name }) => name).join(", ")}`) : undefined;
 }
 
 /** What both APIs answer for a resource. */
@@ -82,7 +82,7 @@ export async function alterConfigs(
         ? invalidRequest("Each resource must appear at most once.")
         : await alterOne(services, context, alteration, isDryRun);
       const { resourceType, resourceName } = alteration.resource;
-      return { resourceType, resourceName, errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
+      return { resourceType, resourceName, ...errorFieldsOf(error) };
     }),
   );
 }

@@ -1,5 +1,6 @@
 /** Maps the group coordinator's errors to Kafka's error codes, with other helpers of the group handlers. */
 import { toJavaAddress } from "../base/ip-address.ts";
+import type { Assignment } from "../group/consumer/consumer-group-types.ts";
 import type { GroupError } from "../group/group-types.ts";
 import type { Refusal } from "../group/members/member-types.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
@@ -98,4 +99,13 @@ export function resolveTopic(services: ApiServices, topic: NamedTopic, byId: boo
 /** The id of a topic that may be unknown. */
 export function topicIdOf(services: ApiServices, name: string): string {
   return services.metadata.image.getTopic(name)?.topicId ?? ZERO_UUID;
+}
+
+/** Topics that are gone are left out: they have no name. */
+export function describeAssignment(image: ImageView, assignment: Assignment) {
+  const topicPartitions = [...assignment].flatMap(([topicId, partitions]) => {
+    const topic = image.getTopicById(topicId);
+    return topic === undefined ? [] : [{ topicId, topicName: topic.name, partitions: [...partitions] }];
+  });
+  return { topicPartitions };
 }

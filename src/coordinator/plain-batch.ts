@@ -1,4 +1,4 @@
-/** Builds the record batches that a broker writes itself: uncompressed, without a producer, with one timestamp. */
+/** Builds the record batches that a broker writes itself: uncompressed, without sequences, with one timestamp. */
 import { groupBySize } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
@@ -23,19 +23,34 @@ export function inBatches<Item extends PlainRecord>(records: Iterable<Item>, max
   return groupBySize(records, maxBatchBytes - BATCH_HEADROOM_BYTES, recordBytes);
 }
 
-export function buildPlainBatch(records: readonly PlainRecord[], nowMs: number, crc32c: Crc32c): CheckedBatch {
+/** Who sends offsets within a transaction. */
+export interface TransactionalProducer {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+}
+
+/** With a `producer`, the batch is part of its transaction. */
+export function buildPlainBatch(
+  records: readonly PlainRecord[],
+  nowMs: number,
+  crc32c: Crc32c,
+  producer?: TransactionalProducer,
+): CheckedBatch {
   const timestamp = BigInt(nowMs);
-  const bytes = buildBatch({ records: records.map(({ key, value, headers = [] }) => ({ timestamp, key, value, headers })) }, crc32c);
+  const { producerId = -1, producerEpoch = -1 } = producer ?? {};
+  const sender = producer && { producerId: BigInt(producerId), producerEpoch, baseSequence: -1, transactional: true };
+  const inputs = records.map(({ key, value, headers = [] }) => ({ timestamp, key, value, headers }));
+  const bytes = buildBatch({ records: inputs, ...sender }, crc32c);
   return {
     kind: "checked",
     bytes,
     recordCount: records.length,
     maxTimestampMs: nowMs,
-    producerId: -1,
-    producerEpoch: -1,
+    producerId,
+    producerEpoch,
     baseSequence: -1,
     lastSequence: -1,
-    isTransactional: false,
+    isTransactional: producer !== undefined,
     logAppendTimeMs: -1,
   };
 }

@@ -26,9 +26,7 @@ import type { TransactionMarker } from "../partition/transaction-ports.ts";
 import type { AnyGroup, AnyMemberGroup } from "./any-group.ts";
 import { ClassicGroup } from "./classic/classic-group.ts";
 import type { GroupHost, GroupView, StoredGroup } from "./classic/group-host.ts";
-import { noteMembersExpired, noteRebalanceCompleted, noteRebalanceJoined, noteRebalanceStarted } from "./classic/rebalance-notes.ts";
 import { StoredGroups } from "./classic/stored-groups.ts";
-import type { ConsumerHeartbeat, HeartbeatAnswer, Refusal } from "./consumer/consumer-group-types.ts";
 import { type GroupPresence, HELD_JOIN_MS } from "./group-gate.ts";
 import { type GroupKinds, serveKinds } from "./group-kinds.ts";
 import {
@@ -256,11 +254,6 @@ export class CoordinatorShard implements GroupHost, LogShard {
   }
 
   // --- membership ---
-
-  /** A heartbeat of the consumer protocol; its answer leaves when all that it tells is durable. */
-  heartbeatConsumer(request: ConsumerHeartbeat): Promise<HeartbeatAnswer | Refusal> {
-    return this.kinds.consumer.heartbeat(request);
-  }
 
   join(request: JoinRequest): Promise<JoinAnswer> {
     const { groupId, memberId } = request;
@@ -571,19 +564,27 @@ export class CoordinatorShard implements GroupHost, LogShard {
     finish(failure);
   }
 
-  onRebalanceStarted(group: GroupView, reason: string): void {
-    noteRebalanceStarted(this.#options, group, reason);
+  onRebalanceStarted({ groupId, generation, roster }: GroupView, reason: string): void {
+    const { logger, metrics } = this.#options;
+    metrics.rebalances.add(1);
+    logger.debug("group.rebalancing", `the group is rebalancing: ${reason}`, { group: groupId, generation, members: roster.size });
   }
 
-  onRebalanceJoined(group: GroupView): void {
-    noteRebalanceJoined(this.#options, group);
+  onRebalanceJoined({ groupId, generation, protocolName, roster }: GroupView): void {
+    const message = "all group members have joined; waiting for the leader's assignment";
+    this.#options.logger.debug("group.joined", message, { group: groupId, generation, protocolName, members: roster.size });
   }
 
-  onRebalanceCompleted(group: GroupView): void {
-    noteRebalanceCompleted(this.#options, group);
+  onRebalanceCompleted({ groupId, generation, protocolName, roster }: GroupView): void {
+    this.#options.metrics.completedRebalances.add(1);
+    const message = "the group has rebalanced, and all members have their assignments";
+    this.#options.logger.info("group.rebalanced", message, { group: groupId, generation, protocolName, members: roster.size });
   }
 
-  onMembersExpired(group: GroupView, memberIds: readonly string[], why: string): void {
-    noteMembersExpired(this.#options, group, memberIds, why);
+  onMembersExpired({ groupId, generation }: GroupView, memberIds: readonly string[], why: string): void {
+    const { logger, metrics } = this.#options;
+    metrics.expiredMembers.add(memberIds.length);
+    const message = `a group member was removed: it ${why}`;
+    for (const member of memberIds) logger.info("group.member-expired", message, { group: groupId, member, generation });
   }
 }

@@ -36,7 +36,6 @@ import {
   type CommittedOffset,
   type GroupDescription,
   type GroupError,
-  type GroupType,
   type JoinAnswer,
   type JoinRequest,
   type LeaveResult,
@@ -147,9 +146,9 @@ export class GroupCoordinator {
     });
     this.#moves = new GroupMoves({ ...options, topicName: GROUPS_TOPIC, shards: this.#shards });
     const counts: GroupCounts = {
-      countGroups: (type, state) => this.#sum((shard) => countGroups(shard, type, state)),
-      countMembers: () => this.#sum(countMembers),
-      countCrossing: () => this.#sum(countCrossing),
+      countGroups: (type, state) => this.#sumGroups((group) => (group.kind === type && group.state === state ? 1 : 0)),
+      countMembers: () => this.#sumGroups((group) => (group.kind === "classic" ? group.roster.size : group.size)),
+      countCrossing: () => this.#sumGroups((group) => (group.kind === "classic" ? 0 : group.zones.crossing)),
       countOffsets: () => this.#sum((shard) => shard.offsets.count),
       countPending: () => this.#sum((shard) => shard.pending.count),
       countLoading: () => this.#shards.openingCount + this.#sum((shard) => (shard.state === "loading" ? 1 : 0)),
@@ -175,21 +174,17 @@ export class GroupCoordinator {
     return this.#shards.partitionOf(groupId);
   }
 
-  #shardOf(groupId: string): Promise<CoordinatorShard | GroupError> {
-    return this.#shards.shardOf(groupId);
-  }
-
   /** For a request that changes the group, which must pass the gate first. */
   #admit(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Promise<CoordinatorShard | GroupError> {
     const held = this.gate?.tryHold(groupId, use, listTopics);
     return held === undefined
-      ? this.#shardOf(groupId)
-      : held.then<CoordinatorShard | GroupError>((error) => error ?? this.#shardOf(groupId));
+      ? this.#shards.shardOf(groupId)
+      : held.then<CoordinatorShard | GroupError>((error) => error ?? this.#shards.shardOf(groupId));
   }
 
   /** For the gate's own reads and writes. */
   async withShard<Answer>(groupId: string, work: (shard: CoordinatorShard) => Answer | Promise<Answer>): Promise<Answer | GroupError> {
-    const shard = await this.#shardOf(groupId);
+    const shard = await this.#shards.shardOf(groupId);
     return shard instanceof CoordinatorShard ? work(shard) : shard;
   }
 
@@ -281,7 +276,7 @@ export class GroupCoordinator {
     request: (kinds: GroupKinds) => Answer | Promise<Answer>,
     entry?: { readonly use: GroupUse; readonly topics: UsedTopics },
   ): Promise<Answer | Refusal> {
-    const shard = await (entry === undefined ? this.#shardOf(groupId) : this.#admit(groupId, entry.use, () => entry.topics));
+    const shard = await (entry === undefined ? this.#shards.shardOf(groupId) : this.#admit(groupId, entry.use, () => entry.topics));
     return shard instanceof CoordinatorShard ? request(shard.kinds) : { error: shard, message: "" };
   }
 
@@ -326,14 +321,14 @@ export class GroupCoordinator {
   }
 
   async sync(request: SyncRequest): Promise<SyncAnswer> {
-    const shard = await this.#shardOf(request.groupId);
+    const shard = await this.#shards.shardOf(request.groupId);
     if (shard instanceof CoordinatorShard) return shard.sync(request);
     if (isMoving(shard)) this.#moves.hear(request);
     return refuseSync(shard);
   }
 
   async heartbeat(groupId: string, identity: MemberIdentity & ClientZone, generation: number): Promise<GroupError | undefined> {
-    const shard = await this.#shardOf(groupId);
+    const shard = await this.#shards.shardOf(groupId);
     if (shard instanceof CoordinatorShard) return shard.heartbeat(groupId, identity, generation);
     if (isMoving(shard)) this.#moves.hear({ groupId, memberId: identity.memberId });
     return shard;
@@ -341,7 +336,7 @@ export class GroupCoordinator {
 
   /** Clients do not retry a leave. One that is refused because of a move takes effect all the same. */
   async leave(groupId: string, identities: readonly MemberIdentity[]): Promise<GroupError | readonly LeaveResult[]> {
-    const shard = await this.#shardOf(groupId);
+    const shard = await this.#shards.shardOf(groupId);
     const results = shard instanceof CoordinatorShard ? await shard.leave(groupId, identities) : shard;
     if (typeof results === "string" && isMoving(results)) {
       for (const { memberId, groupInstanceId } of identities)
@@ -371,14 +366,11 @@ export class GroupCoordinator {
     fetcher?: OffsetFetcher,
   ): Promise<GroupError | readonly TopicOffsets[]> {
     const listTopics = () => wanted?.map(({ topic }) => topic) ?? [];
-    const shard = await (fetcher === undefined ? this.#shardOf(groupId) : this.#admit(groupId, "member", listTopics));
+    const shard = await (fetcher === undefined ? this.#shards.shardOf(groupId) : this.#admit(groupId, "member", listTopics));
     if (!(shard instanceof CoordinatorShard)) return shard;
     const refusal = shard.findFetchError(groupId, fetcher);
     if (refusal !== undefined) return refusal;
-    const found =
-      wanted === undefined
-        ? allOffsets(shard, groupId, requireStable)
-        : wanted.map((topic) => pickOffsets(shard, groupId, topic, requireStable));
+    const found = (wanted ?? listCommitted(shard, groupId)).map((topic) => pickOffsets(shard, groupId, topic, requireStable));
     return (await shard.whenDurable()) ?? found;
   }
 
@@ -412,7 +404,7 @@ export class GroupCoordinator {
 
   /** A classic group. */
   async describe(groupId: string): Promise<GroupDescription | GroupError | "other-type"> {
-    const shard = await this.#shardOf(groupId);
+    const shard = await this.#shards.shardOf(groupId);
     if (!(shard instanceof CoordinatorShard)) return shard;
     const group = shard.getGroup(groupId);
     if (group === undefined) return "group-not-found";
@@ -439,7 +431,7 @@ export class GroupCoordinator {
     const listed: ListedGroup[] = [];
     for (const shard of this.#shards.all()) {
       if (shard.state === "loading") return "loading";
-      for (const group of shard.groups()) listed.push(listGroup(group));
+      for (const { groupId, kind, protocolType = "", state } of shard.groups()) listed.push({ groupId, type: kind, protocolType, state });
     }
     return listed;
   }
@@ -447,6 +439,12 @@ export class GroupCoordinator {
   #sum(count: (shard: CoordinatorShard) => number): number {
     let sum = 0;
     for (const shard of this.#shards.all()) sum += count(shard);
+    return sum;
+  }
+
+  #sumGroups(count: (group: AnyGroup) => number): number {
+    let sum = 0;
+    for (const shard of this.#shards.all()) for (const group of shard.groups()) sum += count(group);
     return sum;
   }
 }
@@ -459,37 +457,8 @@ function listSubscribed({ protocolType, protocols }: JoinRequest): UsedTopics {
   return protocolType === "consumer" ? protocols.flatMap(({ metadata }) => readSubscription(metadata)?.topics ?? []) : "any";
 }
 
-function listGroup(group: AnyGroup): ListedGroup {
-  const { groupId, kind, state } = group;
-  return { groupId, type: kind, protocolType: group.protocolType ?? "", state };
-}
-
-function countGroups(shard: CoordinatorShard, type: GroupType, state: string): number {
-  let count = 0;
-  for (const group of shard.groups()) if (group.kind === type && group.state === state) count += 1;
-  return count;
-}
-
-function countMembers(shard: CoordinatorShard): number {
-  let count = 0;
-  for (const group of shard.groups()) count += group.kind === "classic" ? group.roster.size : group.size;
-  return count;
-}
-
-function countCrossing(shard: CoordinatorShard): number {
-  let count = 0;
-  for (const group of shard.groups()) if (group.kind !== "classic") count += group.zones.crossing;
-  return count;
-}
-
-function allOffsets(shard: CoordinatorShard, groupId: string, requireStable: boolean): TopicOffsets[] {
-  return Array.from(shard.offsets.ofGroup(groupId), ([topic, partitions]) => ({
-    topic,
-    partitions: Array.from(partitions, ([partition, committed]) => {
-      const isUnstable = requireStable && shard.pending.has(groupId, { topic, partition });
-      return { partition, committed: isUnstable ? undefined : committed, isUnstable };
-    }),
-  }));
+function listCommitted({ offsets }: CoordinatorShard, groupId: string): TopicOffsetsWanted[] {
+  return Array.from(offsets.ofGroup(groupId), ([topic, committed]) => ({ topic, topicId: ZERO_UUID, partitions: [...committed.keys()] }));
 }
 
 function pickOffsets(

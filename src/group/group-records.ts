@@ -3,8 +3,11 @@
  * and GroupMetadata (key type 2, value version 3). A null value is a tombstone. Older versions are read. Records of the other types of
  * groups are in their folders.
  */
+
+import { groupBySize } from "../base/collections/lists.ts";
 import { copyBytes } from "../base/copy-bytes.ts";
 import type { Crc32c } from "../base/crc32c.ts";
+import { BATCH_HEADROOM_BYTES, buildPlainBatch, type TransactionalProducer } from "../coordinator/plain-batch.ts";
 import { replayRecords, type SetAside } from "../coordinator/replay-records.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { CODEC_NONE, type StoredBatch, viewOf } from "../partition/batch/batch-layout.ts";
@@ -18,7 +21,7 @@ import { type GroupMetadataValue, groupMetadataRecord, newGroupMetadataValue } f
 import { legacyOffsetCommitRecord } from "../protocol/messages/records/legacy-offset-commit.ts";
 import { newOffsetCommitValue, type OffsetCommitKey, offsetCommitRecord } from "../protocol/messages/records/offset-commit.ts";
 import { BATCH_HEADER_BYTES, COMPRESSION_MASK, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
-import { buildBatch, type DecodedRecord, type RecordHeader } from "../protocol/records.ts";
+import type { DecodedRecord, RecordHeader } from "../protocol/records.ts";
 import type { GroupView, StoredGroup } from "./classic/group-host.ts";
 import { metadataOf } from "./classic/group-roster.ts";
 import { type CommittedOffset, type GroupRecord, NO_BYTES } from "./group-types.ts";
@@ -102,8 +105,7 @@ function groupKey(group: string): Uint8Array {
 
 // --- batches ---
 
-/** Room that a batch's header and its records' own overhead take at most. */
-const BATCH_HEADROOM_BYTES = 128;
+/** Bytes that a record needs besides its key and value, at most. */
 const RECORD_HEADROOM_BYTES = 64;
 
 /** On a record that is restated; its value is empty. Kafka's tools pass over headers. */
@@ -118,28 +120,10 @@ export function buildBatches(
   maxBatchBytes: number,
   crc32c: Crc32c,
 ): CheckedBatch[] | undefined {
-  const batches: CheckedBatch[] = [];
-  let pending: GroupRecord[] = [];
-  let pendingBytes = BATCH_HEADROOM_BYTES;
-  for (const record of records) {
-    const bytes = record.key.length + (record.value?.length ?? 0) + RECORD_HEADROOM_BYTES;
-    if (BATCH_HEADROOM_BYTES + bytes > maxBatchBytes) return undefined;
-    if (pendingBytes + bytes > maxBatchBytes) {
-      batches.push(buildOne(pending, nowMs, crc32c));
-      pending = [];
-      pendingBytes = BATCH_HEADROOM_BYTES;
-    }
-    pending.push(record);
-    pendingBytes += bytes;
-  }
-  if (pending.length > 0) batches.push(buildOne(pending, nowMs, crc32c));
-  return batches;
-}
-
-/** Who sends offsets within a transaction. */
-export interface TransactionalProducer {
-  readonly producerId: number;
-  readonly producerEpoch: number;
+  const sizeOf = ({ key, value }: GroupRecord): number => key.length + (value?.length ?? 0) + RECORD_HEADROOM_BYTES;
+  const maxBytes = maxBatchBytes - BATCH_HEADROOM_BYTES;
+  if (records.some((record) => sizeOf(record) > maxBytes)) return undefined;
+  return Array.from(groupBySize(records, maxBytes, sizeOf), (together) => buildOne(together, nowMs, crc32c));
 }
 
 /** One batch of a transaction, without sequences: a coordinator wrote it. Undefined when it would be too large. */
@@ -155,30 +139,8 @@ export function buildTransactionalBatch(
 }
 
 function buildOne(records: readonly GroupRecord[], nowMs: number, crc32c: Crc32c, producer?: TransactionalProducer): CheckedBatch {
-  const timestamp = BigInt(nowMs);
-  const sender =
-    producer === undefined
-      ? {}
-      : { producerId: BigInt(producer.producerId), producerEpoch: producer.producerEpoch, baseSequence: -1, transactional: true };
-  const inputs = records.map(({ key, value, isRestated }) => ({
-    timestamp,
-    key,
-    value,
-    headers: isRestated === true ? RESTATED : NO_HEADERS,
-  }));
-  const bytes = buildBatch({ records: inputs, ...sender }, crc32c);
-  return {
-    kind: "checked",
-    bytes,
-    recordCount: records.length,
-    maxTimestampMs: nowMs,
-    producerId: producer?.producerId ?? -1,
-    producerEpoch: producer?.producerEpoch ?? -1,
-    baseSequence: -1,
-    lastSequence: -1,
-    isTransactional: producer !== undefined,
-    logAppendTimeMs: -1,
-  };
+  const plain = records.map(({ key, value, isRestated }) => ({ key, value, headers: isRestated === true ? RESTATED : NO_HEADERS }));
+  return buildPlainBatch(plain, nowMs, crc32c, producer);
 }
 
 // --- replay ---

@@ -6,14 +6,12 @@
  * same name, is -1, never 0 (case B2). From v9 members of consumer groups receive offsets only under their epoch (KIP-848).
  */
 
-import type { TopicOffsets } from "../../group/group-coordinator.ts";
-import type { CommittedOffset, GroupError, OffsetFetcher } from "../../group/group-types.ts";
+import type { FetchedOffset, TopicOffsets } from "../../group/group-coordinator.ts";
+import type { GroupError, OffsetFetcher } from "../../group/group-types.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newOffsetFetchResponse,
   newOffsetFetchResponseGroup,
-  newOffsetFetchResponsePartition,
-  newOffsetFetchResponsePartitions,
   newOffsetFetchResponseTopics,
   type OffsetFetchRequest,
   type OffsetFetchRequestGroup,
@@ -82,10 +80,7 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, OffsetFe
       const topicId = topicIdOf(this.services, topic);
       // A topic that is gone has no id to be named by.
       if (byId && topicId === ZERO_UUID) return [];
-      const answers = partitions.map(({ partition, committed, isUnstable }) => {
-        const errorCode = isUnstable ? ErrorCodes.UNSTABLE_OFFSET_COMMIT : ErrorCodes.NONE;
-        return newOffsetFetchResponsePartitions({ partitionIndex: partition, errorCode, ...fieldsOf(committed) });
-      });
+      const answers = partitions.map(describePartition);
       return [newOffsetFetchResponseTopics(byId ? { topicId, partitions: answers } : { name: topic, partitions: answers })];
     });
   }
@@ -95,8 +90,8 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, OffsetFe
     const refuseAll = (errorCode: number): OffsetFetchResponse => refuseOffsetFetch(request, context.apiVersion, errorCode);
     if (!this.#mayDescribeGroup(groupId, context)) return refuseAll(PERMISSIONS[9].group.refusal);
     const mayDescribe = ({ name }: OffsetFetchRequestTopic): boolean => isAllowed(this.services, context, PERMISSIONS[9].topic, name);
-    const [allowed, refused] = topics === null ? [undefined, []] : partition(topics, mayDescribe);
-    const wanted = allowed?.map(({ name, partitionIndexes }) => ({
+    const { allowed = [], refused = [] } = Object.groupBy(topics ?? [], (topic) => (mayDescribe(topic) ? "allowed" : "refused"));
+    const wanted = (topics === null ? undefined : allowed)?.map(({ name, partitionIndexes }) => ({
       topic: name,
       topicId: topicIdOf(this.services, name),
       partitions: partitionIndexes,
@@ -114,51 +109,37 @@ export function refuseOffsetFetch({ groups, topics }: OffsetFetchRequest, apiVer
   return newOffsetFetchResponse({ groups: groups.map(({ groupId }) => newOffsetFetchResponseGroup({ groupId, errorCode })) });
 }
 
-function partition<Item>(items: readonly Item[], isFirst: (item: Item) => boolean): readonly [Item[], Item[]] {
-  const first: Item[] = [];
-  const second: Item[] = [];
-  for (const item of items) (isFirst(item) ? first : second).push(item);
-  return [first, second];
-}
-
 /** A client without a member id is an administrator, or one from before KIP-848: it may read. */
 function fetcherOf(memberId: string | null, memberEpoch: number): OffsetFetcher | undefined {
   return memberId === null && memberEpoch < 0 ? undefined : { memberId: memberId ?? "", memberEpoch };
 }
 
 function refuseOld(topics: readonly OffsetFetchRequestTopic[], errorCode: number) {
-  return topics.map(({ name, partitionIndexes }) => ({
-    name,
-    partitions: partitionIndexes.map((partitionIndex) =>
-      newOffsetFetchResponsePartition({ partitionIndex, errorCode, ...fieldsOf(undefined) }),
-    ),
-  }));
+  return topics.map(({ name, partitionIndexes }) => ({ name, partitions: refusePartitions(partitionIndexes, errorCode) }));
 }
 
 function describeOld(found: readonly TopicOffsets[]) {
-  return found.map(({ topic, partitions }) => ({
-    name: topic,
-    partitions: partitions.map(({ partition, committed, isUnstable }) => {
-      const errorCode = isUnstable ? ErrorCodes.UNSTABLE_OFFSET_COMMIT : ErrorCodes.NONE;
-      return newOffsetFetchResponsePartition({ partitionIndex: partition, errorCode, ...fieldsOf(committed) });
-    }),
-  }));
+  return found.map(({ topic, partitions }) => ({ name: topic, partitions: partitions.map(describePartition) }));
 }
 
-function fieldsOf(committed: CommittedOffset | undefined) {
+/** The fields are the same in all versions. */
+function describePartition({ partition, committed, isUnstable }: FetchedOffset) {
   return {
+    partitionIndex: partition,
+    errorCode: isUnstable ? ErrorCodes.UNSTABLE_OFFSET_COMMIT : ErrorCodes.NONE,
     committedOffset: committed?.offset ?? -1n,
     committedLeaderEpoch: committed?.leaderEpoch ?? -1,
     metadata: committed?.metadata ?? "",
   };
 }
 
+function refusePartitions(partitions: readonly number[], errorCode: number) {
+  return partitions.map((partition) => ({ ...describePartition({ partition, committed: undefined, isUnstable: false }), errorCode }));
+}
+
 /** Names the topic as the client did. */
 function refuseTopic({ name, topicId, partitionIndexes }: OffsetFetchRequestTopics, errorCode: number): OffsetFetchResponseTopics {
-  const partitions = partitionIndexes.map((partitionIndex) =>
-    newOffsetFetchResponsePartitions({ partitionIndex, errorCode, ...fieldsOf(undefined) }),
-  );
-  return { name, topicId, partitions };
+  return { name, topicId, partitions: refusePartitions(partitionIndexes, errorCode) };
 }
 
 /** As Kafka: consumers before 3.9 take COORDINATOR_NOT_AVAILABLE here for fatal. */

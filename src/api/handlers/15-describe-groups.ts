@@ -14,8 +14,7 @@ import {
   newDescribedGroup,
   newDescribeGroupsResponse,
 } from "../../protocol/messages/describe-groups.ts";
-import { AclResource } from "../../security/authorizer.ts";
-import { listAuthorized } from "../authorized-operations.ts";
+import { addGroupOperations } from "../authorized-operations.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
@@ -31,12 +30,7 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, De
 
   async handle(request: DescribeGroupsRequest, context: RequestContext): Promise<DescribeGroupsResponse> {
     const groups = await Promise.all(request.groups.map((groupId) => this.#describe(groupId, context)));
-    if (request.includeAuthorizedOperations) {
-      for (const group of groups) {
-        if (group.errorCode === ErrorCodes.NONE)
-          group.authorizedOperations = listAuthorized(this.services, context, AclResource.GROUP, group.groupId);
-      }
-    }
+    if (request.includeAuthorizedOperations) addGroupOperations(this.services, context, groups);
     return newDescribeGroupsResponse({ groups });
   }
 

@@ -30,7 +30,7 @@ import {
   newCreatableTopicResult,
   newCreateTopicsResponse,
 } from "../../protocol/messages/create-topics.ts";
-import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
+import { type ApiError, clampDeadline, errorFieldsOf, TIMED_OUT } from "../answers.ts";
 import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, PERMISSIONS } from "../permissions.ts";
@@ -217,12 +217,5 @@ const INVALID_WITH_SOURCE: ApiError = {
 const NOT_ALLOWED: ApiError = { code: PERMISSIONS[19].topic.refusal, message: "Authorization failed." };
 
 function describeError(name: string, error: ApiError): CreatableTopicResult {
-  return newCreatableTopicResult({
-    name,
-    errorCode: error.code,
-    errorMessage: error.message,
-    numPartitions: -1,
-    replicationFactor: -1,
-    configs: [],
-  });
+  return newCreatableTopicResult({ name, ...errorFieldsOf(error), numPartitions: -1, replicationFactor: -1, configs: [] });
 }

@@ -18,7 +18,8 @@ import {
   newDeleteTopicsResponse,
 } from "../../protocol/messages/delete-topics.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
-import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
+import { type ApiError, clampDeadline, errorFieldsOf, TIMED_OUT } from "../answers.ts";
+import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { readOnIfUnknown } from "../served-log.ts";
@@ -67,7 +68,6 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
   /** The topics to delete; what is wrong goes to `responses`. */
   #resolve(refs: readonly TopicRef[], isPurged: boolean, responses: DeletableTopicResult[], context: RequestContext): TopicView[] {
     const { image } = this.services.metadata;
-    const invalid = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
     const repeatedNames = findRepeated(refs.flatMap((ref) => (ref.name !== null && ref.topicId === ZERO_UUID ? [ref.name] : [])));
     const repeatedIds = findRepeated(refs.flatMap((ref) => (ref.name === null && ref.topicId !== ZERO_UUID ? [ref.topicId] : [])));
     const resolved = new Map<string, TopicView>();
@@ -79,12 +79,13 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
     for (const ref of refs) {
       const { name, topicId } = ref;
       const isRepeated = name !== null ? repeatedNames.has(name) : repeatedIds.has(topicId);
-      if (name === null && topicId === ZERO_UUID) responses.push(describe(ref, invalid("Neither topic name nor id were specified.")));
+      if (name === null && topicId === ZERO_UUID)
+        responses.push(describe(ref, invalidRequest("Neither topic name nor id were specified.")));
       else if (name !== null && topicId !== ZERO_UUID)
-        responses.push(describe(ref, invalid("You may not specify both topic name and topic id.")));
+        responses.push(describe(ref, invalidRequest("You may not specify both topic name and topic id.")));
       else if (isRepeated) {
         const key = name ?? topicId;
-        if (!told.has(key)) responses.push(describe(ref, invalid(name !== null ? "Duplicate topic name." : "Duplicate topic id.")));
+        if (!told.has(key)) responses.push(describe(ref, invalidRequest(name !== null ? "Duplicate topic name." : "Duplicate topic id.")));
         told.add(key);
       } else {
         const live = name !== null ? image.getTopic(name) : image.getTopicById(topicId);
@@ -96,7 +97,7 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
         else if (policyError !== undefined) responses.push(describe(topic, policyError));
         else if (resolved.has(topic.topicId)) {
           resolved.delete(topic.topicId);
-          responses.push(describe(topic, invalid("The provided topic name maps to an ID that was already supplied.")));
+          responses.push(describe(topic, invalidRequest("The provided topic name maps to an ID that was already supplied.")));
         } else resolved.set(topic.topicId, topic);
       }
     }
@@ -170,11 +171,6 @@ function unknownTopic(name: string | null): ApiError {
   return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: "This server does not host this topic-partition." };
 }
 
-function describe(ref: TopicRef, error: ApiError | undefined): DeletableTopicResult {
-  return {
-    name: ref.name,
-    topicId: ref.topicId,
-    errorCode: error?.code ?? ErrorCodes.NONE,
-    errorMessage: error?.message ?? null,
-  };
+function describe({ name, topicId }: TopicRef, error: ApiError | undefined): DeletableTopicResult {
+  return { name, topicId, ...errorFieldsOf(error) };
 }

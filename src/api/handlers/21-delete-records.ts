@@ -30,7 +30,6 @@ import { findServedLog } from "../served-log.ts";
 const TO_HIGH_WATERMARK = -1n;
 
 interface Deletion {
-  readonly log: PartitionLog;
   readonly start: LogStart;
   readonly answer: DeleteRecordsPartitionResult;
 }
@@ -66,21 +65,12 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
     const { partitionIndex } = asked;
     const answer = newDeleteRecordsPartitionResult({ partitionIndex, lowWatermark: -1n });
     const log = topic === undefined ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : await this.#open(topic, partitionIndex, evenCompacted);
-    if (!(log instanceof PartitionLog)) {
-      answer.errorCode = log;
-      return answer;
-    }
+    if (!(log instanceof PartitionLog)) return { ...answer, errorCode: log };
     const offset = asked.offset === TO_HIGH_WATERMARK ? BigInt(log.highWatermark) : asked.offset;
-    if (offset < 0n || offset > BigInt(log.highWatermark)) {
-      answer.errorCode = ErrorCodes.OFFSET_OUT_OF_RANGE;
-      return answer;
-    }
-    if (Number(offset) <= log.logStartOffset) {
-      answer.lowWatermark = BigInt(log.logStartOffset);
-      return answer;
-    }
+    if (offset < 0n || offset > BigInt(log.highWatermark)) return { ...answer, errorCode: ErrorCodes.OFFSET_OUT_OF_RANGE };
+    if (Number(offset) <= log.logStartOffset) return { ...answer, lowWatermark: BigInt(log.logStartOffset) };
     const { topicId, partition, leaderEpoch } = log;
-    deletions.push({ log, answer, start: { topicId, partition, leaderEpoch, offset: Number(offset), releaseBelow: 0 } });
+    deletions.push({ answer, start: { topicId, partition, leaderEpoch, offset: Number(offset), releaseBelow: 0 } });
     return answer;
   }
 

@@ -10,7 +10,6 @@
  */
 
 import { messageOf } from "../../base/trouble.ts";
-import type { Config } from "../../config/config.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { ONLY_TRANSACTION } from "../../protocol/lag/transaction-abort.ts";
 import {
@@ -21,24 +20,16 @@ import {
 } from "../../protocol/messages/init-producer-id.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
-import type { ApiServices } from "../services.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
 
 const KNOWS_FENCED_FROM = 4;
 const STABLE_MAX = 5;
 const UNSTABLE_MAX = 6;
 
-const maxVersionOf = (config: Config): number => (config.getBoolean("unstable.api.versions.enable") ? UNSTABLE_MAX : STABLE_MAX);
-
 export class InitProducerIdHandler extends BaseHandler<InitProducerIdRequest, InitProducerIdResponse> {
   readonly api = initProducerIdApi;
   readonly minVersion = 0;
-  readonly maxVersion: number;
-
-  constructor(services: ApiServices) {
-    super(services);
-    this.maxVersion = maxVersionOf(services.config);
-  }
+  readonly maxVersion = this.services.config.getBoolean("unstable.api.versions.enable") ? UNSTABLE_MAX : STABLE_MAX;
 
   async handle(request: InitProducerIdRequest, context: RequestContext): Promise<InitProducerIdResponse> {
     const { apiVersion } = context;

@@ -63,28 +63,22 @@ export class WriteTxnMarkersHandler extends BaseHandler<WriteTxnMarkersRequest, 
     // No producer has such an id: there is nothing to end.
     const results = marker.producerId < 0 ? [] : await this.services.markers.write(marker, partitions, closed);
     let next = 0;
-    const topics = wanted.topics.map(({ name, partitionIndexes }) => ({
-      name,
-      partitions: partitionIndexes.map((partitionIndex) => {
-        const result = results[next++];
-        return {
-          partitionIndex,
-          errorCode: result === undefined ? ErrorCodes.INVALID_PRODUCER_ID_MAPPING : CODES[result],
-        };
-      }),
-    }));
-    return { producerId: wanted.producerId, topics };
+    return describeMarker(wanted, () => {
+      const result = results[next++];
+      return result === undefined ? ErrorCodes.INVALID_PRODUCER_ID_MAPPING : CODES[result];
+    });
   }
 }
 
 export function refuseMarkers({ markers }: WriteTxnMarkersRequest, errorCode: number): WriteTxnMarkersResponse {
-  return newWriteTxnMarkersResponse({
-    markers: markers.map(({ producerId, topics }) => ({
-      producerId,
-      topics: topics.map(({ name, partitionIndexes }) => ({
-        name,
-        partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode })),
-      })),
-    })),
-  });
+  return newWriteTxnMarkersResponse({ markers: markers.map((marker) => describeMarker(marker, () => errorCode)) });
+}
+
+/** `nextCode` is called for each partition, in order. */
+function describeMarker({ producerId, topics }: WritableTxnMarker, nextCode: () => number): WritableTxnMarkerResult {
+  const results = topics.map(({ name, partitionIndexes }) => ({
+    name,
+    partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode: nextCode() })),
+  }));
+  return { producerId, topics: results };
 }

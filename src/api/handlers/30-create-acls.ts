@@ -3,7 +3,6 @@
  * the format of the cluster, so that no release without ACLs can serve it; it is rejected while a broker of such a release is registered.
  */
 
-import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AclCreation,
   type CreateAclsRequest,
@@ -15,7 +14,7 @@ import { type Acl, PatternType, Permission } from "../../security/acl.ts";
 import { findAclHostError } from "../../security/acl-host.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../security/authorizer.ts";
 import { changeAcls, NO_AUTHORIZER } from "../acl-answers.ts";
-import type { ApiError } from "../answers.ts";
+import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
@@ -36,16 +35,12 @@ export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAcls
       { acls: valid },
       async (full) => full ?? changeAcls(this.services, context, () => ({ add: valid })),
     );
-    return newCreateAclsResponse({ results: errors.map((error) => describe(error ?? failure)) });
+    return newCreateAclsResponse({ results: errors.map((error) => errorFieldsOf(error ?? failure)) });
   }
 
   override refuse({ creations }: CreateAclsRequest, error: ApiError): CreateAclsResponse {
-    return newCreateAclsResponse({ results: creations.map(() => describe(error)) });
+    return newCreateAclsResponse({ results: creations.map(() => errorFieldsOf(error)) });
   }
-}
-
-function describe(error: ApiError | undefined) {
-  return { errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
 }
 
 function toAcl({ resourceType, resourceName, resourcePatternType, principal, host, operation, permissionType }: AclCreation): Acl {

@@ -18,7 +18,7 @@ import {
   newDescribeConfigsResponse,
   newDescribeConfigsResult,
 } from "../../protocol/messages/describe-configs.ts";
-import type { ApiError } from "../answers.ts";
+import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { invalidRequest, NO_LOGGERS } from "../config-alteration.ts";
 import {
   type ConfigFields,
@@ -34,11 +34,6 @@ import { readOnIfUnconfigured } from "../served-log.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { findTopicNameError } from "../topics/topic-names.ts";
 
-interface Options {
-  readonly withSynonyms: boolean;
-  readonly withDocumentation: boolean;
-}
-
 const MIN_ISR = "min.insync.replicas";
 const MIN_ISR_SETTINGS: ReadonlyMap<string, SettingName> = new Map([
   ["__transaction_state", "transaction.state.log.min.isr"],
@@ -52,16 +47,13 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
 
   async handle(request: DescribeConfigsRequest, context: RequestContext): Promise<DescribeConfigsResponse> {
     await readOnIfUnconfigured(this.services.metadata, request.resources);
-    const options = { withSynonyms: request.includeSynonyms, withDocumentation: request.includeDocumentation };
-    return newDescribeConfigsResponse({ results: request.resources.map((resource) => this.#describe(resource, options, context)) });
+    return newDescribeConfigsResponse({ results: request.resources.map((resource) => this.#describe(resource, request, context)) });
   }
 
-  #describe(resource: DescribeConfigsResource, options: Options, context: RequestContext): DescribeConfigsResult {
+  #describe(resource: DescribeConfigsResource, request: DescribeConfigsRequest, context: RequestContext): DescribeConfigsResult {
     const { resourceType, resourceName } = resource;
     const configs = findConfigRefusal(this.services, context, PERMISSIONS[32], resource) ?? this.#list(resource);
-    if (!Array.isArray(configs)) {
-      return newDescribeConfigsResult({ resourceType, resourceName, errorCode: configs.code, errorMessage: configs.message });
-    }
+    if (!Array.isArray(configs)) return newDescribeConfigsResult({ resourceType, resourceName, ...errorFieldsOf(configs) });
     const wanted = resource.configurationKeys;
     const keys = wanted === null || wanted.length === 0 ? undefined : new Set(wanted);
     const selected = keys === undefined ? configs : configs.filter((config) => keys.has(config.name));
@@ -69,7 +61,7 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
       resourceType,
       resourceName,
       errorMessage: "",
-      configs: selected.map((one) => describe(one, options)),
+      configs: selected.map((one) => describe(one, request)),
     });
   }
 
@@ -125,15 +117,15 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
   }
 }
 
-function describe(fields: ConfigFields, options: Options) {
+function describe(fields: ConfigFields, request: DescribeConfigsRequest) {
   return {
     name: fields.name,
     value: fields.value,
     readOnly: fields.isReadOnly,
     configSource: fields.source,
     isSensitive: fields.isSensitive,
-    synonyms: options.withSynonyms ? fields.synonyms.map(({ name, value, source }) => ({ name, value, source })) : [],
+    synonyms: request.includeSynonyms ? fields.synonyms.map(({ name, value, source }) => ({ name, value, source })) : [],
     configType: fields.type,
-    documentation: options.withDocumentation ? fields.doc : null,
+    documentation: request.includeDocumentation ? fields.doc : null,
   };
 }

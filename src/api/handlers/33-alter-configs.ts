@@ -20,10 +20,7 @@ export class AlterConfigsHandler extends BaseHandler<AlterConfigsRequest, AlterC
     const alterations = resources.map((resource) => {
       const { configs } = resource;
       const nulls = configs.filter(({ value }) => value === null);
-      const error = findKeyError(
-        configs.map(({ name }) => name),
-        nulls.map(({ name }) => name),
-      );
+      const error = findKeyError(configs, nulls);
       return { resource, error, edit: () => new Map(configs.map(({ name, value }) => [name, value ?? ""])) };
     });
     const answers = await alterConfigs(this.services, context, alterations, validateOnly);

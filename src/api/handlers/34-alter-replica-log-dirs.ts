@@ -18,30 +18,26 @@ export class AlterReplicaLogDirsHandler extends BaseHandler<AlterReplicaLogDirsR
   readonly minVersion = 1;
   readonly maxVersion = 2;
 
-  handle({ dirs }: AlterReplicaLogDirsRequest): AlterReplicaLogDirsResponse {
+  handle(request: AlterReplicaLogDirsRequest): AlterReplicaLogDirsResponse {
     const { config, metadata } = this.services;
-    const results = dirs.flatMap(({ path, topics }) =>
-      topics.map(({ name, partitions: indexes }) => {
-        const partitionCount = metadata.image.getTopic(name)?.partitionCount ?? 0;
-        const partitions = indexes.map((partitionIndex) => {
-          const isThere = partitionIndex >= 0 && partitionIndex < partitionCount;
-          const missing = isThere ? ErrorCodes.NONE : ErrorCodes.REPLICA_NOT_AVAILABLE;
-          const errorCode = path === config.objectStore.logDir ? missing : ErrorCodes.LOG_DIR_NOT_FOUND;
-          return { partitionIndex, errorCode };
-        });
-        return { topicName: name, partitions };
-      }),
-    );
-    return newAlterReplicaLogDirsResponse({ results });
+    return respond(request, (path, topicName, partition) => {
+      if (path !== config.objectStore.logDir) return ErrorCodes.LOG_DIR_NOT_FOUND;
+      const partitionCount = metadata.image.getTopic(topicName)?.partitionCount ?? 0;
+      return partition >= 0 && partition < partitionCount ? ErrorCodes.NONE : ErrorCodes.REPLICA_NOT_AVAILABLE;
+    });
   }
 
-  override refuse({ dirs }: AlterReplicaLogDirsRequest, { code }: ApiError): AlterReplicaLogDirsResponse {
-    const results = dirs.flatMap(({ topics }) =>
-      topics.map(({ name, partitions }) => ({
-        topicName: name,
-        partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode: code })),
-      })),
-    );
-    return newAlterReplicaLogDirsResponse({ results });
+  override refuse(request: AlterReplicaLogDirsRequest, { code }: ApiError): AlterReplicaLogDirsResponse {
+    return respond(request, () => code);
   }
+}
+
+function respond({ dirs }: AlterReplicaLogDirsRequest, codeOf: (path: string, topicName: string, partition: number) => number) {
+  const results = dirs.flatMap(({ path, topics }) =>
+    topics.map(({ name, partitions }) => ({
+      topicName: name,
+      partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode: codeOf(path, name, partitionIndex) })),
+    })),
+  );
+  return newAlterReplicaLogDirsResponse({ results });
 }

@@ -18,7 +18,7 @@ import {
   createPartitionsApi,
   newCreatePartitionsResponse,
 } from "../../protocol/messages/create-partitions.ts";
-import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
+import { type ApiError, clampDeadline, errorFieldsOf, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { readOnIfUnknown } from "../served-log.ts";
@@ -158,5 +158,5 @@ export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest
 }
 
 function describe(name: string, error: ApiError | undefined): CreatePartitionsTopicResult {
-  return { name, errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
+  return { name, ...errorFieldsOf(error) };
 }

@@ -10,7 +10,7 @@ import {
   electLeadersApi,
   newElectLeadersResponse,
 } from "../../protocol/messages/elect-leaders.ts";
-import type { ApiError } from "../answers.ts";
+import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { Replicas } from "../topics/replicas.ts";
 
@@ -34,23 +34,19 @@ export class ElectLeadersHandler extends BaseHandler<ElectLeadersRequest, ElectL
       const results = partitions.map((partitionId) => ({ partitionId, error: elect(topic, partitionId) }));
       // Asked about everything, Kafka leaves out the partitions that are as they should be.
       const told = topicPartitions === null ? results.filter(({ error }) => error.code !== ErrorCodes.ELECTION_NOT_NEEDED) : results;
-      const partitionResult = told.map(({ partitionId, error }) => ({ partitionId, errorCode: error.code, errorMessage: error.message }));
+      const partitionResult = told.map(({ partitionId, error }) => ({ partitionId, ...errorFieldsOf(error) }));
       return { topic, partitionResult };
     });
     return newElectLeadersResponse({ errorCode: isKnownType ? ErrorCodes.NONE : unknownType.code, replicaElectionResults });
   }
 
-  override refuse(
-    { topicPartitions }: ElectLeadersRequest,
-    { code, message }: ApiError,
-    { apiVersion }: RequestContext,
-  ): ElectLeadersResponse {
+  override refuse({ topicPartitions }: ElectLeadersRequest, error: ApiError, { apiVersion }: RequestContext): ElectLeadersResponse {
     const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) => ({
       topic,
-      partitionResult: partitions.map((partitionId) => ({ partitionId, errorCode: code, errorMessage: message })),
+      partitionResult: partitions.map((partitionId) => ({ partitionId, ...errorFieldsOf(error) })),
     }));
     // The first version has no place for it.
-    return newElectLeadersResponse({ errorCode: apiVersion === 0 ? ErrorCodes.NONE : code, replicaElectionResults });
+    return newElectLeadersResponse({ errorCode: apiVersion === 0 ? ErrorCodes.NONE : error.code, replicaElectionResults });
   }
 }
 

@@ -33,22 +33,15 @@ export class IncrementalAlterConfigsHandler extends BaseHandler<IncrementalAlter
     { resources, validateOnly }: IncrementalAlterConfigsRequest,
     context: RequestContext,
   ): Promise<IncrementalAlterConfigsResponse> {
-    const answers = await alterConfigs(
-      this.services,
-      context,
-      resources.map((resource) => this.#plan(resource)),
-      validateOnly,
-    );
+    const alterations = resources.map((resource) => this.#plan(resource));
+    const answers = await alterConfigs(this.services, context, alterations, validateOnly);
     return newIncrementalAlterConfigsResponse({ responses: answers.map(newAlterConfigsResourceResponse) });
   }
 
   #plan(resource: AlterConfigsResource): Alteration {
     const { configs } = resource;
     const nulls = configs.filter(({ configOperation, value }) => configOperation !== Operation.DELETE && value === null);
-    const keyError = findKeyError(
-      configs.map(({ name }) => name),
-      nulls.map(({ name }) => name),
-    );
+    const keyError = findKeyError(configs, nulls);
     const unknown = configs.find(({ configOperation }) => configOperation < Operation.SET || configOperation > Operation.SUBTRACT);
     const error = keyError ?? (unknown && invalidRequest(`Unknown operations type ${unknown.configOperation}`));
     return { resource, error, edit: (current, type) => this.#edit(new Map(current), type, configs) };

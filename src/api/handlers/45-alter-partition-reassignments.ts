@@ -23,7 +23,7 @@ import {
   type ReassignablePartition,
 } from "../../protocol/messages/alter-partition-reassignments.ts";
 import { OWNER_MOVE } from "../../protocol/own-tags.ts";
-import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
+import { type ApiError, clampDeadline, errorFieldsOf, TIMED_OUT } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
 import { obeyMarkOrder } from "../own/balance-report.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
@@ -64,13 +64,13 @@ export class AlterPartitionReassignmentsHandler extends BaseHandler<
     }));
     const plans = planned.flatMap(({ partitions }) => partitions.flatMap(({ plan }) => ("code" in plan ? [] : [plan])));
     const errors = await this.#reassign(plans, request);
-    const responses = planned.map(({ name, partitions }) => {
-      const answers = partitions.map(({ partitionIndex, plan }) => {
-        const error = "code" in plan ? plan : errors.get(plan);
-        return { partitionIndex, errorCode: error?.code ?? 0, errorMessage: error?.message ?? null };
-      });
-      return { name, partitions: answers };
-    });
+    const responses = planned.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex, plan }) => ({
+        partitionIndex,
+        ...errorFieldsOf("code" in plan ? plan : errors.get(plan)),
+      })),
+    }));
     return newAlterPartitionReassignmentsResponse({ errorMessage: null, allowReplicationFactorChange, responses });
   }
 
@@ -131,9 +131,7 @@ function planReassignment(
     findAssignmentError(image, replicas, undefined) ??
     (fixed && findFactorChange(image, fixed, topic, partition, replicas.length)) ??
     findStoppedBroker(image, replicas) ??
-    findStartingTarget(image, replicas[0], view.ownerNodeId) ??
-    findLeavingTarget(image, replicas[0], view.ownerNodeId) ??
-    findFaultyTarget(image, replicas[0], view.ownerNodeId);
+    findTargetError(image, replicas[0], view.ownerNodeId);
   return error ?? { topicId, partition, toNodeId: replicas[0], replicas };
 }
 
@@ -151,37 +149,24 @@ function findStoppedBroker(image: ImageView, replicas: readonly number[]): ApiEr
   return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
 }
 
-/** The owner would drop a move to a broker whose WAL is not open yet. */
-function findStartingTarget(image: ImageView, toNodeId: number | undefined, ownerNodeId: number): ApiError | undefined {
-  if (toNodeId === ownerNodeId || !listStarting(image).some((nodeId) => nodeId === toNodeId)) return undefined;
-  const message = `The manual partition assignment begins with broker ${toNodeId}, but that broker is still starting.`;
-  return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
-}
-
-function findLeavingTarget(image: ImageView, toNodeId: number | undefined, ownerNodeId: number): ApiError | undefined {
+function findTargetError(image: ImageView, toNodeId: number | undefined, ownerNodeId: number): ApiError | undefined {
   const target = image.brokers().find(({ nodeId }) => nodeId === toNodeId);
-  if (toNodeId === ownerNodeId || target === undefined || !isLeaving(image, target)) return undefined;
-  const message = `The manual partition assignment begins with broker ${toNodeId}, but that broker is leaving.`;
-  return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
-}
-
-/** The partition would not be served there, or would be given back at once. */
-function findFaultyTarget(image: ImageView, toNodeId: number | undefined, ownerNodeId: number): ApiError | undefined {
-  const target = image.brokers().find(({ nodeId }) => nodeId === toNodeId);
-  const mark = toNodeId === ownerNodeId ? undefined : FAULT_MARKS.find((each) => target !== undefined && hasMark(image, target, each));
-  if (mark === undefined) return undefined;
-  const remedy = `When the cause is removed, \`weir cluster undrain ${toNodeId}\` ends the mark.`;
-  const message = `The manual partition assignment begins with broker ${toNodeId}, but that broker is marked ${mark}. ${remedy}`;
-  return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
+  if (toNodeId === ownerNodeId || target === undefined) return undefined;
+  const reject = (status: string): ApiError => ({
+    code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT,
+    message: `The manual partition assignment begins with broker ${toNodeId}, but that broker is ${status}`,
+  });
+  // The owner would drop a move to a broker whose WAL is not open yet.
+  if (statusOf(target) === "starting") return reject("still starting.");
+  if (isLeaving(image, target)) return reject("leaving.");
+  // The partition would not be served there, or would be given back at once.
+  const mark = FAULT_MARKS.find((each) => hasMark(image, target, each));
+  return mark && reject(`marked ${mark}. When the cause is removed, \`weir cluster undrain ${toNodeId}\` ends the mark.`);
 }
 
 function namesStartingBroker(image: ImageView, { topics }: AlterPartitionReassignmentsRequest): boolean {
   const isTarget = (nodeId: number) => topics.some(({ partitions }) => partitions.some(({ replicas }) => replicas?.[0] === nodeId));
-  return listStarting(image).some(isTarget);
-}
-
-function listStarting(image: ImageView): readonly number[] {
-  return image.brokers().flatMap((broker) => (statusOf(broker) === "starting" ? [broker.nodeId] : []));
+  return image.brokers().some((broker) => statusOf(broker) === "starting" && isTarget(broker.nodeId));
 }
 
 /** Undefined: the topic has been deleted meanwhile. */

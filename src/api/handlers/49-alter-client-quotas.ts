@@ -5,7 +5,6 @@
  * An address must be one: a host's name is not resolved.
  */
 import { canonicalAddressOrLocalhost } from "../../base/ip-address.ts";
-import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AlterClientQuotasRequest,
   type AlterClientQuotasRequestEntryData,
@@ -23,7 +22,7 @@ import {
   type QuotaEntityType,
   QuotaKey,
 } from "../../security/quota-entity.ts";
-import type { ApiError } from "../answers.ts";
+import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
@@ -127,9 +126,5 @@ function describeEntity(entity: ReadonlyMap<string, string | null>): string {
 }
 
 function describeAnswer(entity: ReadonlyMap<string, string | null>, error: ApiError | undefined): AlterClientQuotasResponseEntryData {
-  return {
-    errorCode: error?.code ?? ErrorCodes.NONE,
-    errorMessage: error?.message ?? null,
-    entity: Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName })),
-  };
+  return { ...errorFieldsOf(error), entity: Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName })) };
 }

@@ -12,7 +12,7 @@ import {
   newDescribeUserScramCredentialsResult,
 } from "../../protocol/messages/describe-user-scram-credentials.ts";
 import { SCRAM_MECHANISMS, scramTypeOf } from "../../security/scram.ts";
-import type { ApiError } from "../answers.ts";
+import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
@@ -35,8 +35,7 @@ export class DescribeUserScramCredentialsHandler extends BaseHandler<
     const repeated = findRepeated(named);
     const results = [...new Set(named)].map((user) => {
       const refusal = scope.findUserRefusal(user);
-      if (refusal !== undefined)
-        return newDescribeUserScramCredentialsResult({ user, errorCode: refusal.code, errorMessage: refusal.message });
+      if (refusal !== undefined) return newDescribeUserScramCredentialsResult({ user, ...errorFieldsOf(refusal) });
       if (repeated.has(user)) {
         const errorMessage = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`;
         return newDescribeUserScramCredentialsResult({ user, errorCode: ErrorCodes.DUPLICATE_RESOURCE, errorMessage });
@@ -52,11 +51,8 @@ export class DescribeUserScramCredentialsHandler extends BaseHandler<
     return newDescribeUserScramCredentialsResponse({ errorMessage: null, results });
   }
 
-  override refuse(
-    { users }: DescribeUserScramCredentialsRequest,
-    { code: errorCode, message: errorMessage }: ApiError,
-  ): DescribeUserScramCredentialsResponse {
-    const results = (users ?? []).map(() => newDescribeUserScramCredentialsResult({ errorCode, errorMessage }));
-    return newDescribeUserScramCredentialsResponse({ errorCode, errorMessage, results });
+  override refuse({ users }: DescribeUserScramCredentialsRequest, error: ApiError): DescribeUserScramCredentialsResponse {
+    const results = (users ?? []).map(() => newDescribeUserScramCredentialsResult(errorFieldsOf(error)));
+    return newDescribeUserScramCredentialsResponse({ ...errorFieldsOf(error), results });
   }
 }

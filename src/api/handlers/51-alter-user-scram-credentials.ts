@@ -16,7 +16,7 @@ import {
 } from "../../protocol/messages/alter-user-scram-credentials.ts";
 import type { CredentialChange } from "../../security/credential-store.ts";
 import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
-import { type ApiError, TIMED_OUT } from "../answers.ts";
+import { type ApiError, errorFieldsOf, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import { awaitPropagation } from "../propagation.ts";
@@ -54,8 +54,7 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScram
     const results = await Promise.all(
       unique.map(async (each) => {
         const error = repeated.has(each.user) ? firstError(planned, each.user) : "code" in each ? each : await this.#apply(each);
-        const { code = ErrorCodes.NONE, message = null } = error ?? {};
-        return { user: each.user, errorCode: code, errorMessage: message };
+        return { user: each.user, ...errorFieldsOf(error) };
       }),
     );
     return newAlterUserScramCredentialsResponse({ results });
@@ -63,7 +62,7 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScram
 
   override refuse({ deletions, upsertions }: AlterUserScramCredentialsRequest, error: ApiError): AlterUserScramCredentialsResponse {
     const users = new Set([...deletions, ...upsertions].map(({ name }) => name));
-    const results = [...users].sort().map((user) => ({ user, errorCode: error.code, errorMessage: error.message }));
+    const results = [...users].sort().map((user) => ({ user, ...errorFieldsOf(error) }));
     return newAlterUserScramCredentialsResponse({ results });
   }
 

@@ -17,6 +17,7 @@ import {
   type PartitionResponse,
   type ProducerState,
 } from "../../protocol/messages/describe-producers.ts";
+import { errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { findServedLog } from "../served-log.ts";
@@ -43,10 +44,8 @@ export class DescribeProducersHandler extends BaseHandler<DescribeProducersReque
       return newPartitionResponse({ partitionIndex, errorCode: ErrorCodes.INVALID_TOPIC_EXCEPTION, errorMessage: problem });
     }
     const right = PERMISSIONS[61].topic;
-    if (!isAllowed(this.services, context, right, topicName)) {
-      const { code, message } = refusalOf(right);
-      return newPartitionResponse({ partitionIndex, errorCode: code, errorMessage: message });
-    }
+    if (!isAllowed(this.services, context, right, topicName))
+      return newPartitionResponse({ partitionIndex, ...errorFieldsOf(refusalOf(right)) });
     const topic = this.services.metadata.image.getTopic(topicName);
     const found = await findServedLog(this.services, topic, partitionIndex);
     if (!(found instanceof PartitionLog)) {

@@ -6,7 +6,7 @@
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
-import { type Assignment, isRefusal, type Refusal, type Viewer } from "../../group/consumer/consumer-group-types.ts";
+import { type Assignment, isRefusal, type Viewer } from "../../group/consumer/consumer-group-types.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type ConsumerGroupHeartbeatRequest,
@@ -18,7 +18,6 @@ import type { ApiError } from "../answers.ts";
 import { clientHostOf, type ErrorFields, groupErrorCode, isBlank, isConsumerProtocolServed, withMessage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
-import type { ApiServices } from "../services.ts";
 
 /** From here on the client makes the member id. */
 const FIRST_WITH_CLIENT_MEMBER_ID = 1;
@@ -28,12 +27,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<ConsumerGroupHear
   readonly api = consumerGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
-  readonly #assignors: readonly string[];
-
-  constructor(services: ApiServices) {
-    super(services);
-    this.#assignors = readConsumerAssignors(services.config.get("group.consumer.assignors"));
-  }
+  readonly #assignors = readConsumerAssignors(this.services.config.get("group.consumer.assignors"));
 
   async handle(request: ConsumerGroupHeartbeatRequest, context: RequestContext): Promise<ConsumerGroupHeartbeatResponse> {
     if (!isConsumerProtocolServed(this.services)) {
@@ -59,7 +53,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<ConsumerGroupHear
       owned: toOwned(request),
       viewer: this.services.authorizer.isEnabled ? this.#describeViewer(context) : undefined,
     });
-    if (isRefusal(answer)) return refuse(answer);
+    if (isRefusal(answer)) return newConsumerGroupHeartbeatResponse(withMessage(groupErrorCode(answer.error), answer.message));
     const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = answer;
     return newConsumerGroupHeartbeatResponse({
       memberId,
@@ -114,10 +108,6 @@ function findInvalid(request: ConsumerGroupHeartbeatRequest, needsMemberId: bool
   }
   if (memberEpoch === STATIC_LEAVE_EPOCH) return request.instanceId === null ? "InstanceId can't be null." : undefined;
   return memberEpoch < STATIC_LEAVE_EPOCH ? "MemberEpoch is invalid." : undefined;
-}
-
-function refuse({ error, message }: Refusal): ConsumerGroupHeartbeatResponse {
-  return newConsumerGroupHeartbeatResponse(withMessage(groupErrorCode(error), message));
 }
 
 function toOwned({ topicPartitions }: ConsumerGroupHeartbeatRequest): Assignment | undefined {

@@ -5,7 +5,7 @@
  * GROUP_ID_NOT_FOUND, as in Kafka: tools ask DescribeGroups then.
  */
 
-import type { ConsumerGroupDescription, ConsumerMemberDescription } from "../../group/consumer/consumer-group-types.ts";
+import type { ConsumerMemberDescription } from "../../group/consumer/consumer-group-types.ts";
 import { isRefusal } from "../../group/members/member-types.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
@@ -17,9 +17,8 @@ import {
   newConsumerGroupDescribeResponse,
   newDescribedGroup,
 } from "../../protocol/messages/consumer-group-describe.ts";
-import { AclResource } from "../../security/authorizer.ts";
-import { listAuthorized } from "../authorized-operations.ts";
-import { groupErrorCode, isConsumerProtocolServed } from "../group-answers.ts";
+import { addGroupOperations } from "../authorized-operations.ts";
+import { describeAssignment, groupErrorCode, isConsumerProtocolServed } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
@@ -33,12 +32,7 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
 
   async handle(request: ConsumerGroupDescribeRequest, context: RequestContext): Promise<ConsumerGroupDescribeResponse> {
     const groups = await Promise.all(request.groupIds.map((groupId) => this.#describe(groupId, context)));
-    if (request.includeAuthorizedOperations) {
-      for (const group of groups) {
-        if (group.errorCode === ErrorCodes.NONE)
-          group.authorizedOperations = listAuthorized(this.services, context, AclResource.GROUP, group.groupId);
-      }
-    }
+    if (request.includeAuthorizedOperations) addGroupOperations(this.services, context, groups);
     return newConsumerGroupDescribeResponse({ groups });
   }
 
@@ -50,14 +44,7 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
     const found = await this.services.groups.ask(groupId, (kinds) => kinds.consumer.describe(groupId));
     if (isRefusal(found))
       return newDescribedGroup({ groupId, errorCode: groupErrorCode(found.error), errorMessage: found.message || null });
-    const described = this.#describeFound(found);
-    if ([...listTopics(described)].every((name) => isAllowed(this.services, context, topic, name))) return described;
-    const errorMessage = "The group has described topic(s) that the client is not authorized to describe.";
-    return { ...described, errorCode: topic.refusal, errorMessage, members: [] };
-  }
-
-  #describeFound(found: ConsumerGroupDescription): DescribedGroup {
-    return newDescribedGroup({
+    const described = newDescribedGroup({
       groupId: found.groupId,
       groupState: found.state,
       groupEpoch: found.groupEpoch,
@@ -65,6 +52,9 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
       assignorName: found.assignor,
       members: found.members.map((member) => this.#describeMember(member)),
     });
+    if ([...listTopics(described)].every((name) => isAllowed(this.services, context, topic, name))) return described;
+    const errorMessage = "The group has described topic(s) that the client is not authorized to describe.";
+    return { ...described, errorCode: topic.refusal, errorMessage, members: [] };
   }
 
   #describeMember(member: ConsumerMemberDescription): Member {
@@ -77,21 +67,10 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
       clientHost: member.clientHost,
       subscribedTopicNames: [...member.topics],
       subscribedTopicRegex: member.pattern,
-      assignment: this.#describeAssignment(member.assigned),
-      targetAssignment: this.#describeAssignment(member.target),
+      assignment: describeAssignment(this.services.metadata.image, member.assigned),
+      targetAssignment: describeAssignment(this.services.metadata.image, member.target),
       memberType: member.isClassic ? CLASSIC_MEMBER : CONSUMER_MEMBER,
     };
-  }
-
-  /** Topics that are gone are left out: they have no name. */
-  #describeAssignment(assignment: ConsumerMemberDescription["assigned"]) {
-    const { image } = this.services.metadata;
-    const topicPartitions = [];
-    for (const [topicId, partitions] of assignment) {
-      const topic = image.getTopicById(topicId);
-      if (topic !== undefined) topicPartitions.push({ topicId, topicName: topic.name, partitions: [...partitions] });
-    }
-    return { topicPartitions };
   }
 }
 

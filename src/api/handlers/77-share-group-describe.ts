@@ -17,9 +17,8 @@ import {
   type ShareGroupDescribeResponse,
   shareGroupDescribeApi,
 } from "../../protocol/messages/share-group-describe.ts";
-import { AclResource } from "../../security/authorizer.ts";
-import { listAuthorized } from "../authorized-operations.ts";
-import { describeRefusal, describeUnserved } from "../group-answers.ts";
+import { addGroupOperations } from "../authorized-operations.ts";
+import { describeAssignment, describeRefusal, describeUnserved } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
@@ -30,11 +29,7 @@ export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeReq
 
   async handle(request: ShareGroupDescribeRequest, context: RequestContext): Promise<ShareGroupDescribeResponse> {
     const groups = await Promise.all(request.groupIds.map((groupId) => this.#describe(groupId, context)));
-    for (const group of groups) {
-      if (request.includeAuthorizedOperations && group.errorCode === ErrorCodes.NONE) {
-        group.authorizedOperations = listAuthorized(this.services, context, AclResource.GROUP, group.groupId);
-      }
-    }
+    if (request.includeAuthorizedOperations) addGroupOperations(this.services, context, groups);
     return newShareGroupDescribeResponse({ groups });
   }
 
@@ -56,13 +51,7 @@ export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeReq
     return newDescribedGroup({ groupId, groupState: state, groupEpoch, assignmentEpoch, assignorName: assignor, members });
   }
 
-  /** Topics that are gone are left out: they have no name. */
   #describeMember({ memberId, subscription, progress }: ShareMember, context: RequestContext): Member {
-    const { image } = this.services.metadata;
-    const topicPartitions = [...progress.assigned].flatMap(([topicId, partitions]) => {
-      const topic = image.getTopicById(topicId);
-      return topic === undefined ? [] : [{ topicId, topicName: topic.name, partitions: [...partitions] }];
-    });
     return {
       memberId,
       rackId: subscription.rackId ?? null,
@@ -70,7 +59,7 @@ export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeReq
       clientId: subscription.clientId,
       clientHost: subscription.clientHost,
       subscribedTopicNames: subscription.topics.filter((name) => isAllowed(this.services, context, PERMISSIONS[77].topic, name, true)),
-      assignment: { topicPartitions },
+      assignment: describeAssignment(this.services.metadata.image, progress.assigned),
     };
   }
 }

@@ -22,11 +22,9 @@ import { CLOSING_EPOCH, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import type { Delivery } from "../../share/delivery.ts";
 import type { ShareFailure } from "../../share/share-partition.ts";
 import type { SessionPartition, ShareSession } from "../../share/share-sessions.ts";
-import type { Counter } from "../../telemetry/telemetry.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { findServedLog } from "../served-log.ts";
-import type { ApiServices } from "../services.ts";
 import { ShareFetchAnswer } from "../share/share-fetch-answer.ts";
 import {
   acknowledge,
@@ -69,16 +67,9 @@ export class ShareFetchHandler extends BaseHandler<ShareFetchRequest, ShareFetch
   readonly api = shareFetchApi;
   readonly minVersion = 1;
   readonly maxVersion = 2;
-  readonly #counts: RecordCounts;
-  readonly #maxBytes: number;
-  readonly #bytesOut: Counter;
-
-  constructor(services: ApiServices) {
-    super(services);
-    this.#counts = new RecordCounts(services);
-    this.#maxBytes = services.config.getNumber("fetch.max.bytes");
-    this.#bytesOut = services.metrics.counter("weir_share_fetched_bytes_total", "Bytes of record batches returned to share groups.");
-  }
+  readonly #counts = new RecordCounts(this.services);
+  readonly #maxBytes = this.services.config.getNumber("fetch.max.bytes");
+  readonly #bytesOut = this.services.metrics.counter("weir_share_fetched_bytes_total", "Bytes of record batches returned to share groups.");
 
   async handle(request: ShareFetchRequest, context: RequestContext): Promise<ShareFetchResponse> {
     const services = this.services;

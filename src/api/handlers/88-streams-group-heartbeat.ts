@@ -23,7 +23,6 @@ import {
 import { clientHostOf, type ErrorFields, groupErrorCode, isBlank } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
-import type { ApiServices } from "../services.ts";
 import { describeError, findStreamsUnserved, keepsTopologyDescriptions, shorten } from "../streams-answers.ts";
 import { hasForeignTopic } from "../tenants/embedded-topics.ts";
 import { StreamsTopics } from "../topics/streams-topics.ts";
@@ -33,12 +32,7 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartb
   readonly api = streamsGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
-  readonly #topics: StreamsTopics;
-
-  constructor(services: ApiServices) {
-    super(services);
-    this.#topics = new StreamsTopics(services);
-  }
+  readonly #topics = new StreamsTopics(this.services);
 
   async handle(request: StreamsGroupHeartbeatRequest, context: RequestContext): Promise<StreamsGroupHeartbeatResponse> {
     const services = this.services;

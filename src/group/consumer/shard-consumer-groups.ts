@@ -137,10 +137,10 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   // --- members of the classic protocol ---
 
   async join(group: ConsumerGroup, request: JoinRequest): Promise<JoinAnswer> {
-    const { policy, newUuid, classicMaxSize } = this.#migration();
-    const memberId = request.memberId === "" ? newUuid() : request.memberId;
+    const migration = this.#migration();
+    const memberId = request.memberId === "" ? this.options.classicHost.newUuid() : request.memberId;
     if (this.#policyName() === "disabled") return refuseJoin("", "inconsistent-protocol");
-    const downgrades = downgradesByJoin(group, request.groupInstanceId, { policy, classicMaxSize });
+    const downgrades = downgradesByJoin(group, request.groupInstanceId, migration);
     const plan = planJoin(group, request, memberId, downgrades, this.#context(group.groupId));
     // A member that receives its id joins with it. Other refusals name no member.
     if (isRefusal(plan)) return refuseJoin(plan.error === "member-id-required" ? memberId : "", plan.error);
@@ -155,7 +155,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
       timers.sync.start(request.rebalanceTimeoutMs);
       if (group.epoch !== epochBefore) this.noteRebalance(group, `member ${memberId} joins by the classic protocol`);
     });
-    if (downgrades && canDowngrade(group, new Set(), { policy, classicMaxSize }))
+    if (downgrades && canDowngrade(group, new Set(), migration))
       this.#downgrade(group, new Set(), plan.hasSubscriptionChanged || group.state !== "Stable");
     const failure = await written;
     return failure === undefined ? plan.answer : refuseJoin(memberId, failure);
@@ -244,8 +244,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
 
   protected remove(group: ConsumerGroup, members: readonly ConsumerMember[], why: string): Promise<GroupError | undefined> {
     const leaving = new Set(members.map(({ memberId }) => memberId));
-    const { policy, classicMaxSize } = this.#migration();
-    if (canDowngrade(group, leaving, { policy, classicMaxSize })) return this.#downgrade(group, leaving, true);
+    if (canDowngrade(group, leaving, this.#migration())) return this.#downgrade(group, leaving, true);
     const changes = planRemoval(group, members, this.#context(group.groupId));
     return this.commit(group, changes, [], () => this.noteRebalance(group, `members ${why}`));
   }
@@ -282,12 +281,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   }
 
   #migration() {
-    const { classicHost } = this.options;
-    return {
-      policy: migrationPolicyOf(this.#policyName()),
-      classicMaxSize: classicHost.maxSize,
-      newUuid: () => classicHost.newUuid(),
-    };
+    return { policy: migrationPolicyOf(this.#policyName()), classicMaxSize: this.options.classicHost.maxSize };
   }
 
   #context(groupId: string): PlanContext {

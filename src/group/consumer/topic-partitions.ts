@@ -4,13 +4,7 @@ import type { Assignment, OwnedPartitions } from "./consumer-group-types.ts";
 
 /** What is owned, without the epochs. */
 export function partitionsOf(owned: OwnedPartitions): Assignment {
-  const partitions = new Map<string, readonly number[]>();
-  for (const [topicId, epochs] of owned)
-    partitions.set(
-      topicId,
-      [...epochs.keys()].sort((a, b) => a - b),
-    );
-  return partitions;
+  return new Map(Array.from(owned, ([topicId, epochs]) => [topicId, [...epochs.keys()].sort((a, b) => a - b)]));
 }
 
 export function isSameAssignment(a: Assignment, b: Assignment): boolean {

@@ -28,16 +28,8 @@ export class OffsetStore {
   }
 
   put(groupId: string, { topic, partition }: TopicPartition, committed: CommittedOffset): void {
-    let topics = this.#groups.get(groupId);
-    if (topics === undefined) {
-      topics = new Map();
-      this.#groups.set(groupId, topics);
-    }
-    let partitions = topics.get(topic);
-    if (partitions === undefined) {
-      partitions = new Map();
-      topics.set(topic, partitions);
-    }
+    const topics = this.#groups.getOrInsertComputed(groupId, () => new Map());
+    const partitions = topics.getOrInsertComputed(topic, () => new Map());
     if (!partitions.has(partition)) this.#count += 1;
     partitions.set(partition, committed);
     const { topicId } = committed;
@@ -46,9 +38,7 @@ export class OffsetStore {
 
   #noteTopic(topic: string, topicId: string): void {
     this.#last = { topic, topicId };
-    const topicIds = this.#topicIds.get(topic);
-    if (topicIds === undefined) this.#topicIds.set(topic, new Set([topicId]));
-    else topicIds.add(topicId);
+    this.#topicIds.getOrInsertComputed(topic, () => new Set()).add(topicId);
   }
 
   /** Names of topics with offsets for which `isGone`; each is named once, and again only when something is put for it. The caller removes those offsets. */

@@ -8,10 +8,7 @@
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import type { CommittedOffset } from "../group-types.ts";
 
-interface PendingOffset {
-  readonly groupId: string;
-  readonly at: TopicPartition;
-  readonly committed: CommittedOffset;
+interface PendingOffset extends EndedOffset {
   /** Place among all pending offsets; meaningless otherwise. */
   readonly order: number;
   /** Something later has been stored for the same partition. */

@@ -1,5 +1,5 @@
 /** The client's part of SCRAM authentication, for the `weir` command line. */
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { clientKeyOf, hash, isSameSecret, MIN_ITERATIONS, type ScramMechanism, saltPassword, sign, xor } from "../scram.ts";
 
 /** A server that asks for more only wants to keep us busy. */
@@ -57,9 +57,6 @@ export class ScramClient {
 }
 
 function untrusted(): Trouble {
-  return new Trouble({
-    code: "sasl-authentication-failed",
-    message: "the server's SCRAM response is wrong: it does not know the password, or the connection is intercepted",
-    retryable: false,
-  });
+  const message = "the server's SCRAM response is wrong: it does not know the password, or the connection is intercepted";
+  return nonRetryable("sasl-authentication-failed", message);
 }

@@ -105,7 +105,7 @@ export class World {
     const key = `${groupId}/${member}`;
     const memberEpoch = leaves ? -1 : (this.epochs.get(key) ?? 0);
     const isJoin = memberEpoch === 0;
-    const beat = this.h.shard.heartbeatConsumer({
+    const beat = this.h.shard.kinds.consumer.heartbeat({
       groupId,
       memberId: member,
       memberEpoch,
