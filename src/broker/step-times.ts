@@ -3,7 +3,7 @@ import type { Clock } from "../base/clock.ts";
 
 export class StepTimes {
   readonly #clock: Clock;
-  readonly #fields: Record<string, number> = {};
+  readonly fields: Record<string, number> = {};
   #lastMs: number;
 
   constructor(clock: Clock, startedMs = clock.monotonicMs()) {
@@ -14,11 +14,7 @@ export class StepTimes {
   /** Everything since the last step was `field`. */
   done(field: string): void {
     const nowMs = this.#clock.monotonicMs();
-    this.#fields[field] = Math.round(nowMs - this.#lastMs);
+    this.fields[field] = Math.round(nowMs - this.#lastMs);
     this.#lastMs = nowMs;
-  }
-
-  get fields(): Readonly<Record<string, number>> {
-    return this.#fields;
   }
 }

@@ -63,18 +63,15 @@ export function wireBalance({ config, world, metadata, peers, owned, traffic, se
   const meter = new WorkMeter({ ...common, ownership, partitions, listReached: () => server.listReached() });
   const producers = new ProducerMeter({ listProduced: () => traffic.topics.listProduced(), clock });
   const watch = new HealthWatch({
+    ...world,
     statedCapacity: config.isSet("broker.capacity")
       ? config.getNumber("broker.capacity")
       : Math.round(CORE_CAPACITY * Math.min(USABLE_CORES, processor.readCores())),
     wal,
     admission: storage.admission,
-    bandwidth: world.bandwidth,
     getWalKind: () => `${config.wal.kind} ${wal.sides?.listed.side.listing.place.kind ?? "alone"}`,
     isUploadFailing: () => storage.storeTrouble !== undefined,
     isStoreTroubled: () => load.stats?.isStoreTroubled ?? false,
-    processor,
-    clock,
-    logger,
   });
   const participant = new Participant({ ...common, moves, isBalanced: config.getBoolean("auto.leader.rebalance.enable") });
   const isRecovering = (): boolean => storage.getRecoveredStreams().length > 0;

@@ -11,7 +11,7 @@ import { Leaving } from "../cluster/moves/leaving.ts";
 import { MoveQueue } from "../cluster/moves/move-queue.ts";
 import { PeerClusterAdmin } from "../cluster/peer-cluster-admin.ts";
 import { logRelayObstacles } from "../cluster/relay-obstacles.ts";
-import type { ReplicaHolder } from "../cluster/replicas/replicas.ts";
+import type { RegionHolder } from "../cluster/replicas/region-holder.ts";
 import { OfflinePartitions } from "../cluster/takeover/offline-partitions.ts";
 import { Takeover } from "../cluster/takeover/takeover.ts";
 import { UploadWatch } from "../cluster/takeover/upload-watch.ts";
@@ -37,7 +37,7 @@ export interface Membership {
 /** Connects to the other brokers, and takes over those that die. */
 export function wireMembership(
   { config, world, metadata, peers, isShared, clusterStore, startedMs }: RegisteredParts,
-  holder: ReplicaHolder,
+  holder: RegionHolder,
 ): Membership {
   const { clock, logger, metrics, onBug } = world;
   const { nodeId } = config;
@@ -86,20 +86,18 @@ export interface Cluster extends Service {
   depart(withinMs: number, whenRelayed?: Promise<void>, beforeLeaving?: () => Promise<void>, isAwaited?: () => boolean): Promise<boolean>;
 }
 
-export function wireCluster(parts: ServingParts, membership: Membership, holder: ReplicaHolder): Cluster {
+export function wireCluster(parts: ServingParts, membership: Membership, holder: RegionHolder): Cluster {
   const { config, world, metadata, peers, isShared, owned } = parts;
   const { clock, logger, metrics, onBug } = world;
   const { nodeId } = config;
-  const moves = new MoveQueue({ ...toCommonOptions(parts), pinMs: config.getNumber("balance.pin.ms") });
-  const uploads = new TopicUploads({ ...toCommonOptions(parts), peers });
+  const common = toCommonOptions(parts);
+  const moves = new MoveQueue({ ...common, pinMs: config.getNumber("balance.pin.ms") });
+  const uploads = new TopicUploads({ ...common, peers });
   const admin: PeerClusterAdmin = new PeerClusterAdmin({
-    metadata,
+    ...common,
     peers,
     moves,
     offline: membership.offline,
-    nodeId,
-    clock,
-    config,
     build: { version: world.version, commit: world.commit },
     stance: readAuthorizerMode(config),
     describeBalance: async (question, deadlineMs) => balance?.planner.describe(question, deadlineMs),

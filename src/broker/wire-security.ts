@@ -28,16 +28,14 @@ export interface Logins {
 
 /** Tells the server who may log in, and ends the connections of users and tokens that are no longer valid. */
 export function wireLogins({ config, world, metadata, server }: RegisteredParts, kerberos?: MechanismFactory): Logins {
-  const { clock, random, logger, metrics, askWeb, onBug } = world;
+  const { clock, random } = world;
   const credentials = new CredentialStore({ metadata, random });
   const tokens = new TokenStore({ metadata, clock, secretKey: config.get("delegation.token.secret.key") ?? "" });
   const accounts = { store: credentials, tokens, kerberos };
-  server.mechanisms = makeMechanisms(accounts, config, { clock, logger, metrics, askWeb, onBug, closed: server.closed });
+  server.mechanisms = makeMechanisms(accounts, config, { ...world, closed: server.closed });
   const expiry = new TokenExpiry({
+    ...world,
     tokens,
-    clock,
-    logger,
-    onBug,
     checkEveryMs: config.getNumber("delegation.token.expiry.check.interval.ms"),
     deadlineMs: config.getNumber("request.timeout.ms"),
     endLogins: () => server.endInvalidLogins(),

@@ -9,13 +9,8 @@ import type { RegisteredParts } from "./parts.ts";
 import type { World } from "./world.ts";
 
 export function makeServer(config: Config, world: World, traffic: ZoneTraffic): KafkaServer {
-  const { clock, transport, logger, metrics, onBug } = world;
   return new KafkaServer({
-    clock,
-    transport,
-    logger,
-    metrics,
-    onBug,
+    ...world,
     traffic,
     limits: {
       maxFrameBytes: config.getNumber("socket.request.max.bytes"),

@@ -284,7 +284,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   services.add("begun", lag?.sampler);
   const stats = wireStats(parts, cluster, status, coordinators.groups, lag);
   services.add("handed-over", stats?.sampler);
-  const links = wireLinks({ ...parts, cluster, security, coordinators, registry, waiters, tables }, services);
+  const links = wireLinks({ ...parts, cluster, security, coordinators, registry, tables }, services);
   const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, stats, lag, links, tables });
   metadata.onChange(() => {
     // A failed write of the header shows in the WAL's own state. The next change notes a newer slot.

@@ -7,9 +7,7 @@ import type { BuildReport, WalReport } from "../protocol/broker-report.ts";
 import type { StreamId } from "../storage/types.ts";
 
 /** A partition and the broker that is to own it. undefined: the one that owns it now, so a move that is under way is cancelled. */
-export interface MoveRequest {
-  readonly topicId: string;
-  readonly partition: number;
+export interface MoveRequest extends StreamId {
   readonly toNodeId: number | undefined;
   /** The move only empties its broker, so it does not pin the partition. */
   readonly isDrain?: true;
@@ -18,9 +16,7 @@ export interface MoveRequest {
 /** "idle": there was nothing to cancel. "unreachable": the partition's owner does not answer, and what it does is not known. */
 export type MoveOutcome = "accepted" | "idle" | "unreachable";
 
-export interface OngoingMove {
-  readonly topicId: string;
-  readonly partition: number;
+export interface OngoingMove extends StreamId {
   readonly fromNodeId: number;
   readonly toNodeId: number;
 }

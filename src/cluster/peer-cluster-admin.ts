@@ -30,7 +30,7 @@ interface Build {
   readonly commit: string;
 }
 
-export interface ClusterAdminOptions {
+export interface ClusterAdminOptions extends Pick<ClusterAdmin, "describeBalance" | "uploadTopics"> {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
   readonly moves: MoveQueue;
@@ -41,8 +41,6 @@ export interface ClusterAdminOptions {
   /** How this broker checks its clients. */
   readonly stance: AuthorizerMode;
   readonly config: Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">;
-  readonly describeBalance: ClusterAdmin["describeBalance"];
-  readonly uploadTopics: ClusterAdmin["uploadTopics"];
 }
 
 interface Status {

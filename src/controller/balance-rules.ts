@@ -2,6 +2,7 @@
  * The controller's rules for cordoned brokers (marks), pinned partitions, and topics that are bound to a zone. A plan of the balancer is
  * some seconds old when its move arrives here, so they are checked again against the draft.
  */
+
 import { getHomeZone, listHeldZones } from "../metadata/balance/home-zone.ts";
 import { BROKER_MARKS, listMarks, markNote } from "../metadata/balance/marks.ts";
 import { isPinned, isTopicPinned, PINS } from "../metadata/balance/pins.ts";
@@ -11,11 +12,12 @@ import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import { getAssignment } from "../metadata/replica-assignments.ts";
 import { type Change, type ChangeOutcome, type HandedPartition, refused, refusedByFormat } from "./changes.ts";
-import type { DraftEditor } from "./registration.ts";
+import type { RecordEditor } from "./removal-rules.ts";
 
-type Editor = Pick<DraftEditor, "draft" | "add">;
-
-export function setMark(editor: Editor, { nodeId, brokerEpoch, mark, isSet, untilMs }: Extract<Change, { kind: "mark" }>): ChangeOutcome {
+export function setMark(
+  editor: RecordEditor,
+  { nodeId, brokerEpoch, mark, isSet, untilMs }: Extract<Change, { kind: "mark" }>,
+): ChangeOutcome {
   const { draft } = editor;
   if (!allows(draft, "balance")) return refusedByFormat(draft, "balance", "A mark");
   const broker = draft.getBroker(nodeId);
@@ -42,7 +44,7 @@ function leavesHome(draft: ImageDraft, { topicId, partition, leaderEpoch }: Hand
   return listHeldZones(draft).has(zone) && getAssignment(draft, topicId, partition, leaderEpoch).replicas?.[0] !== target.nodeId;
 }
 
-export function pinOwn(editor: Editor, { partitions, untilMs }: Extract<Change, { kind: "pin" }>, walId: string): ChangeOutcome {
+export function pinOwn(editor: RecordEditor, { partitions, untilMs }: Extract<Change, { kind: "pin" }>, walId: string): ChangeOutcome {
   for (const { topicId, partition } of partitions) {
     if (editor.draft.getTopic(topicId)?.partitions[partition]?.ownerWalId === walId) notePin(editor, topicId, partition, untilMs);
   }
@@ -50,7 +52,7 @@ export function pinOwn(editor: Editor, { partitions, untilMs }: Extract<Change, 
 }
 
 /** Pins the partition, or removes its pin. */
-export function notePin(editor: Editor, topicId: string, partition: number, untilMs: number | undefined): void {
+export function notePin(editor: RecordEditor, topicId: string, partition: number, untilMs: number | undefined): void {
   const { draft } = editor;
   if (!allows(draft, "balance") || PINS.get(draft, [topicId, partition]) === untilMs) return;
   editor.add(PINS.record([topicId, partition], untilMs));

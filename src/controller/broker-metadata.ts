@@ -5,7 +5,6 @@
  * It follows the metadata log while the broker is idle, takes snapshots while this broker is the controller, and reports once when the broker has been replaced.
  */
 import { assert } from "../base/assert.ts";
-import type { Clock } from "../base/clock.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
@@ -31,7 +30,7 @@ import type { BrokerState, WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { LinkEdit, LinkEditor, LinkRefusal } from "../metadata/links/link-edits.ts";
 import { PRODUCER_ID_FLOOR } from "../metadata/links/link-maps.ts";
-import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
+import type { SlotCopy } from "../metadata/log/metadata-log.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { PageReader } from "../metadata/pages/page-reader.ts";
 import type { RangeEntry } from "../metadata/range-run.ts";
@@ -48,14 +47,13 @@ import type {
 import type { StreamId } from "../storage/types.ts";
 import type { KeyRequest } from "../storage/upload/object-keys.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
-import type { Logger } from "../telemetry/telemetry.ts";
 import { type BrokerChannel, fencedTrouble, type Ticket } from "./broker-channel.ts";
 import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause } from "./changes.ts";
 import type { Controller } from "./controller.ts";
 import type { Relay } from "./controller-client.ts";
 import type { GarbageCollector } from "./gc/garbage-collector.ts";
 import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
-import { LogPoller } from "./log-poller.ts";
+import { LogPoller, type LogPollerDependencies } from "./log-poller.ts";
 import type { PageWriter } from "./page-writer.ts";
 import type { Loads } from "./placement/placement.ts";
 
@@ -67,9 +65,9 @@ export interface UndeleteOptions {
   getRetention(configs: ReadonlyMap<string, string>): TopicRetention;
 }
 
-export interface BrokerMetadataDependencies {
+export interface BrokerMetadataDependencies
+  extends Omit<LogPollerDependencies, "brokerEpoch" | "isActiveController" | "onPolled" | "onFenced"> {
   readonly undelete: UndeleteOptions | undefined;
-  readonly log: MetadataLog;
   readonly pages: PageReader;
   readonly pageWriter: PageWriter;
   readonly keys: KeyLedger;
@@ -77,12 +75,7 @@ export interface BrokerMetadataDependencies {
   readonly relay: Relay;
   readonly controller: Controller;
   readonly collector: GarbageCollector;
-  readonly clock: Clock;
   readonly random: Random;
-  readonly logger: Logger;
-  readonly nodeId: number;
-  readonly walId: string;
-  readonly snapshotEverySlots: number;
 }
 
 type Registered = Pick<BrokerState, "nodeId" | "brokerEpoch">;
@@ -300,11 +293,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
    * Marks that registration, until the wall time `untilMs` or until the mark is removed. Returns why not. Rejects with a Trouble. The
    * change may still be written after the deadline.
    */
-  mark(broker: Registered, mark: Mark, deadlineMs: number, untilMs?: number): Promise<string | undefined> {
-    return this.#askToMark(
-      { kind: "mark", nodeId: broker.nodeId, brokerEpoch: broker.brokerEpoch, mark, isSet: true, untilMs },
-      deadlineMs,
-    );
+  mark({ nodeId, brokerEpoch }: Registered, mark: Mark, deadlineMs: number, untilMs?: number): Promise<string | undefined> {
+    return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: true, untilMs }, deadlineMs);
   }
 
   /** As `mark`. */
@@ -328,8 +318,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /** Opens a suspicion against that registration. Returns why not. */
-  suspect(suspect: Pick<Accusation, "nodeId" | "brokerEpoch" | "reachedCount">): Promise<string | undefined> {
-    const { nodeId, brokerEpoch, reachedCount } = suspect;
+  suspect({ nodeId, brokerEpoch, reachedCount }: Omit<Accusation, "senderNodeId">): Promise<string | undefined> {
     return this.#ask({ kind: "suspect", nodeId, brokerEpoch, reachedCount });
   }
 

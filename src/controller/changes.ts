@@ -14,6 +14,7 @@
  * | 5    | refused      | code string, message string                             |
  * | 6    | config       | kind of ConfigOutcome u8 (order below); features too    |
  */
+
 import type { Mark } from "../metadata/balance/marks.ts";
 import { ByteReader, ByteWriter, DamagedBytes } from "../metadata/byte-codec.ts";
 import { describeFormatNeed, type FormatFeature, type FormatSource } from "../metadata/cluster-format.ts";
@@ -28,6 +29,7 @@ import type {
   TopicRetention,
 } from "../metadata/cluster-metadata.ts";
 import type { BrokerState } from "../metadata/entities.ts";
+import { readList } from "../metadata/layout.ts";
 import type { LinkEdit } from "../metadata/links/link-edits.ts";
 import type { EndedEpoch } from "../metadata/maps/ended-epochs.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
@@ -82,9 +84,7 @@ export interface TakeoverClaim {
 }
 
 /** A partition whose owner gives it away. */
-export interface HandedPartition {
-  readonly topicId: string;
-  readonly partition: number;
+export interface HandedPartition extends StreamId {
   readonly leaderEpoch: number;
   /** Its last offset + 1, which must be committed: nothing of the partition may lie in a WAL. */
   readonly endOffset: number;
@@ -387,8 +387,7 @@ export function decodeOutcomes(bytes: Uint8Array): ChangeOutcome[] {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
   if (version !== OUTCOMES_VERSION) throw new UnknownRecord(`outcomes in version ${version}`);
-  const outcomes: ChangeOutcome[] = [];
-  for (let rest = reader.count(1); rest > 0; rest--) outcomes.push(decodeOutcome(reader));
+  const outcomes = readList(reader, 1, decodeOutcome);
   reader.expectEnd();
   return outcomes;
 }
@@ -435,11 +434,8 @@ function decodeOutcome(reader: ByteReader): ChangeOutcome {
       if (outcome === undefined) throw new DamagedBytes("topic outcome");
       return { kind: "topic", outcome, message: reader.string() };
     }
-    case KIND.ranges: {
-      const accepted: boolean[] = [];
-      for (let rest = reader.count(1); rest > 0; rest--) accepted.push(reader.boolean());
-      return { kind: "ranges", accepted };
-    }
+    case KIND.ranges:
+      return { kind: "ranges", accepted: readList(reader, 1, () => reader.boolean()) };
     case KIND.producerIds:
       return { kind: "producer-ids", firstId: reader.varint(), count: reader.varint() };
     case KIND.config: {

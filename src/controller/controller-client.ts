@@ -78,10 +78,7 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
       const { controllerNodeId, slot } = log.image;
       if (controllerNodeId === nodeId || !isAnswering(peers.getState(controllerNodeId))) return undefined;
       try {
-        const { copy, ...answer } = await ask(controllerNodeId, call, request);
-        // If it cannot be applied, whoever waits for the slot reads it and finds out why.
-        if (copy !== undefined) log.accept(copy).catch(() => {});
-        return answer;
+        return acceptCopy(log, await ask(controllerNodeId, call, request));
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
         if (error.code !== NOT_CONTROLLER) return undefined;
@@ -120,12 +117,14 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
 export function connectThroughRecoveringBroker(relay: Relay, log: MetadataLog, own: ControllerClient): ControllerClient {
   return async (request) => {
     const relayed = await relay(request);
-    if (relayed === undefined) return own(request);
-    const { copy, ...answer } = relayed;
-    // If it cannot be applied, whoever waits for the slot reads it and finds out why.
-    if (copy !== undefined) log.accept(copy).catch(() => {});
-    return answer;
+    return relayed === undefined ? own(request) : acceptCopy(log, relayed);
   };
+}
+
+function acceptCopy(log: MetadataLog, { copy, ...answer }: CopiedAnswer): Answer {
+  // If it cannot be applied, whoever waits for the slot reads it and finds out why.
+  if (copy !== undefined) log.accept(copy).catch(() => {});
+  return answer;
 }
 
 /** Whether the request begins or continues a takeover of which `from` is the recovering broker. */

@@ -9,7 +9,6 @@
  */
 
 import { drawPauseMs } from "../base/backoff.ts";
-import type { Clock } from "../base/clock.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { noteWork } from "../base/work/loop-work.ts";
@@ -18,12 +17,11 @@ import { FIRST_FORMAT } from "../metadata/cluster-format.ts";
 import { SUPPORTED_FEATURES } from "../metadata/features.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
-import type { MetadataLog } from "../metadata/log/metadata-log.ts";
 import { SLOT_OVERDUE_MS } from "../metadata/log/slot-writer.ts";
 import { electionNotes } from "../metadata/maps/ended-epochs.ts";
-import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+import type { Metrics } from "../telemetry/telemetry.ts";
 import { type CheckPresence, findPresent } from "./absence.ts";
-import { catchUp } from "./catch-up.ts";
+import { type CatchUpDependencies, catchUp } from "./catch-up.ts";
 import { type Answer, decodeOutcomes, encodeOutcomes, estimateBytes, type Request, type Verdict } from "./changes.ts";
 import { Evaluation } from "./evaluate.ts";
 import { EventWriter } from "./events/event-writer.ts";
@@ -34,12 +32,9 @@ import { register, signOff } from "./registration.ts";
 import { findOccupation } from "./sole-broker.ts";
 import { suspect } from "./takeover-rules.ts";
 
-export interface ControllerDependencies {
-  readonly log: MetadataLog;
+export interface ControllerDependencies extends CatchUpDependencies {
   readonly nodeId: number;
-  readonly clock: Clock;
   readonly random: Random;
-  readonly logger: Logger;
   readonly metrics: Metrics;
   /** Tests of what several brokers will share; the product has one broker per cluster. */
   readonly allowSeveralBrokers?: boolean;
@@ -84,12 +79,9 @@ export class Controller {
     this.#deps = dependencies;
     this.#incarnation = randomUuid(dependencies.random);
     const { metrics, log } = dependencies;
-    this.#slotsWon = metrics.counter("weir_metadata_slots_total", "Metadata log entries (slots) that this broker tried to write.", {
-      outcome: "won",
-    });
-    this.#slotsLost = metrics.counter("weir_metadata_slots_total", "Metadata log entries (slots) that this broker tried to write.", {
-      outcome: "lost",
-    });
+    const slotsHelp = "Metadata log entries (slots) that this broker tried to write.";
+    this.#slotsWon = metrics.counter("weir_metadata_slots_total", slotsHelp, { outcome: "won" });
+    this.#slotsLost = metrics.counter("weir_metadata_slots_total", slotsHelp, { outcome: "lost" });
     metrics.observedGauge("weir_controller_reigning", "1 while this broker is the controller.", () => (this.isActiveController ? 1 : 0));
     metrics.observedGauge("weir_metadata_slot", "Newest applied metadata log entry (slot).", () => log.image.slot);
     metrics.observedGauge(

@@ -10,22 +10,18 @@
  * Alone, an active controller asks once a minute (in turn for the next slot and for the floor), so that a replaced one notices; a broker
  * that is not the controller asks every half second. An idle cluster of one therefore sends one small request a minute.
  */
-import type { Clock, TimerHandle } from "../base/clock.ts";
+import type { TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import { allows } from "../metadata/cluster-format.ts";
-import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
+import type { SlotCopy } from "../metadata/log/metadata-log.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
-import type { Logger } from "../telemetry/telemetry.ts";
 import { fencedTrouble, takenOverTrouble } from "./broker-channel.ts";
-import { mayPass } from "./catch-up.ts";
+import { type CatchUpDependencies, mayPass } from "./catch-up.ts";
 import { isSnapshotDue } from "./snapshot-times.ts";
 
-export interface LogPollerDependencies {
-  readonly log: MetadataLog;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface LogPollerDependencies extends CatchUpDependencies {
   readonly isActiveController: () => boolean;
   readonly nodeId: number;
   readonly brokerEpoch: number;

@@ -34,12 +34,7 @@ export function pageOut(editor: DraftEditor, change: PageOut | PageReplaced, { n
   return { kind: "done" };
 }
 
-interface Written {
-  readonly objectKey: string;
-  readonly sizeBytes: number;
-  readonly nodeId: number;
-  readonly walId: string;
-}
+type Written = Pick<Extract<MetadataRecord, { type: "ranges-paged" }>, "objectKey" | "sizeBytes" | "nodeId" | "walId">;
 
 /** Returns the record, or why there is none. */
 function judgeRanges({ draft }: DraftEditor, { stream, baseOffset, endOffset, hash }: PageOut, written: Written): MetadataRecord | string {

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../base/assert.ts";
-import { Trouble } from "../base/trouble.ts";
+import { mistake, Trouble } from "../base/trouble.ts";
 import { markNote, markRemovals } from "../metadata/balance/marks.ts";
 import { readQuarantine } from "../metadata/balance/quarantines.ts";
 import { hasLeft, isRunning, RESTORE_WAL_ID } from "../metadata/broker-status.ts";
@@ -187,13 +187,11 @@ export function unretiredTrouble(nodeId: number): Trouble {
 
 export function oldReleaseTrouble({ nodeId: oldId, listeners }: BrokerState, nodeId: number): Trouble {
   const places = listeners.map(({ name, host, port }) => `${name}://${host}:${port}`).join(",");
-  return new Trouble({
-    code: "cluster-old-release",
-    message: `node.id=${nodeId} cannot join the cluster: node.id=${oldId} (${places}) runs a release that supports only one broker per cluster`,
-    remedy: `upgrade the broker with node.id=${oldId} to this release first; if it is gone for good, start and stop it once with this release`,
-    retryable: false,
-    exitCode: 2,
-  });
+  return mistake(
+    "cluster-old-release",
+    `node.id=${nodeId} cannot join the cluster: node.id=${oldId} (${places}) runs a release that supports only one broker per cluster`,
+    `upgrade the broker with node.id=${oldId} to this release first; if it is gone for good, start and stop it once with this release`,
+  );
 }
 
 /** The last request of a broker that stops and leaves its partitions to its own next start. */

@@ -1,6 +1,6 @@
 /** Rules for the count below which a broker's object keys are all committed or given up (`metadata/maps/settled-counts.ts`). Pure. */
+
 import { hasLeft } from "../metadata/broker-status.ts";
-import type { ImageDraft } from "../metadata/image-draft.ts";
 import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";
 import { ENDED_EPOCHS, readEndedEpochs } from "../metadata/maps/ended-epochs.ts";
 import {
@@ -11,16 +11,11 @@ import {
   settledCountRecord,
   type Writer,
 } from "../metadata/maps/settled-counts.ts";
-import type { MetadataRecord } from "../metadata/records.ts";
 import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
-
-interface Editor {
-  readonly draft: ImageDraft;
-  add(record: MetadataRecord): void;
-}
+import type { RecordEditor } from "./removal-rules.ts";
 
 /** Once, when the cluster reaches the format that has pages. An evacuator writes too, although it has no listeners. */
-export function beginCounts(editor: Editor): void {
+export function beginCounts(editor: RecordEditor): void {
   const { draft } = editor;
   for (const epoch of readEndedEpochs(draft)) if (epoch !== undefined) editor.add(SETTLED_COUNTS.record(epoch, new Map()));
   for (const broker of [...draft.brokers()]) {
@@ -28,14 +23,14 @@ export function beginCounts(editor: Editor): void {
   }
 }
 
-export function raiseCount(editor: Editor, writer: Writer, count: number): ChangeOutcome {
+export function raiseCount(editor: RecordEditor, writer: Writer, count: number): ChangeOutcome {
   const before = getSettledCount(editor.draft, writer);
   if (before !== undefined && count > before) editor.add(settledCountRecord(editor.draft, writer, count));
   return { kind: "done" };
 }
 
 /** After the last sweep. A writer that has ended since that sweep began keeps its count, and is swept later. */
-export function forgetEpochs(editor: Editor, swept: readonly SweptEpoch[]): ChangeOutcome {
+export function forgetEpochs(editor: RecordEditor, swept: readonly SweptEpoch[]): ChangeOutcome {
   for (const { epoch, walParts } of swept) {
     ENDED_EPOCHS.remove(editor, epoch);
     if (epoch === undefined) continue;

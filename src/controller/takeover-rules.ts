@@ -2,23 +2,19 @@
  * The controller's rules for remote WAL replicas (sides), suspected brokers and failovers (takeovers). Timeouts belong to the askers. Here
  * the log alone decides, so of a `set-side` and a takeover that compete, exactly one happens.
  */
+
 import { isRunning } from "../metadata/broker-status.ts";
 import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
-import type { MetadataRecord } from "../metadata/records.ts";
 import { isInUse, listHeldBy } from "../metadata/takeovers/remote-wals.ts";
 import type { Accusation } from "../metadata/takeovers/takeover-state.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 import { type ChangeOutcome, type Request, refused, refusedByFormat, type TakeoverClaim } from "./changes.ts";
+import type { RecordEditor } from "./removal-rules.ts";
 
-interface Editor {
-  readonly draft: ImageDraft;
-  add(record: MetadataRecord): void;
-}
-
-export function suspect(editor: Editor, accusation: Accusation): ChangeOutcome {
+export function suspect(editor: RecordEditor, accusation: Accusation): ChangeOutcome {
   const { draft } = editor;
   const { nodeId, brokerEpoch } = accusation;
   if (!allows(draft, "sides")) return refusedByFormat(draft, "sides", "A suspicion");
@@ -28,12 +24,12 @@ export function suspect(editor: Editor, accusation: Accusation): ChangeOutcome {
   return { kind: "done" };
 }
 
-export function closeSuspicion(editor: Editor, { nodeId }: BrokerState): ChangeOutcome {
+export function closeSuspicion(editor: RecordEditor, { nodeId }: BrokerState): ChangeOutcome {
   if (editor.draft.takeovers.suspicions.has(nodeId)) editor.add({ type: "suspicion-closed", nodeId });
   return { kind: "done" };
 }
 
-export function setSide(editor: Editor, side: SideListing, { nodeId, walId }: BrokerState): ChangeOutcome {
+export function setSide(editor: RecordEditor, side: SideListing, { nodeId, walId }: BrokerState): ChangeOutcome {
   const { draft } = editor;
   const remoteWal = draft.takeovers.remoteWals.get(walId);
   if (!isInUse(remoteWal) || remoteWal.attempt !== undefined)
@@ -66,7 +62,7 @@ export function findSignOff(image: ClusterImage, nodeId: number, attemptEpoch: n
 }
 
 /** Called when nothing of a WAL's partitions lies in that WAL alone. A device-only WAL is not retired, because its broker continues it. */
-export function retireWal(editor: Editor, walId: string): void {
+export function retireWal(editor: RecordEditor, walId: string): void {
   if (isInUse(editor.draft.takeovers.remoteWals.get(walId))) editor.add({ type: "wal-retired", walId });
 }
 

@@ -5,7 +5,7 @@
  * After that the connecting side sends `request` and `tell`, and the accepting side one `answer` or `failure` for each request, in any order.
  * A newer release may add properties, kinds and, above a version, types.
  */
-import { Trouble } from "../base/trouble.ts";
+import { nonRetryable } from "../base/trouble.ts";
 import { decodeBody, encodeBody } from "./body-codec.ts";
 
 export const PROTOCOL_VERSION = 1;
@@ -45,11 +45,7 @@ function renameFields(value: unknown, names: ReadonlyMap<string, string>): unkno
 export function encodeFrame(message: PeerMessage): Uint8Array {
   const body = encodeBody(renameBody(message, TO_WIRE));
   if (body.length > MESSAGE_BYTES_MAX) {
-    throw new Trouble({
-      code: "peer-message-too-large",
-      message: `a message to another broker has ${body.length} bytes; the limit is ${MESSAGE_BYTES_MAX}`,
-      retryable: false,
-    });
+    throw nonRetryable("peer-message-too-large", `a message to another broker has ${body.length} bytes; the limit is ${MESSAGE_BYTES_MAX}`);
   }
   const frame = Buffer.allocUnsafeSlow(FRAME_HEADER_BYTES + body.length);
   frame.writeUInt32BE(body.length);

@@ -59,7 +59,7 @@ export function peerCall<Request, Reply>(kind: PeerCallKind): PeerCall<Request, 
 }
 
 export interface Pulse {
-  /** How late the sender's event loop is. */
+  /** How late the sender's event loop is. It tells "busy" from "dead". */
   readonly loopDelayMs: number;
 }
 
@@ -73,7 +73,7 @@ export interface PulseAnswer extends Pulse {
   readonly isCutOff?: true;
   /** The sender is stopping, and wants no partitions or copies. */
   readonly isDraining?: true;
-  /** Its network is full, or was lately. Earlier releases do not say so. */
+  /** Its network is full, or was lately. A full network loses pings too. Earlier releases do not say so. */
   readonly isBusy?: true;
 }
 

@@ -6,7 +6,7 @@
  */
 import type { ConnectionEvents, TransportConnection } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
-import type { PeerCall, PeerHandler } from "./peer-call.ts";
+import type { PeerCall, PeerHandler, PulseAnswer } from "./peer-call.ts";
 
 export interface PeerPlace {
   readonly nodeId: number;
@@ -16,19 +16,11 @@ export interface PeerPlace {
   readonly fingerprint: string;
 }
 
-/** What is known of a peer without asking it. */
-export interface PeerState {
+/** What is known of a peer without asking it. The fields of `PulseAnswer` are from its last response to a ping. */
+export interface PeerState extends PulseAnswer {
   readonly isConnected: boolean;
   /** How long it has owed the answer to a ping; 0: it owes none. Time in which this process itself was too busy to read does not count. */
   readonly silentMs: number;
-  /** How late the peer's event loop ran its last timer, as it said itself: tells "busy" from "dead". */
-  readonly loopDelayMs: number;
-  /** Its last answer to a ping said that it cannot reach the object store. */
-  readonly isCutOff?: true;
-  /** Its last answer said that it is stopping. */
-  readonly isDraining?: true;
-  /** Its last answer has said that its network was full lately. A full network loses pings too. */
-  readonly isBusy?: true;
 }
 
 /** A peer that has owed the answer to a ping for so long is too busy, cut off or lost with its machine. */

@@ -6,6 +6,7 @@
  * certificate, the connecting side that it failed if the certificate is self-signed. After `end()` the data of a refused peer would still arrive, after
  * `terminate()` it does not. `Bun.connect` resolves before the handshake.
  */
+
 import type { Socket } from "bun";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { listenOn } from "../base/listen-on.ts";
@@ -14,6 +15,7 @@ import type { ConnectionEvents, TransportConnection, TransportListener } from ".
 import { codeOf, messageOf } from "../base/trouble.ts";
 import type { Certificate } from "../native/addon.ts";
 import { fingerprintOf } from "./fingerprint.ts";
+import type { PeerPlace } from "./peer-network.ts";
 import type { PeerAcceptEvents, PeerTransport } from "./peer-transport.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 
@@ -95,11 +97,7 @@ export class TlsTransport implements PeerTransport {
     return { port: listener.port, close: () => listener.stop() };
   }
 
-  connect(
-    place: { readonly host: string; readonly port: number; readonly fingerprint: string },
-    deadlineMs: number,
-    events: ConnectionEvents,
-  ): Promise<TransportConnection> {
+  connect(place: Omit<PeerPlace, "nodeId">, deadlineMs: number, events: ConnectionEvents): Promise<TransportConnection> {
     return new Promise((resolve, reject) => {
       let isSettled = false;
       let socket: Socket<undefined> | undefined;

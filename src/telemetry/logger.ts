@@ -118,13 +118,13 @@ export class StructuredLogger implements Logger {
   }
 }
 
-function renderJson(time: string, level: LogLevel, event: string, message: string, fields: LogFields | undefined): string {
+function renderJson(time: string, level: LogLevel, event: string, message: string, fields: LogFields): string {
   return `${JSON.stringify({ time, level, event, message, ...fields })}\n`;
 }
 
-function renderText(time: string, level: LogLevel, event: string, message: string, fields: LogFields | undefined): string {
+function renderText(time: string, level: LogLevel, event: string, message: string, fields: LogFields): string {
   let line = `${time} ${level.toUpperCase()} ${event} ${escapeControls(message)}`;
-  for (const [name, value] of Object.entries(fields ?? {})) {
+  for (const [name, value] of Object.entries(fields)) {
     if (value !== undefined) line += ` ${name}=${renderValue(value)}`;
   }
   return `${line}\n`;

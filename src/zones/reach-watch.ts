@@ -1,6 +1,6 @@
 /** Records in the metadata log which brokers of other zones this one cannot reach, so that another broker becomes their zone proxy. */
 import type { Clock } from "../base/clock.ts";
-import { Trouble } from "../base/trouble.ts";
+import { ignoreTrouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import { changeUnreached, readUnreached } from "../metadata/balance/unreached.ts";
 import { isServing } from "../metadata/broker-status.ts";
@@ -50,13 +50,9 @@ export class ReachWatch {
     }
     this.#differsSinceMs = differsSinceMs;
     if (unreached.length === noted.length && unreached.every((nodeId) => noted.includes(nodeId))) return;
-    try {
-      const [outcome] = await metadata.alterConfigs([changeUnreached(image, own, unreached)], WRITE_DEADLINE_MS);
-      if (outcome === "done") this.#log(unreached);
-    } catch (error) {
-      // The next check tries again.
-      if (!(error instanceof Trouble)) throw error;
-    }
+    // After a failure, the next check tries again.
+    const outcomes = await metadata.alterConfigs([changeUnreached(image, own, unreached)], WRITE_DEADLINE_MS).catch(ignoreTrouble);
+    if (outcomes?.[0] === "done") this.#log(unreached);
   }
 
   #log(unreached: readonly number[]): void {

@@ -112,8 +112,7 @@ export class ZoneTraffic {
   #assign(meter: WireMeter, { kind, findZone }: OtherEnd): void {
     const { sentBytes, receivedBytes } = meter.take();
     const zone = this.#zones.labelOf(findZone());
-    const total = this.#totals[kind].get(zone) ?? { sentBytes: 0, receivedBytes: 0 };
-    this.#totals[kind].set(zone, total);
+    const total = this.#totals[kind].getOrInsert(zone, { sentBytes: 0, receivedBytes: 0 });
     total.sentBytes += sentBytes;
     total.receivedBytes += receivedBytes;
   }

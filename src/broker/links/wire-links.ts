@@ -15,7 +15,6 @@ import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
 import { PermissionsTask } from "../../link/permissions/permissions-task.ts";
 import { Resync } from "../../link/resync/resync-command.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
-import type { FetchWaiters } from "../../partition/fetch-waiters.ts";
 import type { Registry } from "../../registry/registry.ts";
 import { type ServingParts, toCommonOptions } from "../parts.ts";
 import type { Services } from "../services.ts";
@@ -31,7 +30,6 @@ export interface LinkInputs extends ServingParts {
   readonly security: Security;
   readonly coordinators: Coordinators;
   readonly registry: Registry;
-  readonly waiters: FetchWaiters;
   readonly tables: Pick<TablePorts, "loadOwn">;
 }
 

@@ -3,7 +3,7 @@
  * different volumes. The header says which WAL lies at a path, and the lock says whether a process uses it. The boot id is not asked.
  */
 
-import { Trouble } from "../../base/trouble.ts";
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { Config } from "../../config/config.ts";
 import { type DeviceOwners, isNodeIdChosen } from "../../config/several-brokers.ts";
@@ -71,8 +71,7 @@ export class WalSearch {
       await (await this.#world.openWalDevice(parseWal(place, "a broker's registration"))).close();
       return false;
     } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-      return error.code === "wal-device-busy";
+      return keepTrouble(error).code === "wal-device-busy";
     }
   }
 }
@@ -93,8 +92,8 @@ export async function peekHeader(world: SearchWorld, place: string): Promise<Wal
   try {
     return await withDeadline(clock, ANSWER_WITHIN_MS, read(), () => new Trouble({ code: "wal-device-hung", message, retryable: true }));
   } catch (error) {
-    if (!(error instanceof Trouble)) throw error;
-    return NO_WAL_CODES.includes(error.code) ? undefined : error;
+    const trouble = keepTrouble(error);
+    return NO_WAL_CODES.includes(trouble.code) ? undefined : trouble;
   }
 }
 

@@ -5,7 +5,7 @@
  *
  * It cannot find a shared disk whose other broker writes nothing meanwhile, or a copy that was made since the last upload.
  */
-import { Trouble } from "../../base/trouble.ts";
+import { mistake, nonRetryable } from "../../base/trouble.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import type { OpenedCluster } from "../../controller/open-cluster-metadata.ts";
 import type { WalState } from "../../metadata/entities.ts";
@@ -42,23 +42,20 @@ async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
   const second = await scanFrom(options, first.end);
   const read = await readHeader(device, crc32c);
   if (second.end.lsn > first.end.lsn || read.kind !== "valid" || read.header.generation !== header.generation) {
-    throw new Trouble({
-      code: "wal-shared",
-      message: `WAL ${device.description} (${header.walId}) was written by another machine while this broker held its lock`,
-      remedy: "stop the other broker, and use a disk that only one machine can write to: not a shared, multi-writer or Multi-Attach disk",
-      retryable: false,
-    });
+    throw nonRetryable(
+      "wal-shared",
+      `WAL ${device.description} (${header.walId}) was written by another machine while this broker held its lock`,
+      "stop the other broker, and use a disk that only one machine can write to: not a shared, multi-writer or Multi-Attach disk",
+    );
   }
   if (!first.continues) throw walBehind(device, header, committed);
   // Each opening raises the epoch on the disk before it does so in the log.
   if (header.walEpoch < known.walEpoch) {
-    throw new Trouble({
-      code: "wal-behind",
-      message: `WAL ${device.description} (${header.walId}) has epoch ${header.walEpoch}, and its broker has since opened epoch ${known.walEpoch}`,
-      remedy: "this is an older copy of the volume: attach the volume that the broker used last",
-      retryable: false,
-      exitCode: 2,
-    });
+    throw mistake(
+      "wal-behind",
+      `WAL ${device.description} (${header.walId}) has epoch ${header.walEpoch}, and its broker has since opened epoch ${known.walEpoch}`,
+      "this is an older copy of the volume: attach the volume that the broker used last",
+    );
   }
 }
 

@@ -7,7 +7,7 @@
  */
 
 import { longestPauseMs } from "../../base/backoff.ts";
-import { mistake, Trouble } from "../../base/trouble.ts";
+import { mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { saveReplicas } from "../../cluster/replicas/found-replicas.ts";
 import { judgeReplica } from "../../cluster/replicas/replica-status.ts";
 import type { Config } from "../../config/config.ts";
@@ -204,12 +204,11 @@ export function sizeRegions(config: Config, device: Pick<WalDevice, "capacityByt
 }
 
 function alive(nodeId: number): Trouble {
-  return new Trouble({
-    code: "broker-alive",
-    message: `node.id=${nodeId} is taken: a broker with it is alive`,
-    remedy: "stop that broker, or give this one another node.id or none",
-    retryable: false,
-  });
+  return nonRetryable(
+    "broker-alive",
+    `node.id=${nodeId} is taken: a broker with it is alive`,
+    "stop that broker, or give this one another node.id or none",
+  );
 }
 
 function stillNeeded(config: Config, { walId }: WalHeader): Trouble {

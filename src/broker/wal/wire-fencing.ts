@@ -4,7 +4,7 @@ import type { Fencing } from "../../api/services.ts";
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { Lease } from "../../cluster/lease.ts";
-import type { PeerSides } from "../../cluster/replicas/replicas.ts";
+import type { StreamSides } from "../../cluster/replicas/stream-sides.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
@@ -19,7 +19,7 @@ import { makeDiskCheck } from "./disk-check.ts";
 const ASK_LOG_AFTER_MS = 300;
 
 /** Undefined: the WAL has no remote side. */
-export function wireLease({ config, world, metadata }: RegisteredParts, peerSides: PeerSides): Lease | undefined {
+export function wireLease({ config, world, metadata }: RegisteredParts, peerSides: StreamSides): Lease | undefined {
   if (config.walRemote === undefined) return undefined;
   const lease = new Lease({ ...world, getHolderConfirmedMs: () => peerSides.confirmedAtMs });
   metadata.onPolled((beganMs) => lease.renew(beganMs));

@@ -1,6 +1,6 @@
 /** Constructs what watches and replaces the remote replica (side) of a mirrored or `express:` WAL while the WAL is open. */
 
-import type { PeerSides } from "../../cluster/replicas/replicas.ts";
+import type { StreamSides } from "../../cluster/replicas/stream-sides.ts";
 import { BucketPreference } from "../../cluster/sides/bucket-preference.ts";
 import { guardDevice } from "../../cluster/sides/device-guard.ts";
 import { PeerPreference } from "../../cluster/sides/peer-preference.ts";
@@ -19,7 +19,7 @@ import type { Sides } from "./wire-sides.ts";
 
 export interface MirrorInputs extends RegisteredParts {
   readonly buckets: Sides;
-  readonly peerSides: PeerSides;
+  readonly peerSides: StreamSides;
   readonly wal: Wal;
   readonly isYielding: () => boolean;
 }

@@ -4,7 +4,6 @@ import { rescueUntilDone } from "../../cluster/replicas/found-replicas.ts";
 import { RegionHolder } from "../../cluster/replicas/region-holder.ts";
 import { ReplicaMetrics } from "../../cluster/replicas/replica-metrics.ts";
 import { ReplicaUploads } from "../../cluster/replicas/replica-uploads.ts";
-import type { PeerSides, ReplicaHolder } from "../../cluster/replicas/replicas.ts";
 import { StreamSides } from "../../cluster/replicas/stream-sides.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";
@@ -16,8 +15,8 @@ import type { RegisteredParts } from "../parts.ts";
 
 export interface Replicas {
   /** It refuses every replica if the device has no regions. */
-  readonly holder: ReplicaHolder;
-  readonly peerSides: PeerSides;
+  readonly holder: RegionHolder;
+  readonly peerSides: StreamSides;
   /** For the own WAL, which closes it. The writes of replicas end first. */
   readonly device: WalDevice;
   /** From now on the writes of replicas count against the budget of that WAL's volume. */
@@ -40,6 +39,7 @@ export async function wireReplicas(parts: RegisteredParts, device: WalDevice, he
   let volume: Pick<Wal, "countReplicaWrite"> | undefined;
   const meters = regions.length === 0 ? undefined : new ReplicaMetrics(metrics, clock, () => holder.replicas);
   const holder: RegionHolder = new RegionHolder({
+    ...world,
     nodeId: config.nodeId,
     metadata,
     regions: regions.map((region) => meters?.watch(region, (bytes) => volume?.countReplicaWrite(bytes)) ?? region),
@@ -48,11 +48,6 @@ export async function wireReplicas(parts: RegisteredParts, device: WalDevice, he
     prewrites: getWalKind(config.wal).filePath !== undefined,
     rescue: (replica) => rescueUntilDone(replica, { ...tools, rescue, metadata, signal: closing.signal }),
     onClosed: () => uploads.wake(),
-    onBug,
-    allocateRing: (capacityBytes) => world.allocateRing(capacityBytes),
-    clock,
-    crc32c,
-    logger,
   });
   const uploads = new ReplicaUploads({ ...tools, nodeId: config.nodeId, metadata, listReplicas: () => holder.replicas });
   const close = (): Promise<void> => {

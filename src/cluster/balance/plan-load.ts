@@ -112,10 +112,7 @@ function makeParty(usage: Usage, mean: Averages): Party {
 /** The large ones first. */
 export function listCandidates(holdings: Holdings, nodeId: number, busy: readonly PartitionWork[]): Candidate[] {
   const known = new Map<string, Map<number, Averages>>();
-  for (const work of busy) {
-    if (!known.has(work.topicId)) known.set(work.topicId, new Map());
-    known.get(work.topicId)!.set(work.partition, work);
-  }
+  for (const work of busy) known.getOrInsertComputed(work.topicId, () => new Map()).set(work.partition, work);
   const weigh = ({ topicId, partition, leaderEpoch }: Held): Candidate => {
     const { short, long } = known.get(topicId)?.get(partition) ?? NO_WORK;
     return { topicId, partition, leaderEpoch, short: short + IDLE_WORK, long: long + IDLE_WORK };

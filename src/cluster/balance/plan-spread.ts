@@ -89,8 +89,7 @@ class Offer {
   }
 
   give(topicId: string, taker: Usage): void {
-    if (!this.#given.has(taker)) this.#given.set(taker, []);
-    this.#given.get(taker)!.push(this.left.get(topicId)!.pop()!);
+    this.#given.getOrInsert(taker, []).push(this.left.get(topicId)!.pop()!);
     this.#givenCount++;
   }
 

@@ -17,16 +17,14 @@ import type { Balancer } from "./balancer.ts";
 import { findPlanner } from "./election.ts";
 import { describeLoads } from "./explain.ts";
 import { SLOW_MARK_MS, SlowBrokers } from "./slow-brokers.ts";
-import { Survey, type Surveyed } from "./survey.ts";
+import { Survey, type Surveyed, type SurveyOptions } from "./survey.ts";
 
-export interface PlannerOptions {
+export interface PlannerOptions extends SurveyOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "mark">;
   readonly peers: Pick<PeerNetwork, "getState">;
   readonly brokers: Pick<AnyBroker, "ask" | "handle">;
   readonly load: Pick<ClusterLoad, "stats" | "note">;
   readonly balancer: Balancer;
-  /** `scaling.window.ms` */
-  readonly windowMs: number;
   readonly nodeId: number;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -71,9 +71,7 @@ export class ZoneSpread {
       this.#count(topic, counts.fill(0));
       for (let index = 0; index < counts.length; index++) {
         if (counts[index]! >= this.#countNeeded(topic, index)) continue;
-        const zone = this.zones[index]!;
-        if (!gaps.has(zone)) gaps.set(zone, []);
-        gaps.get(zone)!.push(topic.topicId);
+        gaps.getOrInsert(this.zones[index]!, []).push(topic.topicId);
       }
     }
     return gaps;

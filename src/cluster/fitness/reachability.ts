@@ -11,7 +11,7 @@ import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { hasMark } from "../../metadata/balance/marks.ts";
+import { getOwnRegistration, hasMark } from "../../metadata/balance/marks.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { Ownership } from "../../partition/ownership.ts";
 import type { StreamId } from "../../storage/types.ts";
@@ -129,12 +129,8 @@ export class Reachability {
     if (missed !== undefined) await this.#return(missed);
   }
 
-  get #own(): { readonly nodeId: number; readonly brokerEpoch: number } {
-    return { nodeId: this.#options.nodeId, brokerEpoch: this.#options.metadata.brokerEpoch };
-  }
-
   get #isMarked(): boolean {
-    return hasMark(this.#options.metadata.image, this.#own, "unreachable");
+    return hasMark(this.#options.metadata.image, getOwnRegistration(this.#options), "unreachable");
   }
 
   #isInternal({ topicId }: StreamId): boolean {
@@ -223,7 +219,7 @@ export class Reachability {
     if (returned.hasOtherCause)
       return logger.info("broker.clients-returned", "clients that went silent after a partition move have resumed");
     const holdMs = longestPauseMs(HOLD, ++this.#counts.verdicts);
-    await metadata.mark(this.#own, "unreachable", MARK_WITHIN_MS, clock.wallMs() + holdMs);
+    await metadata.mark(getOwnRegistration(this.#options), "unreachable", MARK_WITHIN_MS, clock.wallMs() + holdMs);
     this.#returned = undefined;
     this.#count("unreachable");
     const message = `clients cannot reach this broker: producers held their records until other brokers had the partitions; it is tried again in ${holdMs / 60_000} minutes`;

@@ -9,7 +9,7 @@
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { hasMark } from "../../metadata/balance/marks.ts";
+import { getOwnRegistration, hasMark } from "../../metadata/balance/marks.ts";
 import type { Check, StoreChecks, StoreMark } from "./store-checks.ts";
 import type { ProbeFailure } from "./store-probe.ts";
 
@@ -68,7 +68,7 @@ export class StoreFault {
   }
 
   get isMarked(): boolean {
-    return hasMark(this.#options.metadata.image, this.#own, this.#options.mark);
+    return hasMark(this.#options.metadata.image, getOwnRegistration(this.#options), this.#options.mark);
   }
 
   /** The cause may be an outage for all. */
@@ -107,10 +107,6 @@ export class StoreFault {
     if (this.isTroubled && (!this.isMarked || needsOthers() || needsSlot())) return this.#compare();
     this.#alone = undefined;
     if (this.isMarked && !this.isTroubled) await this.#recover();
-  }
-
-  get #own(): { readonly nodeId: number; readonly brokerEpoch: number } {
-    return { nodeId: this.#options.nodeId, brokerEpoch: this.#options.metadata.brokerEpoch };
   }
 
   #followMark(): void {
@@ -158,7 +154,7 @@ export class StoreFault {
     if (this.#soundSinceMs !== undefined && !isOver) return;
     await this.#probe();
     if (this.isTroubled) this.#soundSinceMs = undefined;
-    else if (isOver) await metadata.unmark(this.#own, mark, UNMARK_WITHIN_MS);
+    else if (isOver) await metadata.unmark(getOwnRegistration(this.#options), mark, UNMARK_WITHIN_MS);
     else this.#soundSinceMs = clock.monotonicMs();
   }
 }

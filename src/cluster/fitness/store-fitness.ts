@@ -12,7 +12,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { changeQuarantine, type Quarantine, readQuarantine } from "../../metadata/balance/quarantines.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -192,11 +192,7 @@ export class StoreFitness {
   }
 
   async #try(step: () => Promise<void>): Promise<void> {
-    try {
-      if (allows(this.#options.metadata.image, "balance")) await step();
-    } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-    }
+    if (allows(this.#options.metadata.image, "balance")) await step().catch(ignoreTrouble);
   }
 
   async #stepWrites(): Promise<void> {

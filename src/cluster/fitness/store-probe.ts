@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { probeKey } from "../../metadata/log/keys.ts";
 import type { ObjectStore, StoreCallOptions } from "../../objectstore/object-store.ts";
@@ -69,9 +69,8 @@ export class StoreProbe {
     try {
       await call(await getFolder(place), { signal: timeout.signal, priority: "metadata", progress });
       return undefined;
-    } catch (trouble) {
-      if (!(trouble instanceof Trouble)) throw trouble;
-      return { work, trouble };
+    } catch (error) {
+      return { work, trouble: keepTrouble(error) };
     } finally {
       timeout.dispose();
     }

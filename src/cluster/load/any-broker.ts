@@ -1,5 +1,5 @@
 /** Sends a request between brokers to any node id, also to this broker's own. */
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { PeerCall, PeerCallKind, PeerHandler } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 
@@ -29,8 +29,7 @@ export class AnyBroker {
       if (nodeId !== this.#nodeId) return await this.#peers.request(nodeId, call, request, deadlineMs);
       return (await this.#handlers.get(call)?.(nodeId, request)) as Reply | undefined;
     } catch (error) {
-      if (error instanceof Trouble) return undefined;
-      throw error;
+      return ignoreTrouble(error);
     }
   }
 }

@@ -2,7 +2,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { listMarks, MARKS, type Mark, readMarkEnd } from "../../metadata/balance/marks.ts";
+import { getOwnRegistration, listMarks, MARKS, type Mark, readMarkEnd } from "../../metadata/balance/marks.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 
 export interface OwnMarksOptions {
@@ -44,12 +44,10 @@ export class OwnMarks {
   /** A failed removal is left to the next call. */
   async removeExpired(): Promise<void> {
     const { metadata, clock } = this.#options;
-    const expired = this.#marks.find((mark) => (readMarkEnd(metadata.image, this.#own, mark) ?? Number.NaN) <= clock.wallMs());
-    if (expired !== undefined) await metadata.unmark(this.#own, expired, REMOVE_WITHIN_MS).catch(ignoreTrouble);
-  }
-
-  get #own(): { readonly nodeId: number; readonly brokerEpoch: number } {
-    return { nodeId: this.#options.nodeId, brokerEpoch: this.#options.metadata.brokerEpoch };
+    const expired = this.#marks.find(
+      (mark) => (readMarkEnd(metadata.image, getOwnRegistration(this.#options), mark) ?? Number.NaN) <= clock.wallMs(),
+    );
+    if (expired !== undefined) await metadata.unmark(getOwnRegistration(this.#options), expired, REMOVE_WITHIN_MS).catch(ignoreTrouble);
   }
 
   #follow(): void {
@@ -57,7 +55,7 @@ export class OwnMarks {
     // A takeover removes the marks of this registration.
     if (metadata.image.getBroker(this.#options.nodeId)?.brokerEpoch !== metadata.brokerEpoch) return;
     const before = this.#marks;
-    this.#marks = listMarks(metadata.image, this.#own);
+    this.#marks = listMarks(metadata.image, getOwnRegistration(this.#options));
     for (const mark of this.#marks) if (!before.includes(mark)) logger.info("broker.marked", MEANINGS[mark], { mark });
     for (const mark of before)
       if (!this.#marks.includes(mark)) logger.info("broker.unmarked", `this broker is no longer cordoned as "${mark}"`, { mark });

@@ -42,8 +42,7 @@ export class ProducerMeter {
     this.#sampledMs = sampledMs;
     const weight = -Math.expm1(-elapsedMs / AVERAGE_MS);
     for (const [topicId, { local, crossed, relayed, unknown }] of this.#options.listProduced()) {
-      if (!this.#entries.has(topicId)) this.#entries.set(topicId, { localBytes: 0, allBytes: 0, local: 0, all: 0, sampledMs });
-      const entry = this.#entries.get(topicId)!;
+      const entry = this.#entries.getOrInsert(topicId, { localBytes: 0, allBytes: 0, local: 0, all: 0, sampledMs });
       const all = local + crossed + relayed + unknown;
       entry.local += (((local - entry.localBytes) * 1000) / elapsedMs - entry.local) * weight;
       entry.all += (((all - entry.allBytes) * 1000) / elapsedMs - entry.all) * weight;

@@ -2,11 +2,12 @@
  * A broker that stops while others live gives them its partitions first, while it goes on serving. Clients follow without an error. Then its registration ends,
  * and only after that does it refuse connections. Meanwhile, the owners of the replicas that it holds change to other sides.
  */
+
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { isLeaving } from "../../metadata/balance/marks.ts";
+import { getOwnRegistration, isLeaving } from "../../metadata/balance/marks.ts";
 import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { BATCH_PARTITIONS, type HandOver } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";
@@ -14,7 +15,7 @@ import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { listPeers } from "../membership.ts";
-import type { ReplicaHolder } from "../replicas/replicas.ts";
+import type { RegionHolder } from "../replicas/region-holder.ts";
 
 /** A broker that gives its partitions away. */
 export interface Giver {
@@ -40,7 +41,7 @@ export interface DepartureOptions extends Giver {
 }
 
 export interface ReleaseOptions extends Pick<DepartureOptions, "metadata" | "nodeId" | "clock"> {
-  readonly holder: Pick<ReplicaHolder, "releaseHolder">;
+  readonly holder: Pick<RegionHolder, "releaseHolder">;
 }
 
 /** Others may hand partitions to this broker meanwhile, and topics may be created. */
@@ -105,10 +106,6 @@ export function hasReceivers(giver: Giver): boolean {
   const { metadata, peers } = giver;
   const { image } = metadata;
   return listAnswering(giver).some((id) => peers.getState(id)?.isDraining !== true && !isLeaving(image, image.getBroker(id)!));
-}
-
-export function getOwnRegistration({ metadata, nodeId }: Giver): { readonly nodeId: number; readonly brokerEpoch: number } {
-  return { nodeId, brokerEpoch: metadata.brokerEpoch };
 }
 
 function listAnswering({ metadata, peers, nodeId }: Giver): readonly number[] {

@@ -12,8 +12,8 @@
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { isLeaving } from "../../metadata/balance/marks.ts";
-import { type Giver, getOwnRegistration, handOverAll, hasReceivers, isEmpty, MARK_WITHIN_MS } from "./departure.ts";
+import { getOwnRegistration, isLeaving } from "../../metadata/balance/marks.ts";
+import { type Giver, handOverAll, hasReceivers, isEmpty, MARK_WITHIN_MS } from "./departure.ts";
 
 export interface LeavingOptions extends Giver {
   /** The use that the brokers without the mark would have with all the work. Undefined: it is not known. */

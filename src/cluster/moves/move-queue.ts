@@ -20,9 +20,7 @@ import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { Held } from "../balance/holdings.ts";
 
-export interface PartitionMove {
-  readonly topicId: string;
-  readonly partition: number;
+export interface PartitionMove extends StreamId {
   readonly toNodeId: number;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Implements `ReplicaHolder`: gives the regions of this broker's device to the replicas of other brokers' WALs, and takes them back.
+ * Gives the regions of this broker's device to the replicas of other brokers' WALs, and takes them back.
  *
  * Invariants:
  * - A region is freed only if no image can ever list its replica (`replica-status.ts`), or if the owner says that none will.
@@ -22,7 +22,7 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import { HeldReplica, type ReplicaOwner } from "./held-replica.ts";
 import { OwnerStream } from "./owner-stream.ts";
 import { judgeReplica, type ReplicaImage } from "./replica-status.ts";
-import { REPLICA_FAILURES, type ReplicaHolder } from "./replicas.ts";
+import { REPLICA_FAILURES } from "./replicas.ts";
 
 export interface RegionHolderOptions {
   readonly nodeId: number;
@@ -60,7 +60,7 @@ interface Refusal {
   readonly reason: string;
 }
 
-export class RegionHolder implements ReplicaHolder {
+export class RegionHolder {
   readonly #options: RegionHolderOptions;
   readonly #places: readonly Place[];
   readonly #releaseWaiters = new Set<() => void>();
@@ -116,6 +116,10 @@ export class RegionHolder implements ReplicaHolder {
     });
   }
 
+  /**
+   * Refuses the owner of that WAL from now on, and resolves when its writes in flight have ended. Undefined: this broker does not have the
+   * replica that the metadata log lists. It may be called again, and never rejects.
+   */
   async sealReplica(walId: string): Promise<SealedReplica | undefined> {
     const { metadata, devicePlace } = this.#options;
     const sideNumber = metadata.image.getRemoteWal(walId)?.side.number ?? 0;
@@ -127,6 +131,10 @@ export class RegionHolder implements ReplicaHolder {
       : { devicePlace, offsetBytes: replica.region.offsetBytes, sideNumber };
   }
 
+  /**
+   * For a drain. Refuses new replicas, and asks the owners of the present ones to move. Resolves when no replica here is listed or being
+   * filled, or when `signal` is aborted. It never rejects.
+   */
   releaseHolder(signal: AbortSignal): Promise<void> {
     if (!this.#isDraining) for (const replica of this.replicas) replica.askToMove();
     this.#isDraining = true;

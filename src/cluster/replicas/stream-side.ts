@@ -1,5 +1,5 @@
 /**
- * Implements `PeerSide`: sends this broker's WAL commits to the broker that stores the replica (the holder). The stream is never opened
+ * Sends this broker's WAL commits to the broker that stores the replica (the holder). The stream is never opened
  * again, so the holder's replica has no hole.
  *
  * The holder answers nothing after it has sealed the replica. So every answer proves that the replica was open when its request was sent.
@@ -14,11 +14,11 @@ import { messageOf, Trouble } from "../../base/trouble.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { FrameSender } from "../../peer/frame-sender.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
-import { describeSide, SIDE_SEALED, type SideCommit, type SideListing } from "../../storage/wal/sides/wal-side.ts";
+import { describeSide, SIDE_SEALED, type SideCommit, type SideListing, type WalSide } from "../../storage/wal/sides/wal-side.ts";
 import { encodeHeader, usedBytesOf, type WalHeader } from "../../storage/wal/wal-format.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { encodeReplicaMessage, type ReplicaFrame, ReplicaFrameReader, type ReplicaMessage } from "./replica-frames.ts";
-import { type PeerSide, REPLICA_FAILURES } from "./replicas.ts";
+import { REPLICA_FAILURES } from "./replicas.ts";
 
 export interface StreamSideOptions {
   readonly listing: SideListing;
@@ -46,7 +46,11 @@ const TICK_MS = 1_000;
 const SILENT_TICKS_MAX = 10;
 const KNOWN_CODES: ReadonlySet<string> = new Set([...Object.values(REPLICA_FAILURES), SIDE_SEALED]);
 
-export class StreamSide implements PeerSide {
+/**
+ * A replica of this broker's WAL on another broker. It lives as long as one connection. After the first failure, every open and later call
+ * rejects with the same Trouble. Writes must be single commits, from `header.side.first` on, and may follow `begin` only when it has resolved.
+ */
+export class StreamSide implements WalSide {
   readonly listing: SideListing;
   readonly description: string;
   readonly #options: StreamSideOptions;
@@ -148,10 +152,12 @@ export class StreamSide implements PeerSide {
     return promise;
   }
 
+  /** Called once at the first failure, also while nothing is written. Not called after `close`. */
   onFailed(listener: (trouble: Trouble) => void): void {
     this.#failureListeners.push(listener);
   }
 
+  /** Called once when the holder drains. The side goes on working meanwhile. */
   onAskedToMove(listener: () => void): void {
     if (this.#isAskedToMove) this.#options.clock.defer(listener);
     else this.#moveListeners.push(listener);
@@ -164,6 +170,7 @@ export class StreamSide implements PeerSide {
     this.#fail(REPLICA_FAILURES.closed, "the WAL's broker has closed it");
   }
 
+  /** Closes the side, and frees its region. Only for a side that was never proposed, or whose `set-side` was certainly refused. */
   discard(): void {
     this.close();
     this.#options.onDiscarded();

@@ -1,9 +1,8 @@
-/** Implements `PeerSides`: begins replicas of this broker's WAL on other brokers, and tells those brokers which replicas were discarded. */
-import { Trouble } from "../../base/trouble.ts";
+/** Begins replicas of this broker's WAL on other brokers, and tells those brokers which replicas were discarded. */
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { type SideListing, tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { encodeReplicaMessage, type ReplicaMessage } from "./replica-frames.ts";
-import type { PeerSide, PeerSides } from "./replicas.ts";
 import { StreamSide, type StreamSideOptions } from "./stream-side.ts";
 
 export interface StreamSidesOptions extends Pick<StreamSideOptions, "peers" | "bandwidth" | "clock" | "crc32c" | "logger"> {
@@ -16,7 +15,7 @@ const DISCARD_MS = 2_000;
 /** For each holder. It has heard of the older ones, or has never begun them, because every beginning repeats the list. */
 const DISCARDS_KEPT = 64;
 
-export class StreamSides implements PeerSides {
+export class StreamSides {
   readonly #options: StreamSidesOptions;
   #sides: readonly StreamSide[] = [];
   /** Side numbers by the holder's node id. A discard is mostly due to a lost connection, so the first notice may well be lost too. */
@@ -26,12 +25,17 @@ export class StreamSides implements PeerSides {
     this.#options = options;
   }
 
+  /**
+   * The latest time, by the monotonic clock, at which the listed peer side was certainly not sealed. Each answer of the holder raises it,
+   * and an idle side asks once a second. -Infinity: the metadata log lists no peer side that is open.
+   */
   get confirmedAtMs(): number {
     const listed = this.#getListedNumber();
     return this.#sides.find((side) => side.isOpen && side.listing.number === listed)?.confirmedAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  open(listing: SideListing): PeerSide {
+  /** `listing.place` is a peer. Nothing is sent before `begin`. */
+  open(listing: SideListing): StreamSide {
     const holderId = tryHolderId(listing.place) ?? -1;
     this.#forgetSuperseded();
     const onDiscarded = (): void => this.#discard(holderId, listing.number);
@@ -60,14 +64,9 @@ export class StreamSides implements PeerSides {
     const { peers, clock, walId } = this.#options;
     const numbers = [...(this.#discarded.get(holderId) ?? []), number].slice(-DISCARDS_KEPT);
     this.#discarded.set(holderId, numbers);
-    peers.openStream(holderId, { data: () => {}, drained: () => {}, ended: () => {} }).then(
-      (connection) => {
-        connection.write(encodeReplicaMessage({ type: "discard", walId, numbers }));
-        clock.schedule(DISCARD_MS, () => connection.terminate());
-      },
-      (error: unknown) => {
-        if (!(error instanceof Trouble)) throw error;
-      },
-    );
+    peers.openStream(holderId, { data: () => {}, drained: () => {}, ended: () => {} }).then((connection) => {
+      connection.write(encodeReplicaMessage({ type: "discard", walId, numbers }));
+      clock.schedule(DISCARD_MS, () => connection.terminate());
+    }, ignoreTrouble);
   }
 }

@@ -24,13 +24,12 @@ import { getFullAttemptTimeoutMs } from "../../metadata/takeovers/remote-wals.ts
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
-import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "../membership.ts";
 import { FailureDetector, LATE_MS, listOthers, type PeerReport } from "./failure-detector.ts";
 import { ObserverClock } from "./observer-clock.ts";
 import type { OfflinePartitions } from "./offline-partitions.ts";
 import { StandbyManager } from "./standby-manager.ts";
-import { Suspicions } from "./suspicions.ts";
+import { Suspicions, type SuspicionsOptions } from "./suspicions.ts";
 import { TakeoverMetrics } from "./takeover-metrics.ts";
 import { FAILURE_PAUSE, type SideReason, type TakeoverTask, TakeoverTasks } from "./takeover-tasks.ts";
 import type { UploadWatch } from "./upload-watch.ts";
@@ -51,29 +50,22 @@ type MetadataPort =
   | "adopt"
   | "relay";
 
-export interface TakeoverOptions {
+export interface TakeoverOptions extends Omit<SuspicionsOptions, "observer"> {
   readonly metadata: Pick<BrokerMetadata, MetadataPort>;
   readonly peers: Pick<PeerNetwork, "tell" | "handle" | "getState" | "onLost" | "reportCutOff">;
   readonly fencer: Fencer;
-  /** Both as in `../fitness/store-fitness.ts`. */
-  readonly isYielding: () => boolean;
+  /** As in `../fitness/store-fitness.ts`. */
   readonly cannotEvacuate: () => boolean;
   readonly evacuators: Evacuators;
   readonly offline: Pick<OfflinePartitions, "update">;
   /** Makes this broker's replica of that WAL refuse its owner. Undefined: it has no such replica. */
   readonly sealReplica: (walId: string) => Promise<SealedReplica | undefined>;
   readonly uploads: Pick<UploadWatch, "isUploaded">;
-  readonly nodeId: number;
   /** When this broker's start began, by the monotonic clock. */
   readonly startedMs: number;
   /** `takeover.standby.enable` */
   readonly hasStandby: boolean;
-  /** `takeover.wait.ms` */
-  readonly waitMs: number;
   readonly clock: Clock;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-  readonly onBug: (error: unknown) => void;
 }
 
 /** What this broker has done about one registration. Times are those of the monotonic clock. */

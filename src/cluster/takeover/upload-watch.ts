@@ -34,8 +34,7 @@ export class UploadWatch {
   /** Returns what the last look has found, and begins the next one when it is due. */
   isUploaded({ walId, side }: RemoteWal): boolean {
     const { clock, onBug } = this.#options;
-    const search = this.#searches.get(side) ?? { isFound: false, count: 0, nextMs: clock.monotonicMs() + PAUSE.firstPauseMs };
-    this.#searches.set(side, search);
+    const search = this.#searches.getOrInsert(side, { isFound: false, count: 0, nextMs: clock.monotonicMs() + PAUSE.firstPauseMs });
     if (!search.isFound && clock.monotonicMs() >= search.nextMs) this.#look(search, walId, side.number).catch(onBug);
     return search.isFound;
   }

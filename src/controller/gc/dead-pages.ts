@@ -2,23 +2,16 @@
  * Loads the object lists of unreferenced metadata pages back into the image, so that those objects can be deleted (rule D1 of
  * `metadata/pages/README.md`). A page that cannot be read stays in the image with all that it lists, and is read again later.
  */
-import type { Clock } from "../../base/clock.ts";
+
 import type { Crc32c } from "../../base/crc32c.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
-import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import type { PageMember } from "../../metadata/pages/page-members.ts";
 import { PAGE_DAMAGED, PAGE_MISSING, pageMissing, readPage } from "../../metadata/pages/page-reader.ts";
 import type { SegmentObject } from "../../metadata/range-run.ts";
-import type { ObjectStore } from "../../objectstore/object-store.ts";
-import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
-import type { BrokerChannel } from "../broker-channel.ts";
+import type { Metrics } from "../../telemetry/telemetry.ts";
+import type { SweepDependencies } from "./sweep-times.ts";
 
-export interface DeadPagesDependencies {
-  readonly log: MetadataLog;
-  readonly store: ObjectStore;
-  readonly channel: BrokerChannel;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface DeadPagesDependencies extends Pick<SweepDependencies, "log" | "store" | "channel" | "clock" | "logger"> {
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;
   readonly isActiveController: () => boolean;

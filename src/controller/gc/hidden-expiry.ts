@@ -3,27 +3,21 @@
  * objects become garbage then, unless topics share them. The clock decides only how long a deletion can be undone. A broker whose clock is
  * ahead stamps a time in the future, so a fork also ends when this process has known it for the whole time.
  */
-import type { Clock } from "../../base/clock.ts";
+
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { HiddenTopic } from "../../metadata/cluster-metadata.ts";
-import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import { listKeepingTables } from "../../metadata/undelete/kept-tables.ts";
-import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
-import type { BrokerChannel } from "../broker-channel.ts";
+import type { Metrics } from "../../telemetry/telemetry.ts";
+import type { SweepDependencies } from "./sweep-times.ts";
 
-export interface HiddenExpiryDependencies {
-  readonly log: MetadataLog;
-  readonly channel: BrokerChannel;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface HiddenExpiryDependencies extends Pick<SweepDependencies, "log" | "channel" | "clock" | "logger" | "onBug"> {
   readonly metrics: Metrics;
   readonly isActiveController: () => boolean;
   /** Between two passes. */
   readonly graceMs: number;
   /** Undefined: this process does not know the cluster's setting, and removes nothing. */
   readonly undeleteMs: number | undefined;
-  readonly onBug: (error: unknown) => void;
 }
 
 /** Every broker has hidden forks in its memory, and test suites delete thousands of topics. */

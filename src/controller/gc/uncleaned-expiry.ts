@@ -3,26 +3,20 @@
  * garbage then. The clock decides only how far back a topic can be restored.
  */
 
-import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { UncleanedStep } from "../../metadata/entities.ts";
-import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
-import type { BrokerChannel } from "../broker-channel.ts";
 import type { UncleanedRelease } from "../changes.ts";
+import type { SweepDependencies } from "./sweep-times.ts";
 
-export interface UncleanedExpiryDependencies {
-  readonly log: MetadataLog;
-  readonly channel: BrokerChannel;
-  readonly clock: Clock;
+export interface UncleanedExpiryDependencies extends Pick<SweepDependencies, "log" | "channel" | "clock" | "onBug"> {
   readonly metrics: Metrics;
   readonly isActiveController: () => boolean;
   /** Between two passes. */
   readonly graceMs: number;
   readonly replacedRetentionMs: number;
-  readonly onBug: (error: unknown) => void;
 }
 
 /**

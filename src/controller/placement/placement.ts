@@ -215,14 +215,13 @@ export class PartitionPlacer {
   }
 
   #getTopicCounts(topicId: string): Map<number, number> {
-    return this.#topicCounts.get(topicId) ?? this.#countTopic(topicId);
+    return this.#topicCounts.getOrInsertComputed(topicId, () => this.#countTopic(topicId));
   }
 
   #countTopic(topicId: string): Map<number, number> {
     const counts = new Map<number, number>();
     for (const { ownerNodeId } of this.#draft.getTopic(topicId)?.partitions ?? [])
       counts.set(ownerNodeId, (counts.get(ownerNodeId) ?? 0) + 1);
-    this.#topicCounts.set(topicId, counts);
     return counts;
   }
 

@@ -50,6 +50,11 @@ export function readMarkEnd(source: ConfigSource, { nodeId, brokerEpoch }: Regis
   return stored?.brokerEpoch === brokerEpoch ? (stored.untilMs ?? Number.POSITIVE_INFINITY) : undefined;
 }
 
+/** The registration of this process. */
+export function getOwnRegistration(own: { readonly nodeId: number; readonly metadata: Pick<Registration, "brokerEpoch"> }): Registration {
+  return { nodeId: own.nodeId, brokerEpoch: own.metadata.brokerEpoch };
+}
+
 export function listMarks(source: ConfigSource, broker: Registration): readonly Mark[] {
   return MARKS.filter((mark) => readMarkEnd(source, broker, mark) !== undefined);
 }

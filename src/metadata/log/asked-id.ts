@@ -13,7 +13,7 @@
  * | 17     |       | the text, after its length as a varint                       |
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { ASKED_ID_KEY } from "./keys.ts";
 import { beginChecked, openChecked, rereadIfDamaged, sealChecked, troubleOf } from "./log-batch.ts";
@@ -58,11 +58,9 @@ export async function recordAskedId(store: ObjectStore, asked: AskedId, crc32c: 
 
 export function otherIdTrouble(store: ObjectStore, clusterId: string, recorded: AskedId, text: string): Trouble {
   const [ours, theirs] = [text, recorded.text].map((id) => JSON.stringify(id));
-  return new Trouble({
-    code: "cluster-id-mismatch",
-    message: `cluster.id (or CLUSTER_ID) is ${ours}, and ${store.description} holds the cluster of ${theirs}`,
-    remedy: `Give each cluster a prefix of its own in object.store. If this is the right cluster, set ${theirs} or no id. To change the recorded id, delete the object ${clusterId}/${ASKED_ID_KEY}.`,
-    retryable: false,
-    exitCode: 2,
-  });
+  return mistake(
+    "cluster-id-mismatch",
+    `cluster.id (or CLUSTER_ID) is ${ours}, and ${store.description} holds the cluster of ${theirs}`,
+    `Give each cluster a prefix of its own in object.store. If this is the right cluster, set ${theirs} or no id. To change the recorded id, delete the object ${clusterId}/${ASKED_ID_KEY}.`,
+  );
 }

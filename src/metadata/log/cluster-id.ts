@@ -11,7 +11,7 @@
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { mistake, Trouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { listClusterRemains } from "./cluster-remains.ts";
 import { CLUSTER_KEY } from "./keys.ts";
@@ -79,13 +79,11 @@ export async function readOrCreateClusterId(options: ClusterIdOptions): Promise<
 
 /** `remains`: from `listClusterRemains`, and not empty. */
 export function remainsTrouble(store: ObjectStore, remains: readonly string[]): Trouble {
-  return new Trouble({
-    code: "cluster-object-missing",
-    message: `${store.description} has objects of the cluster ${remains.join(" and ")}, but ${CLUSTER_KEY} is gone`,
-    remedy: `Stop whatever deletes objects there, such as a lifecycle rule, and restore them. If only ${CLUSTER_KEY} is missing, start once with cluster.id=${remains[0]}, which creates it again. For a new cluster, use another prefix or empty this one.`,
-    retryable: false,
-    exitCode: 2,
-  });
+  return mistake(
+    "cluster-object-missing",
+    `${store.description} has objects of the cluster ${remains.join(" and ")}, but ${CLUSTER_KEY} is gone`,
+    `Stop whatever deletes objects there, such as a lifecycle rule, and restore them. If only ${CLUSTER_KEY} is missing, start once with cluster.id=${remains[0]}, which creates it again. For a new cluster, use another prefix or empty this one.`,
+  );
 }
 
 function chooseRemains(remains: readonly string[], options: ClusterIdOptions): string {
@@ -114,23 +112,19 @@ function decode(bytes: Uint8Array, crc32c: Crc32c): string {
 
 function refuseForeign(clusterId: string, { store, walClusterId }: ClusterIdOptions): void {
   if (walClusterId !== undefined && walClusterId !== clusterId) {
-    throw new Trouble({
-      code: "wal-foreign-cluster",
-      message: `the WAL belongs to cluster ${walClusterId}, and ${store.description} holds cluster ${clusterId}`,
-      remedy: "Give the WAL of this cluster in wal=..., or the bucket of that one in object.store.",
-      retryable: false,
-      exitCode: 2,
-    });
+    throw mistake(
+      "wal-foreign-cluster",
+      `the WAL belongs to cluster ${walClusterId}, and ${store.description} holds cluster ${clusterId}`,
+      "Give the WAL of this cluster in wal=..., or the bucket of that one in object.store.",
+    );
   }
 }
 
 function refuseToFound({ store, walClusterId }: ClusterIdOptions): void {
   if (walClusterId === undefined) return;
-  throw new Trouble({
-    code: "cluster-missing",
-    message: `the WAL belongs to cluster ${walClusterId}, and ${store.description} holds no cluster`,
-    remedy: "Correct object.store, or restore the bucket; a new cluster is founded only with a blank WAL.",
-    retryable: false,
-    exitCode: 2,
-  });
+  throw mistake(
+    "cluster-missing",
+    `the WAL belongs to cluster ${walClusterId}, and ${store.description} holds no cluster`,
+    "Correct object.store, or restore the bucket; a new cluster is founded only with a blank WAL.",
+  );
 }

@@ -2,7 +2,7 @@
  * Detects a deleted entry (slot) in the metadata log. A reader takes the first missing slot for the end of the log. If somebody has deleted
  * that slot, the image is old, and a broker that wrote the slot again would fork the cluster.
  */
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { DATA_PREFIX, LOG_PREFIX, slotKey, writerEpochOf } from "./keys.ts";
 import type { MetadataLog } from "./metadata-log.ts";
@@ -17,10 +17,9 @@ export async function refuseGap(store: ObjectStore, log: MetadataLog): Promise<v
   await log.readToEnd();
   const missing = slotKey(log.image.slot + 1);
   if (last === undefined ? log.image.slot > 0 : last.key < missing) return;
-  throw new Trouble({
-    code: "metadata-slot-missing",
-    message: `the metadata log has no entry ${missing}, but ${last === undefined ? "the cluster has segment objects" : "later ones"}: a broker would see an old state of the cluster`,
-    remedy: "restore this object from a backup or an earlier version of it before a broker starts",
-    retryable: false,
-  });
+  throw nonRetryable(
+    "metadata-slot-missing",
+    `the metadata log has no entry ${missing}, but ${last === undefined ? "the cluster has segment objects" : "later ones"}: a broker would see an old state of the cluster`,
+    "restore this object from a backup or an earlier version of it before a broker starts",
+  );
 }

@@ -11,7 +11,7 @@ import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { noteWork } from "../../base/work/loop-work.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
@@ -245,12 +245,11 @@ export class MetadataLog {
     const image = await this.snapshots.load(this.#image.clusterId);
     const floor = await this.#floor.read();
     if (image === undefined || image.slot + 1 < floor) {
-      throw new Trouble({
-        code: "metadata-snapshot-missing",
-        message: `the metadata log begins at slot ${floor}, and the newest snapshot is ${image === undefined ? "missing" : `of slot ${image.slot}`}`,
-        remedy: "Restore the bucket's meta/snapshot/ objects; nothing was changed.",
-        retryable: false,
-      });
+      throw nonRetryable(
+        "metadata-snapshot-missing",
+        `the metadata log begins at slot ${floor}, and the newest snapshot is ${image === undefined ? "missing" : `of slot ${image.slot}`}`,
+        "Restore the bucket's meta/snapshot/ objects; nothing was changed.",
+      );
     }
     assert(image.slot > this.#image.slot, `snapshot of slot ${image.slot} for an image of slot ${this.#image.slot}`);
     this.#bytesSinceSnapshot = 0;
@@ -283,12 +282,11 @@ export class MetadataLog {
   }
 
   #mismatch(key: string, what: string): Trouble {
-    return new Trouble({
-      code: "metadata-image-mismatch",
-      message: `metadata log entry ${key} does not fit the state before it: ${what}`,
-      remedy: "Run all brokers of the cluster with releases that know each other's formats, and report this.",
-      retryable: false,
-    });
+    return nonRetryable(
+      "metadata-image-mismatch",
+      `metadata log entry ${key} does not fit the state before it: ${what}`,
+      "Run all brokers of the cluster with releases that know each other's formats, and report this.",
+    );
   }
 
   #adopt(draft: ImageDraft, bytes: Uint8Array): void {

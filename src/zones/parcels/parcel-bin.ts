@@ -10,6 +10,7 @@ import { deleteAll, listWholeFolder, type ObjectStore } from "../../objectstore/
 import type { Logger } from "../../telemetry/telemetry.ts";
 
 export interface ParcelBinOptions {
+  /** The cluster's folder. */
   readonly store: ObjectStore;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -2,10 +2,8 @@
  * A bucket for the temporary objects that relay records between zones (parcels). After a failure it is not used until an empty parcel has
  * been stored in time.
  */
-import type { Clock } from "../../base/clock.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import { Trouble } from "../../base/trouble.ts";
-import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { LentBytes } from "../relay-buffers.ts";
 import { getTransferMs, HedgedCalls } from "./hedged-calls.ts";
 import { ParcelBin, type ParcelBinOptions } from "./parcel-bin.ts";
@@ -27,8 +25,6 @@ export class ParcelBucket {
   readonly pace: ParcelPace;
   readonly bin: ParcelBin;
   readonly #options: ParcelBucketOptions;
-  readonly #store: ObjectStore;
-  readonly #clock: Clock;
   readonly #calls: HedgedCalls;
   #isFailing = false;
   #sentMs = Number.NEGATIVE_INFINITY;
@@ -37,8 +33,6 @@ export class ParcelBucket {
 
   constructor(options: ParcelBucketOptions) {
     this.#options = options;
-    this.#store = options.store;
-    this.#clock = options.clock;
     this.pace = options.pace;
     this.bin = new ParcelBin(options);
     const { puts } = options.pace;
@@ -50,19 +44,19 @@ export class ParcelBucket {
   }
 
   get isProbeDue(): boolean {
-    return this.#isFailing && this.#clock.monotonicMs() - this.#sentMs > PROBE_EVERY_MS;
+    return this.#isFailing && this.#options.clock.monotonicMs() - this.#sentMs > PROBE_EVERY_MS;
   }
 
   /** False: the parcel may not be there. */
   async put(key: string, { bytes, giveBack }: LentBytes): Promise<boolean> {
-    const sentMs = this.#clock.monotonicMs();
+    const sentMs = this.#options.clock.monotonicMs();
     const isProbe = this.#isFailing;
     this.#sentMs = sentMs;
     this.bin.add(key);
-    const { answer, settled } = await this.#calls.call(bytes.length, (call) => this.#store.put(key, bytes, call));
+    const { answer, settled } = await this.#calls.call(bytes.length, (call) => this.#options.store.put(key, bytes, call));
     void settled.then(giveBack);
     if (answer instanceof Trouble) this.#fail(`a relay object could not be stored: ${answer.message}`);
-    else if (this.#clock.monotonicMs() - sentMs > this.pace.slowMs + getTransferMs(bytes.length)) this.#noteSlow();
+    else if (this.#options.clock.monotonicMs() - sentMs > this.pace.slowMs + getTransferMs(bytes.length)) this.#noteSlow();
     else this.#noteInTime(isProbe);
     return !(answer instanceof Trouble);
   }
@@ -77,7 +71,7 @@ export class ParcelBucket {
   #noteSlow(): void {
     // Another bucket would be behind the same network.
     if (this.#options.bandwidth.isFull) return;
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#options.clock.monotonicMs();
     this.#slow ??= { count: 0, sinceMs: nowMs };
     this.#slow.count += 1;
     if (this.#slow.count < SLOW_PUTS || nowMs - this.#slow.sinceMs < SLOW_FOR_MS) return;

@@ -5,29 +5,26 @@
  * Parcels go to the bucket of this broker's zone if it has one that works, and else to the cluster's bucket, each at its own pace. If neither
  * works, no item waits. Callers bound the bytes that they add.
  */
-import type { Clock, TimerHandle } from "../../base/clock.ts";
+
+import type { TimerHandle } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import { parcelKey } from "../../metadata/log/keys.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
+import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
+import type { ParcelBinOptions } from "./parcel-bin.ts";
 import { ParcelBucket } from "./parcel-bucket.ts";
 import type { ParcelPace } from "./parcel-pace.ts";
 import { PARCEL_MAGIC, type ParcelPlace } from "./parcel-place.ts";
 
-export interface ParcelWriterOptions {
-  /** The cluster's folder. */
-  readonly store: ObjectStore;
+export interface ParcelWriterOptions extends ParcelBinOptions {
   readonly buffers: RelayBuffers;
   readonly brokerEpoch: number;
   readonly paces: Readonly<Record<"cluster" | "zone", ParcelPace>>;
   readonly bandwidth: Bandwidth;
-  readonly clock: Clock;
   readonly crc32c: Crc32c;
-  readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly onBug: (error: unknown) => void;
 }
 
 /** The section of records for the relays of all zones. The other sections are named by the node id of their reader. */

@@ -2,7 +2,7 @@
  * Opens the per-zone buckets that store the temporary objects (parcels) for relaying records. Only the metadata log says which bucket that
  * is for a broker epoch. So brokers may disagree about `zone.buckets`, and no message of a peer makes this broker open a URL.
  */
-import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import type { Config } from "../../config/config.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
@@ -57,10 +57,7 @@ export class ZoneStores {
       const outcomes = await metadata.alterConfigs([note], NOTE_DEADLINE_MS).catch(ignoreTrouble);
       if (outcomes?.[0] !== "done") return undefined;
     }
-    return this.#open(own).catch((error: unknown) => {
-      if (!(error instanceof Trouble)) throw error;
-      return this.#tell(error.message);
-    });
+    return this.#open(own).catch((error: unknown) => this.#tell(keepTrouble(error).message));
   }
 
   /** Where the parcels of that epoch lie. Rejects with a Trouble, or with the reason of `signal`. */

@@ -5,7 +5,7 @@ import { Undo } from "../../../../src/broker/undo.ts";
 import type { World } from "../../../../src/broker/world.ts";
 import { RegionHolder, type RegionHolderOptions } from "../../../../src/cluster/replicas/region-holder.ts";
 import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-status.ts";
-import type { PeerSide } from "../../../../src/cluster/replicas/replicas.ts";
+import type { StreamSide } from "../../../../src/cluster/replicas/stream-side.ts";
 import { StreamSides } from "../../../../src/cluster/replicas/stream-sides.ts";
 import type { SealedReplica } from "../../../../src/machine/evacuation-order.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
@@ -115,7 +115,7 @@ export class CopyWorld {
     return { broker, chain, sides };
   }
 
-  open({ sides }: Owner, number: number): PeerSide {
+  open({ sides }: Owner, number: number): StreamSide {
     return sides.open({ number, place: { kind: "peer", nodeId: HOLDER_ID } });
   }
 
@@ -124,7 +124,7 @@ export class CopyWorld {
     return this.settle(this.open(owner, number).begin(owner.chain.getHeader(number)));
   }
 
-  begin(owner: Owner, number: number): PeerSide {
+  begin(owner: Owner, number: number): StreamSide {
     const side = this.open(owner, number);
     const refusal = this.settle(side.begin(owner.chain.getHeader(number)));
     if (refusal !== undefined) throw new Error(`side ${number} was refused: ${String(refusal)}`);
@@ -132,7 +132,7 @@ export class CopyWorld {
   }
 
   /** An owner whose side 2 on the holder is listed, and has three commits from `first` on. */
-  addListedOwner(): Owner & { readonly side: PeerSide; readonly first: WalPosition } {
+  addListedOwner(): Owner & { readonly side: StreamSide; readonly first: WalPosition } {
     const owner = this.addOwner();
     const first = owner.chain.head;
     const side = this.begin(owner, 2);
@@ -195,6 +195,6 @@ export class CopyWorld {
   }
 }
 
-export async function send(side: PeerSide, commits: readonly SideCommit[]): Promise<void> {
+export async function send(side: StreamSide, commits: readonly SideCommit[]): Promise<void> {
   await Promise.all(commits.map((commit) => side.write(commit)));
 }
