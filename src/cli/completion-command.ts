@@ -30,7 +30,7 @@ export function renderCompletion(program: Command, shell: string): string {
 function renderBash(nodes: readonly Node[]): string {
   const subcommandCases = nodes
     .filter(({ subcommands }) => subcommands.length > 0)
-    .map(({ path, subcommands }) => `      "${path}") verbs="${subcommands.map(({ name }) => name).join(" ")}" ;;`);
+    .map(({ path, subcommands }) => `      "${path}") subcommands="${subcommands.map(({ name }) => name).join(" ")}" ;;`);
   const optionCases = nodes.map(({ path, options }) => `    "${path}") words="${options.map(({ name }) => name).join(" ")}" ;;`);
   return `# weir completion bash
 _weir() {
@@ -42,15 +42,15 @@ _weir() {
 ${subcommandCases.join("\n")}
     esac
     word="\${COMP_WORDS[index]}"
-    if [[ $index -lt $COMP_CWORD && " $verbs " == *" $word "* ]]; then path="\${path:+$path }$word"; fi
+    if [[ $index -lt $COMP_CWORD && " $subcommands " == *" $word "* ]]; then path="\${path:+$path }$word"; fi
   done
   case "$path" in
 ${optionCases.join("\n")}
   esac
   if [[ "$current" == -* ]]; then
     COMPREPLY=($(compgen -W "$words" -- "$current"))
-  elif [[ -n "$verbs" ]]; then
-    COMPREPLY=($(compgen -W "$verbs" -- "$current"))
+  elif [[ -n "$subcommands" ]]; then
+    COMPREPLY=($(compgen -W "$subcommands" -- "$current"))
   else
     COMPREPLY=($(compgen -f -- "$current"))
   fi
