@@ -148,7 +148,7 @@ function listAcls(words: AclWords): readonly Acl[] {
     ["allow", words.allowHost, words.allowPrincipal],
     ["deny", words.denyHost, words.denyPrincipal],
   ] as const) {
-    if (hosts.length > 0 && principals.length === 0) throw usage(`--${kind}-host has no effectr`, `add --${kind}-principal User:NAME`);
+    if (hosts.length > 0 && principals.length === 0) throw usage(`--${kind}-host has no user`, `add --${kind}-principal User:NAME`);
   }
   const patternType = parsePatternType(words.resourcePatternType, [PatternType.LITERAL, PatternType.PREFIXED]);
   const rulesFor = (permission: number, principals: readonly string[], hosts: readonly string[]) =>
