@@ -373,6 +373,12 @@ check("emptying needs DELETE and spares internal topics and schemas, and the pol
     exitCode: 1,
     stderr: expect.stringContaining("(policy-violation)"),
   });
+  expect(
+    await attempt('topic delete-key _schemas {"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1} --dry-run'),
+  ).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining("(policy-violation)"),
+  });
   expect((await must<TopicDetail>("GET /topics/_schemas")).allowed).toMatchObject({ empty: false, delete: false, write: false });
 });
 
