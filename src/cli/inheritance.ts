@@ -1,5 +1,5 @@
 /** The settings that a Weir process passes to its child processes. `machine/own-program.ts` transports them. */
-import { Trouble } from "../base/trouble.ts";
+import { ignoreTrouble } from "../base/trouble.ts";
 import type { WorldInheritance } from "../broker/system-world.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import { listHttpListeners } from "../config/security/http-listeners.ts";
@@ -52,7 +52,6 @@ function unlessTrouble<Value>(read: () => Value): Value | undefined {
   try {
     return read();
   } catch (error) {
-    if (error instanceof Trouble) return undefined;
-    throw error;
+    return ignoreTrouble(error);
   }
 }

@@ -20,3 +20,13 @@ export function onStopSignal(
     });
   }
 }
+
+/** The result says whether the command was asked to stop. A second request ends the process at once. */
+export function watchForStop(clock: Pick<Clock, "monotonicMs">): () => boolean {
+  let isStopping = false;
+  onStopSignal(clock, () => {
+    if (isStopping) process.exit(1);
+    isStopping = true;
+  });
+  return () => isStopping;
+}

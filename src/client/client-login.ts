@@ -7,7 +7,7 @@ import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newSaslAuthenticateRequest, saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { newSaslHandshakeRequest, saslHandshakeApi } from "../protocol/messages/sasl-handshake.ts";
 import type { ClientLogin } from "./client-mechanisms.ts";
-import { expectNone } from "./client-troubles.ts";
+import { expectNone, expectSuccess } from "./client-troubles.ts";
 
 /** The part of a `ClientConnection` that a login uses. */
 export interface LoginConnection {
@@ -38,7 +38,7 @@ export async function logIn(connection: LoginConnection, login: ClientLogin, ran
   let sessionMs = 0;
   const send = async (authBytes: Uint8Array): Promise<Uint8Array> => {
     const answer = await connection.request(saslAuthenticateApi, newSaslAuthenticateRequest({ authBytes }));
-    expectNone(answer.errorCode, `login${as}`, answer.errorMessage);
+    expectSuccess(answer, `login${as}`);
     sessionMs = Number(answer.sessionLifetimeMs);
     return answer.authBytes;
   };

@@ -41,6 +41,14 @@ export function expectNone(code: number, subject: string | Task, said?: string |
   if (code !== ErrorCodes.NONE) throw kafkaTrouble(code, subject, said, isAwaited);
 }
 
+/** As `expectNone`, for a response or one result in it. A result that is missing is an error too. */
+export function expectSuccess(
+  result: { readonly errorCode: number; readonly errorMessage?: string | null } | undefined,
+  subject: string | Task,
+): void {
+  expectNone(result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, subject, result?.errorMessage);
+}
+
 /** The way to a broker: refused, silent, closed, or not speaking Kafka. Another try may go through. */
 export function connectionTrouble(place: string, detail: string, cause?: Error): Trouble {
   return new Trouble({

@@ -3,7 +3,7 @@
 import { describeClusterApi, newDescribeClusterRequest } from "../protocol/messages/describe-cluster.ts";
 import type { OwnCall } from "../protocol/own-tags.ts";
 import type { ClientConnection } from "./client-connection.ts";
-import { expectNone } from "./client-troubles.ts";
+import { expectSuccess } from "./client-troubles.ts";
 import type { Task } from "./plain-errors.ts";
 
 /** Undefined: the server does not know the call. An error code rejects with a Trouble that begins with `failure`. Without `failure`, it gives undefined. */
@@ -16,6 +16,6 @@ export async function askBroker<Question, Answer>(
 ): Promise<Answer | undefined> {
   const request = newDescribeClusterRequest({ unknownTaggedFields: call.request.write(question) });
   const response = await connection.request(describeClusterApi, request, {}, extraWaitMs);
-  if (failure !== undefined) expectNone(response.errorCode, failure, response.errorMessage);
+  if (failure !== undefined) expectSuccess(response, failure);
   return call.answer.read(response);
 }

@@ -17,7 +17,7 @@ import {
   produceApi,
 } from "../protocol/messages/produce.ts";
 import { type BatchOptions, buildBatch, type RecordInput } from "../protocol/records.ts";
-import { expectNone, KafkaTrouble, kafkaTrouble } from "./client-troubles.ts";
+import { expectNone, expectSuccess, KafkaTrouble, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient } from "./kafka-client.ts";
 import { task } from "./plain-errors.ts";
 
@@ -38,12 +38,6 @@ export interface ProducerOptions {
 interface ProducerIdentity {
   readonly producerId: bigint;
   readonly producerEpoch: number;
-}
-
-interface Batch {
-  readonly partition: number;
-  readonly bytes: Uint8Array;
-  readonly records: number;
 }
 
 /** Versions that name topics; later ones use ids. */
@@ -77,7 +71,7 @@ export class Producer {
       const sequence = this.#sequences.get(partition) ?? 0;
       const batch = this.#makeBatch(partition, group);
       try {
-        await this.#options.client.retrying(() => this.#sendBatch(batch));
+        await this.#options.client.retrying(() => this.#sendBatch(partition, batch));
       } catch (error) {
         // The caller may go on with smaller batches.
         if (isTooLarge(error)) this.#sequences.set(partition, sequence);
@@ -86,7 +80,7 @@ export class Producer {
     }
   }
 
-  #makeBatch(partition: number, records: readonly RecordInput[]): Batch {
+  #makeBatch(partition: number, records: readonly RecordInput[]): Uint8Array {
     const { codec, blocks, crc32c } = this.#options;
     const sequence = this.#sequences.get(partition) ?? 0;
     const options: BatchOptions = {
@@ -95,11 +89,11 @@ export class Producer {
       ...(this.#identity === undefined ? {} : { ...this.#identity, baseSequence: sequence }),
     };
     this.#sequences.set(partition, (sequence + records.length) & SEQUENCE_MASK);
-    return { partition, bytes: buildBatch(options, crc32c), records: records.length };
+    return buildBatch(options, crc32c);
   }
 
   /** After any failure, also one to connect, the leader is looked up again. It may have moved. */
-  async #sendBatch({ partition, bytes }: Batch): Promise<void> {
+  async #sendBatch(partition: number, bytes: Uint8Array): Promise<void> {
     const { client, topic, acks } = this.#options;
     const request = makeProduceRequest(topic, partition, bytes, acks);
     try {
@@ -108,13 +102,11 @@ export class Producer {
       const answer = await leader.request(produceApi, request, { max: PRODUCE_MAX_VERSION });
       if (answer.throttleTimeMs > 0) this.#options.onThrottle?.(answer.throttleTimeMs);
       const result = answer.responses[0]?.partitionResponses[0];
-      const errorCode = result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR;
       // An earlier try of this batch has been written, and its answer was lost.
-      if (errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return;
-      expectNone(
-        errorCode,
+      if (result?.errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return;
+      expectSuccess(
+        result,
         task(`records were not written to ${topic}-${partition}`, `write to topic ${topic}`, ["WRITE", "topic", topic]),
-        result?.errorMessage,
       );
     } catch (error) {
       this.#leaders = undefined;

@@ -7,7 +7,7 @@ import { nonRetryable, Trouble } from "../base/trouble.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../protocol/messages/share-group-heartbeat.ts";
-import { expectNone, kafkaTrouble } from "./client-troubles.ts";
+import { expectSuccess, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "./kafka-client.ts";
 import { type AcknowledgeType, type DeliveredRecord, ShareSession } from "./share-session.ts";
 
@@ -85,7 +85,7 @@ export class ShareConsumer {
     }
     // If the format is too old, the broker's message names the remedy.
     if (answer.errorCode === ErrorCodes.UNSUPPORTED_VERSION && answer.errorMessage?.includes("weir.format") !== true) throw sharingIsOff();
-    expectNone(answer.errorCode, `share group ${groupId}`, answer.errorMessage);
+    expectSuccess(answer, `share group ${groupId}`);
     this.#isTopicStale ||= answer.memberEpoch !== this.#epoch;
     this.#epoch = answer.memberEpoch;
     if (answer.assignment !== null) this.#assigned = answer.assignment.topicPartitions.flatMap(({ partitions }) => partitions);

@@ -2,7 +2,7 @@
 import { Trouble } from "../../base/trouble.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import { type Check, ok, warning } from "./doctor-rows.ts";
+import { type Check, ok, unknown, warning } from "./doctor-rows.ts";
 
 const CHECK = "checksums";
 const CALL = { deadlineMs: 10_000, isSingleAttempt: true, waitsForKey: true } as const;
@@ -23,7 +23,7 @@ export async function checkChecksum(
     if (!(error instanceof Trouble)) throw error;
     const isRefused = error.code === "store-checksum-mismatch" || error.code === "store-refused";
     if (isRefused) return [ok(CHECK, `an object with a wrong ${name} is rejected`)];
-    return [{ check: CHECK, verdict: "unknown", detail: error.message, remedy: error.remedy ?? null }];
+    return [unknown(CHECK, error.message, error.remedy ?? null)];
   } finally {
     await store.delete([key], CALL).catch(() => {});
   }

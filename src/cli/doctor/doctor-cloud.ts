@@ -5,7 +5,7 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import type { World } from "../../broker/world.ts";
 import { NO_NOTICES } from "../../cloud/cloud.ts";
 import type { Config } from "../../config/config.ts";
-import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
+import { type Check, failedBy, ok, unknown, warning } from "./doctor-rows.ts";
 
 const CHECK = "cloud notices";
 /** Only Azure's first answer may take longer. */
@@ -19,9 +19,7 @@ export async function checkCloud(config: Pick<Config, "get">, world: Pick<World,
     const notices = (await withDeadline(world.clock, WITHIN_MS, Promise.all(cloud.sources.map((read) => read()))))?.flat();
     if (notices === undefined) {
       const detail = `${cloud.name}: no response within ${WITHIN_MS} ms`;
-      return [
-        { check: CHECK, verdict: "unknown", detail, remedy: "the first response on a machine can take two minutes: repeat the check" },
-      ];
+      return [unknown(CHECK, detail, "the first response on a machine can take two minutes: repeat the check")];
     }
     if (notices.length === 0) return [ok(CHECK, `${cloud.name}: the metadata service responds, and has no termination notice`)];
     return [warning(CHECK, notices.map(({ reason }) => reason).join("; "), "see docs/scaling.md for what a broker does about it")];

@@ -4,7 +4,7 @@ import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { findSideStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
-import type { Check } from "./doctor-rows.ts";
+import { type Check, unknown } from "./doctor-rows.ts";
 
 type PlacesConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets" | "table" | "getStatic">;
 
@@ -22,7 +22,7 @@ export async function checkFindings(
         [];
       return findings.map((finding) => ({ ...finding, check: prefix + finding.check }));
     } catch (error) {
-      return [{ check: `${prefix}settings of ${place.vendor.service}`, verdict: "unknown", detail: messageOf(error), remedy: null }];
+      return [unknown(`${prefix}settings of ${place.vendor.service}`, messageOf(error), null)];
     }
   };
   const side = walRemote?.kind === "bucket" ? findSideStore(walRemote.store, objectStore) : objectStore;

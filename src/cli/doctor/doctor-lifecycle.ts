@@ -9,17 +9,11 @@ import { messageOf } from "../../base/trouble.ts";
 import type { Config, ZoneBucket } from "../../config/config.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { BucketRules, LifecycleRule, RuleReader } from "../../objectstore/kinds/store-kind.ts";
-import { type Check, failed, ok, warning } from "./doctor-rows.ts";
+import { type Check, failed, ok, unknown, warning } from "./doctor-rows.ts";
 
 type OpenRules = (rules: BucketRules) => Promise<RuleReader>;
 
 const folderOf = (prefix: string): string => (prefix === "" ? "" : `${prefix}/`);
-const unknown = (check: string, error: unknown, what: string, remedy: string): Check => ({
-  check,
-  verdict: "unknown",
-  detail: `cannot read ${what}: ${messageOf(error)}`,
-  remedy,
-});
 
 /** Rules that reach into `prefix` ("" is the whole bucket). */
 export function judgeLifecycle(rules: readonly LifecycleRule[], prefix: string, holdsWal = false): Check {
@@ -80,14 +74,22 @@ async function checkBucket(bucket: BucketRules | undefined, holdsWal: boolean, h
     rules = await reader.readLifecycleRules();
     rows.push(judgeLifecycle(rules, bucket.prefix, holdsWal));
   } catch (error) {
-    rows.push(unknown("lifecycle rules", error, "them", `allow ${bucket.lifecyclePermission} so that they can be checked`));
+    rows.push(
+      unknown(
+        "lifecycle rules",
+        `cannot read them: ${messageOf(error)}`,
+        `allow ${bucket.lifecyclePermission} so that they can be checked`,
+      ),
+    );
   }
   if (!(holdsWal || holdsParcels) || bucket.versioningPermission === undefined) return rows;
   const what = [...(holdsWal ? ["WAL objects"] : []), ...(holdsParcels ? ["parcels"] : [])].join(" and ");
   try {
     rows.push(judgeVersioning(await reader.readIsVersioned(), rules, bucket.prefix, what));
   } catch (error) {
-    rows.push(unknown("versioning", error, "its state", `allow ${bucket.versioningPermission} so that it can be checked`));
+    rows.push(
+      unknown("versioning", `cannot read its state: ${messageOf(error)}`, `allow ${bucket.versioningPermission} so that it can be checked`),
+    );
   }
   return rows;
 }

@@ -4,12 +4,6 @@ import type { Config } from "../../config/config.ts";
 import { listHttpListeners } from "../../config/security/http-listeners.ts";
 import { type Check, failedBy, ok } from "./doctor-rows.ts";
 
-interface Place {
-  readonly setting: string;
-  readonly host: string;
-  readonly port: number;
-}
-
 /** Whoever connects in the moment that the port is open receives nothing. */
 const NOBODY: AcceptEvents = {
   accept: (connection) => {
@@ -39,7 +33,7 @@ export function checkPorts(config: Config, transport: Transport): readonly Check
   return [ok("ports", detail === "" ? "chosen when the broker starts" : `free: ${detail}`)];
 }
 
-function listPlaces(config: Config): readonly Place[] {
+function listPlaces(config: Config) {
   return [
     ...config.listeners.map(({ host, port }) => ({ setting: "listeners", host, port })),
     ...listHttpListeners(config).map(({ setting, host, port }) => ({ setting, host, port })),

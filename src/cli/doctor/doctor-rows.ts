@@ -14,6 +14,7 @@ export interface Check {
 
 export const ok = (check: string, detail: string): Check => ({ check, verdict: "ok", detail, remedy: null });
 export const warning = (check: string, detail: string, remedy: string): Check => ({ check, verdict: "warning", detail, remedy });
+export const unknown = (check: string, detail: string, remedy: string | null): Check => ({ check, verdict: "unknown", detail, remedy });
 export const failed = (check: string, detail: string, remedy: string): Check => ({ check, verdict: "failed", detail, remedy });
 
 export function failedBy(check: string, error: unknown, remedy: string): Check {

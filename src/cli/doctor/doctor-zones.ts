@@ -10,7 +10,7 @@ import { findSideStore } from "../../config/storage-urls.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { listSideBuckets } from "../../config/zones/zone-buckets.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
-import { type Check, failed, ok, warning } from "./doctor-rows.ts";
+import { type Check, failed, ok, unknown, warning } from "./doctor-rows.ts";
 
 type ZoneConfig = Pick<Config, "rack" | "wal" | "walRemote" | "zoneBuckets" | "objectStore">;
 type PlacedBucket = Pick<StorePlace, "name" | "zoneId"> & { readonly zone: string };
@@ -104,5 +104,5 @@ function judgeNamedBucket({ name, zoneId }: StorePlace, machine: Machine, hasDev
 }
 
 function doubted(doubt: string, buckets: string): Check {
-  return { check: LOSS, verdict: "unknown", detail: doubt, remedy: `make sure that ${buckets} is not in this machine's zone` };
+  return unknown(LOSS, doubt, `make sure that ${buckets} is not in this machine's zone`);
 }

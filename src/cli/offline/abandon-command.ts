@@ -4,12 +4,8 @@ import { lossNotAccepted, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import { describeRecoverable, describeTransactions, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
 
-export interface AbandonOptions extends RecoveryOptions {
-  readonly walId: string;
-}
-
 /** Gives the exit code. Rejects with a Trouble. */
-export async function runAbandon({ walId, isLossAccepted, isForced, output, ...options }: AbandonOptions): Promise<number> {
+export async function runAbandon(walId: string, { isLossAccepted, isForced, output, ...options }: RecoveryOptions): Promise<number> {
   let lostCount = 0;
   const accept = (loss: Loss): boolean => {
     lostCount = loss.partitions.length;

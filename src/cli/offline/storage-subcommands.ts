@@ -10,6 +10,7 @@ import {
   withOutputOption,
 } from "../remote/subcommand-options.ts";
 import { useStdoutAsLog, writeLine } from "../terminal.ts";
+import type { WalBenchArguments } from "./wal-bench.ts";
 import type { CommandResult, WalCommandArguments } from "./wal-command.ts";
 
 const WAL_EXAMPLES = `
@@ -53,15 +54,7 @@ interface AuditFlags extends ConfigFlags, OutputFlags {
   readonly rate: string;
   readonly state?: string;
 }
-interface BenchFlags extends OutputFlags {
-  readonly sizes: string;
-  readonly depths: string;
-  readonly seconds: string;
-  readonly fileSize: string;
-  readonly readOnly: boolean;
-  readonly force: boolean;
-  readonly writeMethod: string;
-}
+type BenchFlags = OutputFlags & Omit<WalBenchArguments, "device" | "output">;
 
 const withBucketOptions = (command: Command): Command => withOutputOption(withConfigOptions(command));
 const toOptions = (flags: ConfigFlags & OutputFlags) => ({ ...toStartOptions(flags), output: parseOutput(flags.output) });
@@ -126,7 +119,7 @@ export function addWalSubcommands(program: Command, finish: Finish): void {
     .option("--force", "continue without proof that the broker has stopped or that its WAL is gone", false)
     .action(async (walId: string, flags: ConfigFlags & OutputFlags & { acceptDataLoss: boolean; force: boolean }) => {
       const { runAbandon } = await import("./abandon-command.ts");
-      finish(await runAbandon({ ...toOptions(flags), walId, isLossAccepted: flags.acceptDataLoss, isForced: flags.force }));
+      finish(await runAbandon(walId, { ...toOptions(flags), isLossAccepted: flags.acceptDataLoss, isForced: flags.force }));
     });
 }
 

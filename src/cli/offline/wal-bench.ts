@@ -8,17 +8,16 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import type { Crc32c } from "../../base/crc32c.ts";
-import type { Random } from "../../base/random.ts";
 import { invalidValue, mistake, type Trouble } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
 import { parseSize } from "../../config/values.ts";
-import type { DeviceInspection, WriteMethod } from "../../native/addon.ts";
+import type { WriteMethod } from "../../native/addon.ts";
 import { countFlushes, type DeviceQueue, describeQueue } from "../../storage/wal/device-queue.ts";
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
 import { type OutputForm, renderFields, renderJson, renderTable } from "../output.ts";
+import { parseOneOf } from "../remote/subcommand-options.ts";
 import { renderEnd } from "../terminal.ts";
-import { type CommandResult, refuseUsed } from "./wal-command.ts";
+import { type CommandResult, refuseUsed, type WalCommandWorld } from "./wal-command.ts";
 
 const KIBIBYTE = 1024;
 const MEBIBYTE = 1024 * KIBIBYTE;
@@ -33,7 +32,6 @@ const MAX_DEPTH = 64;
 const MAX_SIZE_BYTES = 16 * MEBIBYTE;
 const MAX_FILE_BYTES = 64 * GIBIBYTE;
 const BLOCK_BYTES = 4 * KIBIBYTE;
-const WRITE_METHODS: readonly string[] = ["auto", "aio", "threads"] satisfies WriteMethod[];
 
 export interface WalBenchArguments {
   /** Path of a block device, or of a file to make. */
@@ -55,10 +53,7 @@ export interface WalBenchArguments {
   readonly output: OutputForm;
 }
 
-export interface WalBenchWorld {
-  /** As for the other commands. */
-  awaitDevice(path: string): Promise<void>;
-  inspectDevice(path: string): DeviceInspection;
+export interface WalBenchWorld extends Omit<WalCommandWorld, "openDevice" | "logger"> {
   /** Exclusive unless read-only; makes a missing file of `createSizeBytes`. Throws a Trouble. */
   openDevice(
     path: string,
@@ -77,9 +72,6 @@ export interface WalBenchWorld {
   unlink(path: string): void;
   /** The folder that a path lies in exists. */
   hasFolder(path: string): boolean;
-  readonly crc32c: Crc32c;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
 /** One line of the table. Latencies are those of one write, from the call to its completion in the event loop. */
@@ -137,8 +129,7 @@ function parsePlan(args: WalBenchArguments): Plan {
   const seconds = duration !== undefined && "value" in duration ? Number(duration.value) / 1000 : Number(args.seconds);
   if (!(seconds > 0 && seconds <= 3600))
     throw invalidValue("--seconds", args.seconds, "use a number above 0 and at most 3600, or a duration such as 500ms");
-  const writeMethod = WRITE_METHODS.find((method) => method === args.writeMethod) as WriteMethod | undefined;
-  if (writeMethod === undefined) throw invalidValue("--write-method", args.writeMethod, "use auto, aio or threads");
+  const writeMethod = parseOneOf("--write-method", ["auto", "aio", "threads"])(args.writeMethod);
   const fileBytes = parseBytes("--file-size", args.fileSize, MAX_FILE_BYTES);
   if (fileBytes < LEAST_BYTES || fileBytes % BLOCK_BYTES !== 0)
     throw invalidValue("--file-size", args.fileSize, "use at least 32MiB, in multiples of 4KiB");

@@ -9,16 +9,14 @@ import type { BrokerSession } from "./broker-session.ts";
 const NAMED_PARTITIONS = 5;
 const MODES = { load: "by load", joins: "only for brokers that join", off: "off" } as const;
 
-export async function showBalance({ client, output, print }: BrokerSession, isExplained: boolean): Promise<number> {
+export async function showBalance({ client, output, print }: BrokerSession, isExplained: boolean): Promise<void> {
   const report = await describeBalance(client, isExplained);
   await print(output === "json" ? renderJson(report) : renderBalance(report));
-  return 0;
 }
 
-export async function undrainBroker(session: BrokerSession, nodeId: number): Promise<number> {
+export async function undrainBroker(session: BrokerSession, nodeId: number): Promise<void> {
   await orderMark(session.client, { nodeId, isKeptEmpty: false });
   await session.print(session.output === "json" ? renderJson({ undrained: nodeId }) : `broker ${nodeId} is not kept empty any more\n`);
-  return 0;
 }
 
 const percent = (use: number | null): string | null => (use === null ? null : `${(use * 100).toFixed(1)} %`);

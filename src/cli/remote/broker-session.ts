@@ -75,17 +75,16 @@ function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined
   }
 }
 
-/** Runs a subcommand's body and gives its exit code. Rejects with a Trouble. */
-export async function withBroker(
-  flags: BrokerFlags,
-  body: (session: BrokerSession) => Promise<number>,
-  use?: RegistryUse,
-): Promise<number> {
+/** A subcommand. It resolves with its exit code, or with nothing for 0. */
+export type Subcommand = (session: BrokerSession) => Promise<number> | Promise<void>;
+
+/** Runs a subcommand and gives its exit code. Rejects with a Trouble. */
+export async function withBroker(flags: BrokerFlags, subcommand: Subcommand, use?: RegistryUse): Promise<number> {
   const output = parseOutput(flags.output);
   const settings = readSubcommandSettings(flags, use);
   const client = makeClient(settings);
   try {
-    return await body({ client, registry: settings.registry, output, print: printAll, warn });
+    return (await subcommand({ client, registry: settings.registry, output, print: printAll, warn })) ?? 0;
   } finally {
     client.close();
   }

@@ -4,9 +4,11 @@ import { type Command, Option } from "commander";
 import { usage } from "../../base/trouble.ts";
 import { PLAIN_DECODERS } from "../../client/records/plain-decoders.ts";
 import type { BrokerFlags } from "./broker-session.ts";
-import type { DeleteKeyOptions, EmptyOptions } from "./records/deletion-commands.ts";
-import { addRemote, collect, parseCount, parseNumber, type Run, withBrokerOptions } from "./subcommand-options.ts";
-import type { DeleteOptions } from "./topic-command.ts";
+import type { ForkArguments } from "./fork-command.ts";
+import type { DeleteKeyOptions } from "./records/deletion-commands.ts";
+import { addRemote, collect, type DataLossFlags, parseCount, parseNumber, type Run, withBrokerOptions } from "./subcommand-options.ts";
+import type { CreateTopicArguments, DeleteOptions } from "./topic-command.ts";
+import type { UndeleteFlags } from "./undelete-command.ts";
 
 const TOPIC_EXAMPLES = `
 Examples:
@@ -22,21 +24,15 @@ Examples:
 
 The flags of kafka-topics.sh work too: weir topic --create --topic orders --partitions 4`;
 
-interface CreateFlags extends BrokerFlags {
-  readonly partitions?: number;
-  readonly replicationFactor?: number;
+interface CreateFlags extends BrokerFlags, Omit<CreateTopicArguments, "name" | "configs"> {
   readonly config: readonly string[];
   readonly topicConfig: readonly string[];
-  readonly ifNotExists: boolean;
 }
 
-interface ForkFlags extends BrokerFlags {
-  readonly at: string;
-  readonly withGroup: readonly string[];
-  readonly config: readonly string[];
-}
+type ForkFlags = BrokerFlags & Pick<ForkArguments, "at" | "withGroup" | "config">;
 
 export function addTopicSubcommands(program: Command, run: Run): void {
+  const load = () => import("./topic-command.ts");
   const topic = program
     .command("topic")
     .description("list, create, describe, fork, empty, delete and undelete topics")
@@ -48,7 +44,7 @@ export function addTopicSubcommands(program: Command, run: Run): void {
       run(flags, async (session) =>
         flags.deleted
           ? (await import("./undelete-command.ts")).listDeletedTopics(session)
-          : (await import("./topic-command.ts")).listTopics(session, flags.internal),
+          : (await load()).listTopics(session, flags.internal),
       ),
     );
   addRemote(topic, "create <name>", "create a topic")
@@ -63,55 +59,38 @@ export function addTopicSubcommands(program: Command, run: Run): void {
     .option("--if-not-exists", "do not fail if the topic exists", false)
     .action((name: string, flags: CreateFlags) =>
       run(flags, async (session) =>
-        (await import("./topic-command.ts")).createTopic(session, {
-          name,
-          partitions: flags.partitions,
-          replicationFactor: flags.replicationFactor,
-          configs: [...flags.config, ...flags.topicConfig],
-          ifNotExists: flags.ifNotExists,
-        }),
+        (await load()).createTopic(session, { ...flags, name, configs: [...flags.config, ...flags.topicConfig] }),
       ),
     );
   addRemote(topic, "describe [names...]", "show leaders and offsets of all partitions (default: of all topics)").action(
-    (names: readonly string[], flags: BrokerFlags) =>
-      run(flags, async (session) => (await import("./topic-command.ts")).describeTopics(session, names)),
+    (names: readonly string[], flags: BrokerFlags) => run(flags, async (session) => (await load()).describeTopics(session, names)),
   );
   addRemote(topic, "fork <source> <name>", "create a topic that begins with the log of another one, without copying it")
     .option("--at <place>", "the fork point: latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS", "latest")
     .option("--with-group <group>", "copy this group's committed offsets or start offsets of the source; can be repeated", collect, [])
     .option("--config <key=value>", "a setting of the new topic, instead of the source's; can be repeated", collect, [])
     .action((source: string, name: string, flags: ForkFlags) =>
-      run(flags, async (session) => {
-        const { at, withGroup: groups, config: configs } = flags;
-        return (await import("./fork-command.ts")).forkTopic(session, { source, name, at, groups, configs, isUncleaned: false });
-      }),
+      run(flags, async (session) => (await import("./fork-command.ts")).forkTopic(session, { ...flags, source, name, isUncleaned: false })),
     );
   addRemote(topic, "restore-uncleaned <source> <name>", "fork a topic with the records that log compaction has removed recently")
     .option("--with-group <group>", "copy this group's committed offsets or start offsets of the source; can be repeated", collect, [])
     .option("--config <key=value>", "a setting of the new topic, which otherwise keeps all records; can be repeated", collect, [])
     .action((source: string, name: string, flags: Omit<ForkFlags, "at">) =>
-      run(flags, async (session) => {
-        const { withGroup: groups, config: configs } = flags;
-        return (await import("./fork-command.ts")).forkTopic(session, { source, name, at: "latest", groups, configs, isUncleaned: true });
-      }),
+      run(flags, async (session) =>
+        (await import("./fork-command.ts")).forkTopic(session, { ...flags, source, name, at: "latest", isUncleaned: true }),
+      ),
     );
   addDeletionSubcommands(topic, run);
   addRecordDeletionSubcommands(topic, run);
   addRemote(topic, "add-partitions <name>", "increase the number of partitions")
     .requiredOption("--total <count>", "new number of partitions", parseCount("--total"))
     .action((name: string, flags: BrokerFlags & { readonly total: number }) =>
-      run(flags, async (session) => (await import("./topic-command.ts")).addPartitions(session, name, flags.total)),
+      run(flags, async (session) => (await load()).addPartitions(session, name, flags.total)),
     );
 }
 
 interface DeleteFlags extends BrokerFlags, DeleteOptions {
   readonly id?: string;
-}
-
-interface UndeleteFlags extends BrokerFlags {
-  readonly as?: string;
-  readonly id?: string;
-  readonly config: readonly string[];
 }
 
 function addDeletionSubcommands(topic: Command, run: Run): void {
@@ -130,11 +109,8 @@ function addDeletionSubcommands(topic: Command, run: Run): void {
     .option("--as <name>", "name of the new topic (default: the old name)")
     .option("--id <id>", "the topic id from `weir topic list --deleted` (default: the newest with that name)")
     .option("--config <key=value>", "a setting of the new topic, instead of the old one's; can be repeated", collect, [])
-    .action((source: string, flags: UndeleteFlags) =>
-      run(flags, async (session) => {
-        const { as: name = source, id: topicId, config: configs } = flags;
-        return (await import("./undelete-command.ts")).undelete(session, { source, name, topicId, configs });
-      }),
+    .action((source: string, flags: BrokerFlags & UndeleteFlags) =>
+      run(flags, async (session) => (await import("./undelete-command.ts")).undelete(session, source, flags)),
     );
 }
 
@@ -143,7 +119,7 @@ function addRecordDeletionSubcommands(topic: Command, run: Run): void {
   addRemote(topic, "empty <name>", "delete all records of a topic; this cannot be undone")
     .option("--dry-run", "only count the records", false)
     .option("--accept-data-loss", "do not prompt, and empty the topic even if it has an Iceberg table", false)
-    .action((name: string, flags: BrokerFlags & EmptyOptions) =>
+    .action((name: string, flags: BrokerFlags & DataLossFlags) =>
       run(flags, async (session) => (await load()).emptyTopic(session, name, flags)),
     );
   addRemote(topic, "delete-key <name> <key>", "write a tombstone to each partition that has the key")
@@ -184,11 +160,6 @@ Examples:
 
 The flags of kafka-features.sh work too.`;
 
-interface ChangeFlags extends BrokerFlags {
-  readonly dryRun: boolean;
-  readonly acceptDataLoss: boolean;
-}
-
 export function addConfigSubcommands(program: Command, run: Run): void {
   const config = program
     .command("config")
@@ -201,60 +172,46 @@ export function addConfigSubcommands(program: Command, run: Run): void {
     );
   const dryRun = "check the change and count the records that it deletes, without making it";
   const acceptLoss = "do not prompt before a change that deletes records; required to shorten a table's retention";
-  const toRequest = (kind: string, name: string, flags: ChangeFlags) => ({
-    kind,
-    name,
-    isDryRun: flags.dryRun,
-    isLossAccepted: flags.acceptDataLoss,
-  });
+
   addRemote(config, "set <kind> <name> <settings...>", "set KEY=VALUE without a restart; durations and sizes take units")
     .option("--dry-run", dryRun, false)
     .option("--accept-data-loss", acceptLoss, false)
-    .action((kind: string, name: string, settings: readonly string[], flags: ChangeFlags) =>
-      run(flags, async (session) => (await import("./config-command.ts")).setConfigs(session, toRequest(kind, name, flags), settings)),
+    .action((kind: string, name: string, settings: readonly string[], flags: BrokerFlags & DataLossFlags) =>
+      run(flags, async (session) => (await import("./config-command.ts")).setConfigs(session, { ...flags, kind, name }, settings)),
     );
   addRemote(config, "unset <kind> <name> <keys...>", "reset settings to their defaults")
     .option("--dry-run", dryRun, false)
     .option("--accept-data-loss", acceptLoss, false)
-    .action((kind: string, name: string, keys: readonly string[], flags: ChangeFlags) =>
-      run(flags, async (session) => (await import("./config-command.ts")).unsetConfigs(session, toRequest(kind, name, flags), keys)),
+    .action((kind: string, name: string, keys: readonly string[], flags: BrokerFlags & DataLossFlags) =>
+      run(flags, async (session) => (await import("./config-command.ts")).unsetConfigs(session, { ...flags, kind, name }, keys)),
     );
 }
 
-interface LevelFlags extends BrokerFlags {
-  readonly dryRun: boolean;
-}
-
 export function addFeatureSubcommands(program: Command, run: Run): void {
+  const load = () => import("./features-command.ts");
   const features = program
     .command("features")
     .description("show and change the feature levels of the cluster")
     .addHelpText("after", FEATURE_EXAMPLES);
   addRemote(features, "describe", "show the levels of the features and the cluster format, and those that the broker supports").action(
-    (flags: BrokerFlags) => run(flags, async (session) => (await import("./features-command.ts")).describeFeatures(session)),
+    (flags: BrokerFlags) => run(flags, async (session) => (await load()).describeFeatures(session)),
   );
   addRemote(features, "upgrade [levels...]", "raise feature levels atomically, given as FEATURE=LEVEL; takes effect without a restart")
     .option("--latest", "raise every feature to the highest level that the broker supports", false)
     .option("--dry-run", "only check whether the change is allowed", false)
-    .action((levels: readonly string[], flags: LevelFlags & { readonly latest: boolean }) => {
+    .action((levels: readonly string[], flags: BrokerFlags & { readonly dryRun: boolean; readonly latest: boolean }) => {
       if (levels.length > 0 === flags.latest)
         throw usage("the new levels are not clear", "write FEATURE=LEVEL for each feature, or --latest for all");
       return run(flags, async (session) =>
-        (await import("./features-command.ts")).changeFeatures(session, flags.latest ? "latest" : levels, {
-          kind: "upgrade",
-          isDryRun: flags.dryRun,
-        }),
+        (await load()).changeFeatures(session, flags.latest ? "latest" : levels, "upgrade", flags.dryRun),
       );
     });
   addRemote(features, "downgrade <levels...>", "lower feature levels atomically, given as FEATURE=LEVEL; level 0 disables a feature")
     .option("--unsafe", "allow a downgrade that can lose data (never for metadata.version)", false)
     .option("--dry-run", "only check whether the change is allowed", false)
-    .action((levels: readonly string[], flags: LevelFlags & { readonly unsafe: boolean }) =>
+    .action((levels: readonly string[], flags: BrokerFlags & { readonly dryRun: boolean; readonly unsafe: boolean }) =>
       run(flags, async (session) =>
-        (await import("./features-command.ts")).changeFeatures(session, levels, {
-          kind: flags.unsafe ? "unsafe downgrade" : "downgrade",
-          isDryRun: flags.dryRun,
-        }),
+        (await load()).changeFeatures(session, levels, flags.unsafe ? "unsafe downgrade" : "downgrade", flags.dryRun),
       ),
     );
 }

@@ -1,12 +1,12 @@
 /** `weir cluster` and `weir cluster brokers`: what the brokers say about themselves. */
 import { Trouble } from "../../base/trouble.ts";
-import { askBrokers } from "../../client/admin/ask-brokers.ts";
+import { askBrokersById } from "../../client/admin/ask-brokers.ts";
 import { type Judgement, judgeFailures } from "../../client/admin/attention.ts";
 import { addBuilds } from "../../client/admin/broker-builds.ts";
 import { addFailures, hasFailed, readClusterEvents } from "../../client/admin/cluster-events.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
 import { formatPlace } from "../../client/client-connection.ts";
-import { expectNone } from "../../client/client-troubles.ts";
+import { expectSuccess } from "../../client/client-troubles.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
@@ -16,14 +16,12 @@ import { renderAttention } from "./events-command.ts";
 import { readFeatureLevels, renderFeatureLevels } from "./features-command.ts";
 import { renderWalCells, WAL_COLUMNS } from "./wal-cells.ts";
 
-const NO_NODE = -1;
-
-export async function describeCluster(session: BrokerSession): Promise<number> {
+export async function describeCluster(session: BrokerSession): Promise<void> {
   const { client, output, print } = session;
   const { cluster, versions } = await client.retrying(async () => {
     const connection = await client.any();
     const answer = await connection.request(describeClusterApi, newDescribeClusterRequest());
-    expectNone(answer.errorCode, "the cluster cannot be described", answer.errorMessage);
+    expectSuccess(answer, "the cluster cannot be described");
     return { cluster: answer, versions: connection.versions };
   });
   const levels = readFeatureLevels(versions);
@@ -49,7 +47,7 @@ export async function describeCluster(session: BrokerSession): Promise<number> {
         attention,
       }),
     );
-    return 0;
+    return;
   }
   const about = renderFields([
     ["cluster", cluster.clusterId],
@@ -60,16 +58,12 @@ export async function describeCluster(session: BrokerSession): Promise<number> {
   const brokerRows = brokers.map((each) => [each.id, each.host, each.port, each.rack, each.isController ? "yes" : "no"]);
   await print(`${about}\n${renderTable(["broker", "host", "port", "rack", "controller"], brokerRows)}\n${renderFeatureLevels(levels)}`);
   if (judgement !== undefined) await print(`\n${renderJudgement(judgement)}`);
-  return 0;
 }
 
 /** Undefined: the server is no Weir with a console, or the brokers cannot be asked now. The command succeeds all the same. */
 async function tryJudge({ client, warn }: BrokerSession): Promise<Judgement | undefined> {
   try {
-    // The bootstrap address does not say which broker it is, so that one is asked again by its node id.
-    const asked = await askBrokers(client, { isSurveyed: true }, () => NO_NODE);
-    const reports = new Map([...asked.reports].filter(([id]) => id !== NO_NODE));
-    return (await readAttention(client, { ...asked, reports })).judgement;
+    return (await readAttention(client, await askBrokersById(client, { isSurveyed: true }))).judgement;
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
     if (error.code !== "no-figures") warn(`the cluster's health cannot be read: ${error.message}`);
@@ -84,13 +78,13 @@ function renderJudgement({ health, attention }: Judgement): string {
 }
 
 /** Servers that say nothing of WALs, like Apache Kafka, have dashes there. */
-export async function listBrokers({ client, output, print }: BrokerSession): Promise<number> {
+export async function listBrokers({ client, output, print }: BrokerSession): Promise<void> {
   const { cluster, topics, failures } = await client.retrying(async () => {
     const connection = await client.any();
     const request = (version: number) =>
       newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: BROKERS_CALL.request.write(null) });
     const answer = await connection.request(describeClusterApi, request);
-    expectNone(answer.errorCode, "the cluster cannot be described", answer.errorMessage);
+    expectSuccess(answer, "the cluster cannot be described");
     const history = BROKERS_CALL.answer.read(answer) && (await readClusterEvents(client, { limit: 0 }));
     return { cluster: answer, topics: await client.owners(null), failures: history?.failures ?? [] };
   });
@@ -137,5 +131,4 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
     // Scripts read every line of stdout as a broker.
     if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);
   }
-  return 0;
 }

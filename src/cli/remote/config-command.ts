@@ -15,6 +15,7 @@ import { lossNotAccepted, renderJson, renderLines, renderTable } from "../output
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { checkRowLosses } from "./outcomes.ts";
+import type { DataLossFlags } from "./subcommand-options.ts";
 
 const RESOURCE_TYPES: Readonly<Record<string, number>> = {
   topic: ConfigResourceType.TOPIC,
@@ -29,11 +30,9 @@ interface Resource extends ConfigResource {
   readonly name: string;
 }
 
-export interface ChangeRequest {
+export interface ChangeRequest extends DataLossFlags {
   readonly kind: string;
   readonly name: string;
-  readonly isDryRun: boolean;
-  readonly isLossAccepted: boolean;
 }
 
 function findResource(kind: string, name: string): Resource {
@@ -43,17 +42,16 @@ function findResource(kind: string, name: string): Resource {
 }
 
 /** Without `showAll` only what is not Kafka's default. */
-export async function describeConfig(session: BrokerSession, kind: string, name: string, showAll: boolean): Promise<number> {
+export async function describeConfig(session: BrokerSession, kind: string, name: string, showAll: boolean): Promise<void> {
   const { client, output, print } = session;
   const resource = findResource(kind, name);
   const all = await client.retrying(() => readConfigs(client, resource));
   const configs = all.filter((each) => showAll || each.source !== "default");
   const rows = configs.map((each) => [each.name, each.isSensitive ? "(hidden)" : each.value, each.source]);
   await print(output === "json" ? renderJson({ kind, name, configs }) : renderTable(["key", "value", "source"], rows));
-  return 0;
 }
 
-export async function setConfigs(session: BrokerSession, request: ChangeRequest, settings: readonly string[]): Promise<number> {
+export async function setConfigs(session: BrokerSession, request: ChangeRequest, settings: readonly string[]): Promise<void> {
   const changes = settings.map((setting) => {
     const equals = setting.indexOf("=");
     if (equals <= 0) throw usage(`invalid setting: "${hideSecrets(setting)}"`, "write KEY=VALUE");
@@ -67,7 +65,7 @@ export async function setConfigs(session: BrokerSession, request: ChangeRequest,
 }
 
 /** Back to the default. */
-export function unsetConfigs(session: BrokerSession, request: ChangeRequest, keys: readonly string[]): Promise<number> {
+export function unsetConfigs(session: BrokerSession, request: ChangeRequest, keys: readonly string[]): Promise<void> {
   return alter(
     session,
     request,
@@ -75,12 +73,9 @@ export function unsetConfigs(session: BrokerSession, request: ChangeRequest, key
   );
 }
 
-async function alter(
-  session: BrokerSession,
-  { kind, name, isDryRun, isLossAccepted }: ChangeRequest,
-  changes: SettingChanges,
-): Promise<number> {
+async function alter(session: BrokerSession, request: ChangeRequest, changes: SettingChanges): Promise<void> {
   const { client, output, print, warn } = session;
+  const { kind, name, dryRun: isDryRun, acceptDataLoss: isLossAccepted } = request;
   const resource = findResource(kind, name);
   await checkKeys(session, resource, changes);
   // The records are counted first, because the change can delete them at once.
@@ -107,7 +102,6 @@ async function alter(
   await print(output === "json" ? renderJson(fields) : renderLines(lines));
   const warning = kind === "topic" ? await findZoneWarning(client, changes) : undefined;
   if (warning !== undefined) writeLine(2, `warning: ${warning}`);
-  return 0;
 }
 
 function describeLoss(loss: RecordLoss | "unknown", where: string, isUndecided: boolean): string {

@@ -12,7 +12,7 @@ const LABEL_WIDTH = 9;
 
 const renderTime = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+Z$/, "Z");
 
-export async function listEvents({ client, output, print, warn }: BrokerSession, question: EventRequest): Promise<number> {
+export async function listEvents({ client, output, print, warn }: BrokerSession, question: EventRequest): Promise<void> {
   const report = await client.retrying(() => readClusterEvents(client, question));
   if (report === undefined) throw unsupported("report its events");
   // The newest is the last line, which stays on the screen.
@@ -24,13 +24,11 @@ export async function listEvents({ client, output, print, warn }: BrokerSession,
     if (report.total > events.length)
       warn(`these are the last ${events.length} of ${report.total} events; --last ${report.total} shows all`);
   }
-  return 0;
 }
 
-export async function forgetLeftBroker({ client, output, print }: BrokerSession, nodeId: number): Promise<number> {
+export async function forgetLeftBroker({ client, output, print }: BrokerSession, nodeId: number): Promise<void> {
   await forgetBroker(client, nodeId);
   await print(output === "json" ? renderJson({ forgotten: nodeId }) : `broker ${nodeId} is removed from the list\n`);
-  return 0;
 }
 
 /** Each remedy is below its finding. Clients choose the names of groups, so control characters are escaped. */

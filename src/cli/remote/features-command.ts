@@ -2,7 +2,7 @@
 
 import { usage } from "../../base/trouble.ts";
 import type { ClientConnection } from "../../client/client-connection.ts";
-import { expectNone } from "../../client/client-troubles.ts";
+import { expectSuccess } from "../../client/client-troubles.ts";
 import { askBroker } from "../../client/own-calls.ts";
 import { FORMAT_CALL } from "../../protocol/broker-report.ts";
 import { UpgradeType } from "../../protocol/feature-update.ts";
@@ -29,11 +29,6 @@ export interface FeatureLevel {
   readonly maxVersion: number;
 }
 
-export interface LevelChange {
-  readonly kind: keyof typeof UPGRADE_TYPES;
-  readonly isDryRun: boolean;
-}
-
 /** What the broker supports, with the cluster's levels; in the broker's order. */
 export function readFeatureLevels({ supportedFeatures, finalizedFeatures }: ApiVersionsResponse): readonly FeatureLevel[] {
   const levels = new Map(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
@@ -51,7 +46,7 @@ function listFeatures({ versions }: ClientConnection): readonly FeatureLevel[] {
 }
 
 /** In JSON the format is apart from the features, because a script that raises each of those must not make a rollback impossible. */
-export async function describeFeatures({ client, output, print }: BrokerSession): Promise<number> {
+export async function describeFeatures({ client, output, print }: BrokerSession): Promise<void> {
   const { features, format } = await client.retrying(async () => {
     const connection = await client.any();
     const isAsked = connection.versions.apiKeys.some(({ apiKey }) => apiKey === describeClusterApi.key);
@@ -60,13 +55,16 @@ export async function describeFeatures({ client, output, print }: BrokerSession)
   await print(
     output === "json" ? renderJson({ features, format }) : renderFeatureLevels(format === null ? features : [...features, format]),
   );
-  return 0;
 }
 
 /** "latest": the highest level that the broker supports, of every feature. All change or none. */
-export async function changeFeatures(session: BrokerSession, named: readonly string[] | "latest", change: LevelChange): Promise<number> {
+export async function changeFeatures(
+  session: BrokerSession,
+  named: readonly string[] | "latest",
+  kind: keyof typeof UPGRADE_TYPES,
+  isDryRun: boolean,
+): Promise<void> {
   const { client, output, print } = session;
-  const { kind, isDryRun } = change;
   const wanted = named === "latest" ? named : named.map(parseLevel);
   const { changed, note } = await client.retrying(async () => {
     const connection = await client.any();
@@ -77,7 +75,7 @@ export async function changeFeatures(session: BrokerSession, named: readonly str
     );
     const request = newUpdateFeaturesRequest({ featureUpdates, validateOnly: isDryRun });
     const answer = await connection.request(updateFeaturesApi, request, { min: FIRST_WITH_UPGRADE_TYPE });
-    expectNone(answer.errorCode, "no feature level was changed", answer.errorMessage);
+    expectSuccess(answer, "no feature level was changed");
     const features = levels.map(({ name, level }) => ({ name, from: known.find((each) => each.name === name)?.level ?? null, level }));
     // A success has a message if a level needs a higher format.
     return { changed: features, note: answer.errorMessage || undefined };
@@ -90,7 +88,6 @@ export async function changeFeatures(session: BrokerSession, named: readonly str
   });
   if (note !== undefined) lines.push(`${note}\n`);
   await print(output === "json" ? renderJson({ features: changed, dryRun: isDryRun, note }) : lines.join(""));
-  return 0;
 }
 
 /** "group.version=1". Throws a Trouble with exit code 2. */

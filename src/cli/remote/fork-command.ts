@@ -23,15 +23,15 @@ export interface ForkArguments {
   readonly source: string;
   readonly name: string;
   readonly at: string;
-  readonly groups: readonly string[];
+  readonly withGroup: readonly string[];
   /** "KEY=VALUE" each. */
-  readonly configs: readonly string[];
+  readonly config: readonly string[];
   /** With what log compaction has removed. */
   readonly isUncleaned: boolean;
 }
 
-export async function forkTopic({ client, output, print, warn }: BrokerSession, args: ForkArguments): Promise<number> {
-  const { source, name, groups, isUncleaned } = args;
+export async function forkTopic({ client, output, print, warn }: BrokerSession, args: ForkArguments): Promise<void> {
+  const { source, name, withGroup: groups, isUncleaned } = args;
   const point = parsePlace("--at", args.at, client.options.clock.wallMs());
   const time = showTimeOf(point);
   const fork = await client.retrying(() => forkAsAsked(client, args, point));
@@ -55,11 +55,10 @@ export async function forkTopic({ client, output, print, warn }: BrokerSession, 
     await print(renderTable(titles, partitions.map(Object.values)));
     await print(renderLines(groups.map((group) => `copied the offsets of group ${group}`)));
   }
-  return 0;
 }
 
-async function forkAsAsked(client: KafkaClient, { source, name, at, configs, isUncleaned }: ForkArguments, point: Place): Promise<Fork> {
-  const settings = configs.map(parseTopicConfig);
+async function forkAsAsked(client: KafkaClient, { source, name, at, config, isUncleaned }: ForkArguments, point: Place): Promise<Fork> {
+  const settings = config.map(parseTopicConfig);
   const [topic] = await client.topics([source]);
   if (topic === undefined) throw nonRetryable("unknown-topic", `there is no topic ${source}`);
   if (point.kind === "offset") {

@@ -3,17 +3,14 @@ import { Trouble } from "../../base/trouble.ts";
 import type { OnMissing } from "../../client/admin/groups/partition-bounds.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
-export interface KnownAnswer<Found> {
-  readonly found: Found;
-  /** 1 when something is missing. */
-  readonly exitCode: 0 | 1;
-}
-
-/** Asks for everything, with retries. If that fails, asks once more for what can be had, and warns of the rest. Rejects with a Trouble when there is nothing. */
+/**
+ * Asks for everything, with retries. If that fails, asks once more for what can be had, warns of the rest, and gives exit code 1.
+ * Rejects with a Trouble when there is nothing.
+ */
 export async function readKnown<Found>(
   { client, warn }: Pick<BrokerSession, "client" | "warn">,
   read: (onMissing: OnMissing) => Promise<Found>,
-): Promise<KnownAnswer<Found>> {
+): Promise<{ readonly found: Found; readonly exitCode: 0 | 1 }> {
   try {
     return { found: await client.retrying(() => read(undefined)), exitCode: 0 };
   } catch (error) {

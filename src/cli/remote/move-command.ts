@@ -3,7 +3,7 @@
 import { invalidValue, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { orderMark } from "../../client/admin/brokers.ts";
 import { type LedTopic, type Move, prepareDrain, submitMoves } from "../../client/admin/moves.ts";
-import { expectNone } from "../../client/client-troubles.ts";
+import { expectNone, expectSuccess } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askBroker } from "../../client/own-calls.ts";
 import { BROKERS_CALL } from "../../protocol/broker-report.ts";
@@ -24,7 +24,7 @@ const MAX_GONE_POLLS = 25;
 /** Topics may be created, and get partitions on the broker, while it is drained. */
 const MAX_DRAIN_ROUNDS = 10;
 
-export async function movePartitions(session: BrokerSession, names: readonly string[], to: number): Promise<number> {
+export async function movePartitions(session: BrokerSession, names: readonly string[], to: number): Promise<void> {
   const { client, output, print } = session;
   const wanted = names.map(parseName);
   const topics = await client.retrying(() => client.topics([...new Set(wanted.map(({ topic }) => topic))]));
@@ -36,10 +36,9 @@ export async function movePartitions(session: BrokerSession, names: readonly str
   });
   await moveAll(session, moves);
   await print(output === "json" ? renderJson({ moved: moves.length, to }) : `moved ${count(moves.length)} to broker ${to}\n`);
-  return 0;
 }
 
-export async function drainBroker(session: BrokerSession, nodeId: number, isKeptEmpty = false): Promise<number> {
+export async function drainBroker(session: BrokerSession, nodeId: number, isKeptEmpty = false): Promise<void> {
   const { client, output, print } = session;
   let moved = 0;
   let hiddenBefore = 0;
@@ -57,7 +56,7 @@ export async function drainBroker(session: BrokerSession, nodeId: number, isKept
       await print(
         output === "json" ? renderJson({ drained: nodeId, moved }) : `broker ${nodeId} has no partitions; ${count(moved)} moved\n`,
       );
-      return 0;
+      return;
     }
     await moveAll(session, moves, true);
     moved += moves.length;
@@ -129,7 +128,7 @@ async function awaitMoves(session: BrokerSession, moves: readonly Move[]): Promi
 async function listUnderWay({ client }: BrokerSession): Promise<ReadonlySet<string>> {
   const connection = await client.any();
   const answer = await connection.request(listPartitionReassignmentsApi, newListPartitionReassignmentsRequest({ topics: null }));
-  expectNone(answer.errorCode, "the moves cannot be listed", answer.errorMessage);
+  expectSuccess(answer, "the moves cannot be listed");
   return new Set(
     answer.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex }) => nameOf({ topic: name, partition: partitionIndex })),

@@ -2,15 +2,20 @@
 import { type Command, Option } from "commander";
 import { invalidValue } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
-import type { BrokerFlags, BrokerSession, RegistryUse } from "./broker-session.ts";
+import type { BrokerFlags, RegistryUse, Subcommand } from "./broker-session.ts";
 
 export type Finish = (exitCode: number) => void;
 /** Connects to the cluster, and runs the subcommand. */
-export type Run = (flags: BrokerFlags, work: (session: BrokerSession) => Promise<number>, use?: RegistryUse) => Promise<void>;
+export type Run = (flags: BrokerFlags, work: Subcommand, use?: RegistryUse) => Promise<void>;
 
 export interface ConfigFlags {
   readonly config?: string;
   readonly override: readonly string[];
+}
+
+export interface DataLossFlags {
+  readonly dryRun: boolean;
+  readonly acceptDataLoss: boolean;
 }
 
 /** A time so far ahead is still exact in a number. */
@@ -48,6 +53,13 @@ export function parseCount(name: string): (text: string) => number {
   return (text) => {
     if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
     throw invalidValue(name, text, "use an integer of at least 1");
+  };
+}
+
+export function parseOneOf<const Word extends string>(name: string, words: readonly Word[]): (text: string) => Word {
+  return (text) => {
+    if (words.includes(text as Word)) return text as Word;
+    throw invalidValue(name, text, `use ${words.slice(0, -1).join(", ")} or ${words.at(-1)}`);
   };
 }
 

@@ -1,8 +1,8 @@
 /** `weir topic list|create|describe|delete|add-partitions`. */
 
 import { showElapsed } from "../../base/text/elapsed.ts";
-import { ignoreTrouble, invalidValue, Trouble } from "../../base/trouble.ts";
-import { askBrokers } from "../../client/admin/ask-brokers.ts";
+import { ignoreTrouble, invalidValue, Trouble, unlessTrouble } from "../../base/trouble.ts";
+import { askBrokersById } from "../../client/admin/ask-brokers.ts";
 import { findUndo, type Undo } from "../../client/admin/deleted-topics.ts";
 import { keyOf } from "../../client/admin/groups/group-view.ts";
 import { readPlaces } from "../../client/admin/groups/partition-bounds.ts";
@@ -19,16 +19,12 @@ import type { BrokerSession } from "./broker-session.ts";
 import { readKnown } from "./known-answers.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
 
-const NO_NODE = -1;
-
 /** A server that reports no summaries, such as Apache Kafka, has dashes there. */
-export async function listTopics({ client, output, print }: BrokerSession, showInternal: boolean): Promise<number> {
+export async function listTopics({ client, output, print }: BrokerSession, showInternal: boolean): Promise<void> {
   const all = await client.retrying(() => client.topics(null));
   const topics = all.filter((topic) => showInternal || !topic.isInternal).sort((left, right) => (left.name < right.name ? -1 : 1));
-  // The bootstrap address does not say which broker it is, so that one is asked again by its node id.
-  const asked = await askBrokers(client, { topics: "all", hasSummaries: true }, () => NO_NODE).catch(ignoreTrouble);
-  const reports = [...(asked?.reports ?? [])].flatMap(([id, report]) => (id === NO_NODE ? [] : report));
-  const summarize = sumTopics(reports);
+  const asked = await askBrokersById(client, { topics: "all", hasSummaries: true }).catch(ignoreTrouble);
+  const summarize = sumTopics(asked?.reports.values() ?? []);
   const rows = topics.map(({ name, partitions: { length }, topicId }) => ({
     name,
     partitions: length,
@@ -43,7 +39,6 @@ export async function listTopics({ client, output, print }: BrokerSession, showI
           rows.map((row) => [row.name, row.partitions, row.topicId, row.records, row.cleanupPolicy]),
         ),
   );
-  return 0;
 }
 
 export interface CreateTopicArguments {
@@ -56,15 +51,11 @@ export interface CreateTopicArguments {
   readonly ifNotExists: boolean;
 }
 
-export async function createTopic({ client, output, print, warn }: BrokerSession, args: CreateTopicArguments): Promise<number> {
+export async function createTopic({ client, output, print, warn }: BrokerSession, args: CreateTopicArguments): Promise<void> {
   const configs = args.configs.map(parseTopicConfig);
   for (const doubt of configs.flatMap(([key, value]) => findUnitDoubt(key, value) ?? [])) warn(doubt);
-  const result = await client
-    .retrying(() => changes.createTopic(client, { ...args, settings: configs }))
-    .catch((error: unknown) => {
-      if (args.ifNotExists && error instanceof Trouble && error.code === "topic-already-exists") return undefined;
-      throw error;
-    });
+  const creating = client.retrying(() => changes.createTopic(client, { ...args, settings: configs }));
+  const result = await (args.ifNotExists ? unlessTrouble(creating, "topic-already-exists") : creating);
   const partitions = result?.partitions ?? null;
   const fields = {
     topic: args.name,
@@ -77,7 +68,6 @@ export async function createTopic({ client, output, print, warn }: BrokerSession
   await print(output === "json" ? renderJson(fields) : line);
   const warning = result && (await findZoneWarning(client, configs));
   if (warning !== undefined) writeLine(2, `warning: ${warning}`);
-  return 0;
 }
 
 export function parseTopicConfig(text: string): readonly [string, string] {
@@ -173,8 +163,7 @@ function reportUndo({ warn, output }: BrokerSession, name: string, undo: Undo | 
 }
 
 /** `total`: the new number of partitions, as in Kafka's tool. */
-export async function addPartitions({ client, output, print }: BrokerSession, name: string, total: number): Promise<number> {
+export async function addPartitions({ client, output, print }: BrokerSession, name: string, total: number): Promise<void> {
   await client.retrying(() => changes.growTopic(client, name, total));
   await print(output === "json" ? renderJson({ topic: name, partitions: total }) : `topic ${name} has ${total} partitions\n`);
-  return 0;
 }

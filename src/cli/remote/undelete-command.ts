@@ -9,13 +9,12 @@ import type { BrokerSession } from "./broker-session.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
 import { parseTopicConfig } from "./topic-command.ts";
 
-export interface UndeleteArguments {
-  readonly source: string;
-  readonly name: string;
-  /** undefined: the newest of that name. */
-  readonly topicId: string | undefined;
+export interface UndeleteFlags {
+  readonly as?: string;
+  /** Absent: the newest of that name. */
+  readonly id?: string;
   /** "KEY=VALUE" each. */
-  readonly configs: readonly string[];
+  readonly config: readonly string[];
 }
 
 const showTime = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
@@ -24,20 +23,19 @@ function toRow({ name, topicId, cause, partitions, sizeBytes, deletedAtMs, expir
   return { name, partitions, sizeBytes, cause, deletedAt: showTime(deletedAtMs), keptUntil: showTime(expiresAtMs), topicId };
 }
 
-export async function listDeletedTopics({ client, output, print, warn }: BrokerSession): Promise<number> {
+export async function listDeletedTopics({ client, output, print, warn }: BrokerSession): Promise<void> {
   const { topics, obstacle } = await client.retrying(() => listDeleted(client));
   const rows = topics.map(toRow);
   const cells = rows.map((row) => Object.values({ ...row, sizeBytes: renderBytes(row.sizeBytes) }));
   const titles = ["topic", "partitions", "size", "cause", "deleted at", "kept until", "id"];
   await print(output === "json" ? renderJson(rows) : renderTable(titles, cells));
   if (obstacle !== null) warn(obstacle);
-  return 0;
 }
 
-export async function undelete({ client, output, print, warn }: BrokerSession, args: UndeleteArguments): Promise<number> {
-  const { name } = args;
-  const settings = args.configs.map(parseTopicConfig);
-  const found = await client.retrying(() => findDeleted(client, { name: args.source, topicId: args.topicId }));
+export async function undelete({ client, output, print, warn }: BrokerSession, oldName: string, flags: UndeleteFlags): Promise<void> {
+  const name = flags.as ?? oldName;
+  const settings = flags.config.map(parseTopicConfig);
+  const found = await client.retrying(() => findDeleted(client, { name: oldName, topicId: flags.id }));
   const source = found[0]!;
   const { topicId, warning } = await client.retrying(() => undeleteTopic(client, source, { name, settings }));
   const { cause, partitions, deletedAt } = toRow(source);
@@ -52,7 +50,6 @@ export async function undelete({ client, output, print, warn }: BrokerSession, a
   const fields = { topic: name, topicId, partitions, source: source.name, sourceId: source.topicId, cause, deletedAt };
   await print(output === "json" ? renderJson(fields) : `${lines.join("\n")}\n`);
   if (warning !== undefined) warn(warning);
-  return 0;
 }
 
 export async function purgeOne(session: BrokerSession, name: string, topicId: string, isLossAccepted = false): Promise<number> {

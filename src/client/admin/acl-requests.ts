@@ -11,7 +11,7 @@ import { type Acl, type AclFilter, type AclPattern, PatternType, Permission } fr
 import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
 import { expandRole, type RoleName } from "../../security/roles.ts";
 import { tryReadPrincipalTenant } from "../../security/tenants/tenant-acls.ts";
-import { expectNone } from "../client-troubles.ts";
+import { expectNone, expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
@@ -36,7 +36,7 @@ export async function findAcls(client: KafkaClient, filters: readonly AclFilter[
     const answer = await client.retrying(async () => {
       const request = newDescribeAclsRequest(toRequest(filter));
       const described = await (await client.any()).request(describeAclsApi, request);
-      expectNone(described.errorCode, task("ACLs cannot be listed", "see roles and ACLs", ["DESCRIBE", "cluster"]), described.errorMessage);
+      expectSuccess(described, task("ACLs cannot be listed", "see roles and ACLs", ["DESCRIBE", "cluster"]));
       return described;
     });
     for (const { acls, ...pattern } of answer.resources) {

@@ -5,11 +5,12 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { STATS_CALL, type StatsReport, type StatsRequest } from "../../protocol/stats-report.ts";
 import type { ClientConnection } from "../client-connection.ts";
-import { expectNone } from "../client-troubles.ts";
+import { expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 
 const ANSWER_WITHIN_MS = 1_500;
 const NO_ANSWER = "it does not respond, or runs an earlier release";
+const NO_NODE = -1;
 const NO_STATS = "it runs an earlier release";
 
 export interface MissingBroker {
@@ -38,7 +39,7 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
       describeClusterApi,
       newDescribeClusterRequest({ unknownTaggedFields: STATS_CALL.request.write(asked) }),
     );
-    expectNone(answer.errorCode, "the stats cannot be read", answer.errorMessage);
+    expectSuccess(answer, "the stats cannot be read");
     return answer;
   };
   const connection = await kafka.any();
@@ -59,4 +60,10 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
     else reports.set(id, report);
   }
   return { home, reports, missing };
+}
+
+/** A bootstrap address does not say which broker it is, so that one is asked again by its node id. */
+export async function askBrokersById(kafka: KafkaClient, question: StatsRequest): Promise<BrokerAnswers> {
+  const asked = await askBrokers(kafka, question, () => NO_NODE);
+  return { ...asked, reports: new Map([...asked.reports].filter(([id]) => id !== NO_NODE)) };
 }

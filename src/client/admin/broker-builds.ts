@@ -3,9 +3,7 @@ import { ignoreTrouble } from "../../base/trouble.ts";
 import { BROKERS_CALL, type BrokerReportFields, SOME_EARLY_VERSION } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
-import { askBrokers, tryInTime } from "./ask-brokers.ts";
-
-const NO_NODE = -1;
+import { askBrokersById, tryInTime } from "./ask-brokers.ts";
 
 export async function addBuilds(client: KafkaClient, reports: readonly BrokerReportFields[]): Promise<readonly BrokerReportFields[]> {
   if (reports.some(({ version }) => version !== undefined)) return reports;
@@ -18,8 +16,8 @@ export async function addBuilds(client: KafkaClient, reports: readonly BrokerRep
 }
 
 async function tryAskUpgradedBroker(client: KafkaClient): Promise<readonly BrokerReportFields[] | undefined> {
-  const { reports } = await askBrokers(client, {}, () => NO_NODE);
-  const [nodeId] = [...reports].find(([id, { vitals }]) => id !== NO_NODE && vitals?.commit !== undefined) ?? [];
+  const { reports } = await askBrokersById(client, {});
+  const [nodeId] = [...reports].find(([, { vitals }]) => vitals?.commit !== undefined) ?? [];
   if (nodeId === undefined) return undefined;
   return tryInTime(
     client.options.clock,

@@ -7,7 +7,7 @@ import {
   alterPartitionReassignmentsApi,
   newAlterPartitionReassignmentsRequest,
 } from "../../protocol/messages/alter-partition-reassignments.ts";
-import { expectNone } from "../client-troubles.ts";
+import { expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
@@ -40,10 +40,9 @@ export async function orderMark(client: KafkaClient, order: MarkOrder): Promise<
       unknownTaggedFields: MARK_ORDER.write(order),
     });
     const answered = await (await client.any()).request(alterPartitionReassignmentsApi, request);
-    expectNone(
-      answered.errorCode,
+    expectSuccess(
+      answered,
       task(`broker ${order.nodeId} cannot be cordoned or uncordoned`, "drain or undrain brokers", ["ALTER", "cluster"]),
-      answered.errorMessage,
     );
     return answered;
   });

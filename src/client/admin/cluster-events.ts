@@ -9,7 +9,7 @@ import {
   type FailureReport,
 } from "../../protocol/broker-report.ts";
 import { newUnregisterBrokerRequest, unregisterBrokerApi } from "../../protocol/messages/unregister-broker.ts";
-import { expectNone } from "../client-troubles.ts";
+import { expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { describeBrokers } from "./brokers.ts";
@@ -63,5 +63,5 @@ export async function forgetBroker(client: KafkaClient, brokerId: number): Promi
     throw nonRetryable("broker-in-use", message);
   }
   const answer = await (await client.any()).request(unregisterBrokerApi, newUnregisterBrokerRequest({ brokerId }));
-  expectNone(answer.errorCode, `broker ${brokerId} cannot be forgotten`, answer.errorMessage);
+  expectSuccess(answer, `broker ${brokerId} cannot be forgotten`);
 }

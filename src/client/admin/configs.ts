@@ -1,7 +1,6 @@
 /** Reads and changes the settings of a topic, a broker or a group. Each function tries once, and rejects with a Trouble. */
 
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
-import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
 import {
   incrementalAlterConfigsApi,
@@ -10,7 +9,7 @@ import {
   newIncrementalAlterConfigsRequest,
 } from "../../protocol/messages/incremental-alter-configs.ts";
 import type { ClientConnection } from "../client-connection.ts";
-import { expectNone } from "../client-troubles.ts";
+import { expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { type Need, task } from "../plain-errors.ts";
 import { toKafkaValue } from "./setting-values.ts";
@@ -73,11 +72,7 @@ export async function describeConfigs(
 export async function readConfigs(client: KafkaClient, resource: ConfigResource): Promise<readonly DescribedConfig[]> {
   const { title, resourceType, resourceName } = resource;
   const [answer] = await describeConfigs(await connect(client, resource), resourceType, [resourceName]);
-  expectNone(
-    answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR,
-    task(title, `see the settings of ${title}`, needOn(resource, "DESCRIBE_CONFIGS")),
-    answer?.errorMessage,
-  );
+  expectSuccess(answer, task(title, `see the settings of ${title}`, needOn(resource, "DESCRIBE_CONFIGS")));
   return (answer?.configs ?? [])
     .map((each) => ({
       name: each.name,
@@ -107,9 +102,8 @@ export async function changeConfigs(
   const resources = [newAlterConfigsResource({ resourceType, resourceName, configs })];
   const request = newIncrementalAlterConfigsRequest({ resources, validateOnly });
   const [answer] = (await (await connect(client, resource)).request(incrementalAlterConfigsApi, request)).responses;
-  expectNone(
-    answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR,
+  expectSuccess(
+    answer,
     task(`the settings of ${title} were not changed`, `change the settings of ${title}`, needOn(resource, "ALTER_CONFIGS")),
-    answer?.errorMessage,
   );
 }

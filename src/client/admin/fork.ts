@@ -5,16 +5,14 @@ import type { CreatableTopicResult } from "../../protocol/messages/create-topics
 import { byLeader, LATEST, readOffsets } from "../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
 import { task } from "../plain-errors.ts";
+import type { StartTarget } from "./groups/offset-plan.ts";
 import { requestTopic, type WantedTopic } from "./topic-changes.ts";
 
 /** By partition. */
 export type Offsets = ReadonlyMap<number, bigint>;
 
-/** The timestamp is a time in ms, or a place such as `LATEST`. */
-export type ForkPoint = { readonly kind: "place"; readonly timestamp: bigint } | { readonly kind: "offset"; readonly offset: bigint };
-
 export interface WantedFork extends Pick<WantedTopic, "name" | "settings"> {
-  readonly at: ForkPoint;
+  readonly at: StartTarget;
   /** With what log compaction has removed. */
   readonly isUncleaned: boolean;
 }
@@ -66,7 +64,7 @@ function findOffsets(created: CreatableTopicResult, setting: string): Offsets | 
 }
 
 /** In the form of the setting: for each partition an offset, with "+" for its whole log. */
-async function planEnds(client: KafkaClient, topic: TopicInfo, at: ForkPoint): Promise<string> {
+async function planEnds(client: KafkaClient, topic: TopicInfo, at: StartTarget): Promise<string> {
   const ends = await readOffsets(client, topic, LATEST);
   const places = at.kind === "place" && at.timestamp !== LATEST ? await readOffsets(client, topic, at.timestamp) : undefined;
   const plan = topic.partitions.map(({ partition }) => {

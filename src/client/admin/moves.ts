@@ -10,7 +10,7 @@ import {
   newReassignableTopic,
 } from "../../protocol/messages/alter-partition-reassignments.ts";
 import { OWNER_MOVE } from "../../protocol/own-tags.ts";
-import { expectNone } from "../client-troubles.ts";
+import { expectNone, expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
@@ -68,7 +68,7 @@ export async function submitMoves(client: KafkaClient, moves: readonly Move[], i
       alterPartitionReassignmentsApi,
       newAlterPartitionReassignmentsRequest({ topics, timeoutMs: TIMEOUT_MS, unknownTaggedFields: OWNER_MOVE.write({ isDrain }) }),
     );
-    expectNone(answer.errorCode, task("the partitions cannot be moved", "move partitions", ["ALTER", "cluster"]), answer.errorMessage);
+    expectSuccess(answer, task("the partitions cannot be moved", "move partitions", ["ALTER", "cluster"]));
     for (const { name, partitions } of answer.responses)
       for (const { partitionIndex, errorCode, errorMessage } of partitions)
         expectNone(errorCode, `partition ${partitionIndex} of topic ${name} cannot be moved`, errorMessage);

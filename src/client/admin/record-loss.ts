@@ -2,7 +2,7 @@
  * How many records a change of a topic's settings gives up. Records are counted by their offsets, so gaps and the markers of transactions
  * count too. Retention deletes whole ranges, so some of the records stay for a while.
  */
-import { Trouble } from "../../base/trouble.ts";
+import { keepTrouble } from "../../base/trouble.ts";
 import type { TopicSetting } from "../../config/topic-setting.ts";
 import { convertSynonymValue, getSynonymName, getTopicSetting } from "../../config/topic-settings.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
@@ -110,8 +110,7 @@ export async function findRecordLoss(
     const loss = await countLoss(client, (await client.owners([name]))[0]!, added);
     return loss !== "unknown" && loss.deleted + loss.compacted === 0n ? undefined : loss;
   } catch (error) {
-    if (error instanceof Trouble) return error.code === "unknown-topic-or-partition" ? undefined : "unknown";
-    throw error;
+    return keepTrouble(error).code === "unknown-topic-or-partition" ? undefined : "unknown";
   }
 }
 

@@ -1,5 +1,5 @@
 /** Warns when the topic setting `weir.zone` names a zone that has no running broker. */
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { ZONE_SETTING } from "./moves.ts";
 
@@ -10,14 +10,11 @@ export async function findZoneWarning(
 ): Promise<string | undefined> {
   const zone = settings.findLast(([name]) => name === ZONE_SETTING)?.[1]?.trim();
   if (!zone) return undefined;
-  try {
-    const racks = new Set((await client.metadata([])).brokers.flatMap(({ rack }) => rack ?? []));
-    if (racks.has(zone)) return undefined;
-    const known = racks.size === 0 ? "No broker has one." : `The zones are ${JSON.stringify([...racks].sort())}.`;
-    return `no running broker has the broker.rack ${JSON.stringify(zone)}, so the topic's partitions may be in any zone. ${known}`;
-  } catch (error) {
-    // The settings have been stored, so the command has succeeded.
-    if (error instanceof Trouble) return undefined;
-    throw error;
-  }
+  // The settings have been stored, so the command has succeeded.
+  const metadata = await client.metadata([]).catch(ignoreTrouble);
+  if (metadata === undefined) return undefined;
+  const racks = new Set(metadata.brokers.flatMap(({ rack }) => rack ?? []));
+  if (racks.has(zone)) return undefined;
+  const known = racks.size === 0 ? "No broker has one." : `The zones are ${JSON.stringify([...racks].sort())}.`;
+  return `no running broker has the broker.rack ${JSON.stringify(zone)}, so the topic's partitions may be in any zone. ${known}`;
 }

@@ -12,7 +12,7 @@ import {
 } from "../../protocol/messages/describe-user-scram-credentials.ts";
 import type { PasswordHasher } from "../../security/sasl/password-hasher.ts";
 import { findScramMechanism, randomText, type ScramMechanism, scramTypeOf } from "../../security/scram.ts";
-import { expectNone } from "../client-troubles.ts";
+import { expectNone, expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { task } from "../plain-errors.ts";
 
@@ -29,7 +29,7 @@ export function readUsers(client: KafkaClient, name: string | null): Promise<rea
     expectNone(errorCode, task("users cannot be listed", "see the users", ["DESCRIBE", "cluster"]), errorMessage);
     return results.flatMap(({ user, credentialInfos, ...result }) => {
       if (result.errorCode === ErrorCodes.RESOURCE_NOT_FOUND) return [];
-      expectNone(result.errorCode, `user ${JSON.stringify(user)}`, result.errorMessage);
+      expectSuccess(result, `user ${JSON.stringify(user)}`);
       const credentials = credentialInfos.map(({ mechanism, iterations }) => ({ mechanism: findScramMechanism(mechanism)!, iterations }));
       return [{ name: user, credentials }];
     });

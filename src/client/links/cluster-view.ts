@@ -9,7 +9,7 @@ import { commitOffsets, flattenCommitted, readCommitted } from "../admin/groups/
 import { readListings } from "../admin/groups/group-listing.ts";
 import { readGroup } from "../admin/groups/group-view.ts";
 import { alterShareStarts, readShareStarts } from "../admin/groups/share-offsets.ts";
-import { expectNone, kafkaTrouble } from "../client-troubles.ts";
+import { expectNone, expectSuccess, kafkaTrouble } from "../client-troubles.ts";
 import { EARLIEST, fetchFrom, LATEST, readOffsets } from "../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
 import { makeProduceRequest, PRODUCE_MAX_VERSION } from "../producer.ts";
@@ -121,7 +121,7 @@ export class ClientView implements ClusterView {
       const answer = await leader.request(produceApi, makeProduceRequest(topic, partition, batch, -1), { max: PRODUCE_MAX_VERSION });
       const result = answer.responses[0]?.partitionResponses[0];
       const failure = `records were not written to ${topic}-${partition}`;
-      expectNone(result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, failure, result?.errorMessage);
+      expectSuccess(result, failure);
       return Number(result!.baseOffset);
     });
   }
@@ -136,10 +136,7 @@ export class ClientView implements ClusterView {
   }
 
   listGroups(): Promise<readonly string[]> {
-    const onMissing = (trouble: Trouble): never => {
-      throw trouble;
-    };
-    return this.#ask(async () => [...new Set((await readListings(this.#client, onMissing)).map(({ groupId }) => groupId))]);
+    return this.#ask(async () => [...new Set((await readListings(this.#client, undefined)).map(({ groupId }) => groupId))]);
   }
 
   countMembers(group: string): Promise<number> {

@@ -1,7 +1,7 @@
 /** Compares the ACLs of a cluster link's two clusters, each in the words of `describe` in `admin/acl-requests.ts`. */
 import type { LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { Both } from "./cluster-view.ts";
-import type { Finding } from "./findings.ts";
+import type { Finding, Verdict } from "./findings.ts";
 import { isLinked, isSwitched } from "./link-clusters.ts";
 
 const getPrincipal = (acl: string): string => acl.slice(acl.indexOf(" ") + 1, acl.indexOf(" from "));
@@ -10,7 +10,7 @@ const getPrincipal = (acl: string): string => acl.slice(acl.indexOf(" ") + 1, ac
  * An ACL that only one side has is a difference, with two exceptions that are noted. After a switch the operator may lock the source. And
  * this cluster may have users of its own, to which the source's ACLs say nothing.
  */
-export function compareAcls({ topics }: LinkStatus, { source, copy }: Both<readonly string[]>): Record<"differences" | "notes", Finding[]> {
+export function compareAcls({ topics }: LinkStatus, { source, copy }: Both<readonly string[]>): Verdict {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];
   const switched = new Set(topics.filter(isSwitched).map(({ topic }) => topic));
   const isOver = switched.size > 0 && topics.filter(isLinked).every(isSwitched);

@@ -6,7 +6,7 @@
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { GroupOffset, GroupOffsets } from "./cluster-view.ts";
-import { type Finding, type Findings, settle } from "./findings.ts";
+import { type Findings, settle, type Verdict } from "./findings.ts";
 import { findGroupState, isSwitched, type LinkClusters } from "./link-clusters.ts";
 
 /** An offset of the source's first reading. */
@@ -21,11 +21,6 @@ interface Rest {
   readonly onlyHere: readonly GroupOffset[];
   readonly isAtSource: boolean;
   readonly isOfOtherType: boolean;
-}
-
-interface Verdict {
-  readonly differences: Finding[];
-  readonly notes: Finding[];
 }
 
 const GROUPS_AT_ONCE = 16;

@@ -1,7 +1,7 @@
 /** Compares the settings of a topic that either cluster has set for it, and the decisive ones. */
 import type { DescribedConfig } from "../admin/configs.ts";
 import type { Both } from "./cluster-view.ts";
-import type { Finding } from "./findings.ts";
+import type { Finding, Verdict } from "./findings.ts";
 
 /** What decides which records a topic accepts and keeps. These must be equal also where the source inherits them from its brokers. */
 const DECISIVE = [
@@ -25,11 +25,7 @@ const isSame = (left: string | null, right: string | null): boolean =>
   normal(left) === normal(right) || (/^\d*\.\d+$/.test(left ?? "") && Number(left) === Number(right));
 
 /** A setting that Weir does not have is only noted. `isLowered`: the source allows larger batches than this cluster can store. */
-export function compareSettings(
-  topic: string,
-  { source, copy }: Both<readonly DescribedConfig[]>,
-  isLowered: boolean,
-): Record<"differences" | "notes", Finding[]> {
+export function compareSettings(topic: string, { source, copy }: Both<readonly DescribedConfig[]>, isLowered: boolean): Verdict {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];
   const own = [...source, ...copy].filter((each) => each.source === "topic").map(({ name }) => name);
   for (const name of new Set([...own, ...DECISIVE])) {

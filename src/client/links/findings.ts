@@ -12,6 +12,7 @@ export interface Finding {
   readonly group?: string;
 }
 
+export type Verdict = Record<"differences" | "notes", Finding[]>;
 export type Subject = Omit<Finding, "code" | "message">;
 
 export class Findings {

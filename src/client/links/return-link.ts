@@ -3,6 +3,7 @@ import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
 import { matchesAny } from "../../protocol/links/topic-patterns.ts";
+import { comparePartitions, keyOf } from "../admin/groups/group-view.ts";
 import { findSetting, type GroupOffset, type GroupOffsets, isCompacted } from "./cluster-view.ts";
 import type { Finding } from "./findings.ts";
 import {
@@ -50,7 +51,6 @@ export interface PromotedTopic {
 type Groups = ReadonlyMap<string, GroupOffsets>;
 
 const AT_ONCE = 6;
-const keyOf = ({ topic, partition }: Omit<GroupOffset, "offset">): string => `${topic}-${partition}`;
 
 /** Rejects with a Trouble. Nothing is written unless every offset can be. */
 export async function returnGroup(clusters: LinkClusters, group: string): Promise<Return> {
@@ -118,7 +118,7 @@ export async function returnTopics(
     const hasEqualOffsets = end === sourceEnd && !sent.isShifted && !soFar.isShifted;
     partitions.push({ topic: each.topic, partition: each.partition, records: sent.count, end, sourceEnd, hasEqualOffsets });
   });
-  partitions.sort((left, right) => (left.topic === right.topic ? left.partition - right.partition : left.topic < right.topic ? -1 : 1));
+  partitions.sort(comparePartitions);
   await expectNoGrowth(clusters, partitions);
   const offsets = await writeGroups(clusters, status, await readStoppedGroups(clusters, status, names));
   return { link: status.name, partitions, offsets, notes: [...notes, ...(await followGroups(clusters, status, offsets))] };

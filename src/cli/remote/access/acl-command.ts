@@ -40,12 +40,11 @@ interface Resource {
 const { IDEMPOTENT_WRITE, ALL } = Operation;
 const { TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER } = AclResource;
 
-export async function addAcls(session: BrokerSession, words: AclWords): Promise<number> {
+export async function addAcls(session: BrokerSession, words: AclWords): Promise<void> {
   const acls = listAcls(words);
   await addAndReport(session, acls);
   warnOfHosts(acls, session.warn);
   warnOfUnusedWords(words, acls, session.warn);
-  return 0;
 }
 
 /** The broker adds each ACL on its own, so those that were added are printed also if another one fails. */
@@ -72,21 +71,19 @@ export async function showAcls(
   { client, output, print, warn }: BrokerSession,
   words: AclWords,
   principals: readonly string[],
-): Promise<number> {
+): Promise<void> {
   const filters = listFilters(words, principals.length === 0 ? [null] : principals);
   const found = await findAcls(client, filters);
   warnOfHosts(found, warn);
   await print(renderAcls(found, output));
-  return 0;
 }
 
-export async function removeAcls({ client, output, print, warn }: BrokerSession, words: AclWords): Promise<number> {
+export async function removeAcls({ client, output, print, warn }: BrokerSession, words: AclWords): Promise<void> {
   if (listResources(words).length === 0) throw usage("no resource is named", NAME_A_RESOURCE);
   const filters = hasPrincipals(words) || hasRole(words) || hasHosts(words) ? listAcls(words) : listFilters(words, [null]);
   const removed = await deleteAcls(client, filters);
   await print(removed.length === 0 && output === "table" ? "no ACL matches\n" : renderAcls(removed, output));
   warnOfUnusedWords(words, filters, warn);
-  return 0;
 }
 
 function warnOfUnusedWords(words: AclWords, used: readonly AclFilter[], warn: BrokerSession["warn"]): void {

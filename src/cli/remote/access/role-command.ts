@@ -28,7 +28,7 @@ const OPTIONS: ReadonlyMap<number, string> = new Map([
   [TRANSACTIONAL_ID, "--transactional-id"],
 ]);
 
-export async function grantRole(session: BrokerSession, roleName: string, words: RoleWords): Promise<number> {
+export async function grantRole(session: BrokerSession, roleName: string, words: RoleWords): Promise<void> {
   const role = parseRole(roleName);
   const scope = listScope(role, words);
   const absent = findMissingType(role, scope);
@@ -39,10 +39,9 @@ export async function grantRole(session: BrokerSession, roleName: string, words:
   const acls: Acl[] = [];
   for (const principal of listPrincipals(words)) acls.push(...(await planGrant(session.client, role, principal, scope)));
   await addAndReport(session, acls);
-  return 0;
 }
 
-export async function revokeRole({ client, output, print }: BrokerSession, roleName: string, words: RoleWords): Promise<number> {
+export async function revokeRole({ client, output, print }: BrokerSession, roleName: string, words: RoleWords): Promise<void> {
   const role = parseRole(roleName);
   const scope = listScope(role, words);
   const all: Acl[] = [];
@@ -57,10 +56,9 @@ export async function revokeRole({ client, output, print }: BrokerSession, roleN
     );
   }
   if (output === "json") await print(renderAcls(all, output));
-  return 0;
 }
 
-export async function showRoles({ client, output, print }: BrokerSession, { user }: Pick<RoleWords, "user">): Promise<number> {
+export async function showRoles({ client, output, print }: BrokerSession, { user }: Pick<RoleWords, "user">): Promise<void> {
   const principals = user.length === 0 ? [null] : user.map(toPrincipal);
   const rows = summarizeRoles(await findAcls(client, principals.map(everythingOf)));
   if (output === "json") await print(renderJson({ roles: rows }));
@@ -72,7 +70,6 @@ export async function showRoles({ client, output, print }: BrokerSession, { user
     ]);
     await print(renderTable(["principal", "role", "topics", "groups", "transactional ids"], cells));
   }
-  return 0;
 }
 
 function parseRole(text: string): RoleName {

@@ -32,7 +32,7 @@ export interface TokenRequest {
 export async function createToken(
   session: BrokerSession,
   { ownerPrincipal, renewerPrincipal, maxLifeTimePeriod }: TokenRequest,
-): Promise<number> {
+): Promise<void> {
   if (ownerPrincipal.length > 1) throw usage("a token has one owner", "name --owner-principal once");
   const [owner] = ownerPrincipal.map(parsePrincipal);
   const request = newCreateDelegationTokenRequest({
@@ -45,25 +45,22 @@ export async function createToken(
   expectNone(answer.errorCode, "no token was created");
   const [token] = (await describeTokens(session, null)).filter(({ tokenId }) => tokenId === answer.tokenId);
   await show(session, token === undefined ? [] : [token]);
-  return 0;
 }
 
-export async function listTokens(session: BrokerSession, owners: readonly string[]): Promise<number> {
+export async function listTokens(session: BrokerSession, owners: readonly string[]): Promise<void> {
   await show(session, await describeTokens(session, owners.length === 0 ? null : owners));
-  return 0;
 }
 
-export async function renewToken(session: BrokerSession, id: string, periodMs: number | undefined): Promise<number> {
+export async function renewToken(session: BrokerSession, id: string, periodMs: number | undefined): Promise<void> {
   const { hmac } = await findToken(session, id);
   await session.client.retrying(async () => {
     const request = newRenewDelegationTokenRequest({ hmac, renewPeriodMs: periodMs === undefined ? DEFAULT_PERIOD : BigInt(periodMs) });
     expectNone((await (await session.client.any()).request(renewDelegationTokenApi, request)).errorCode, `token ${id}`);
   });
   await show(session, [await findToken(session, id)]);
-  return 0;
 }
 
-export async function removeToken(session: BrokerSession, id: string): Promise<number> {
+export async function removeToken(session: BrokerSession, id: string): Promise<void> {
   const { hmac } = await findToken(session, id);
   await session.client.retrying(async () => {
     const request = newExpireDelegationTokenRequest({ hmac, expiryTimePeriodMs: AT_ONCE });
@@ -72,7 +69,6 @@ export async function removeToken(session: BrokerSession, id: string): Promise<n
     if (errorCode !== ErrorCodes.DELEGATION_TOKEN_NOT_FOUND) expectNone(errorCode, `token ${id}`);
   });
   await session.print(session.output === "json" ? renderJson({ removed: id }) : `removed: ${id}\n`);
-  return 0;
 }
 
 /** The other subcommands take the id, because everybody on the machine can read a command line, and the HMAC is a password. */

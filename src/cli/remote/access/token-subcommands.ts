@@ -17,6 +17,7 @@ A client authenticates with the id as its user name and the HMAC as its password
 const parsePeriod = (name: string) => (text: string) => (text === "-1" ? -1 : parseDuration(name, 1)(text));
 
 export function addTokenSubcommands(program: Command, run: Run): void {
+  const load = () => import("./token-command.ts");
   const token = program
     .command("token")
     .description("create, list, renew and remove delegation tokens")
@@ -29,20 +30,16 @@ export function addTokenSubcommands(program: Command, run: Run): void {
       "its maximum lifetime, including renewals (default: the broker's setting)",
       parsePeriod("--max-life-time-period"),
     )
-    .action((flags: BrokerFlags & TokenRequest) =>
-      run(flags, async (session) => (await import("./token-command.ts")).createToken(session, flags)),
-    );
+    .action((flags: BrokerFlags & TokenRequest) => run(flags, async (session) => (await load()).createToken(session, flags)));
   addRemote(token, "list", "list tokens that you own, have requested, can renew, or may describe")
     .option("--owner-principal <principal>", "only the tokens of this user; can be repeated", collect, [])
-    .action((flags: BrokerFlags & TokenRequest) =>
-      run(flags, async (session) => (await import("./token-command.ts")).listTokens(session, flags.ownerPrincipal)),
-    );
+    .action((flags: BrokerFlags & TokenRequest) => run(flags, async (session) => (await load()).listTokens(session, flags.ownerPrincipal)));
   addRemote(token, "renew <id>", "set a new expiry time for a token")
     .option("--renew-time-period <duration>", "how long from now (default: the broker's setting)", parsePeriod("--renew-time-period"))
     .action((id: string, flags: BrokerFlags & { readonly renewTimePeriod?: number }) =>
-      run(flags, async (session) => (await import("./token-command.ts")).renewToken(session, id, flags.renewTimePeriod)),
+      run(flags, async (session) => (await load()).renewToken(session, id, flags.renewTimePeriod)),
     );
   addRemote(token, "remove <id>", "remove a token and close its connections").action((id: string, flags: BrokerFlags) =>
-    run(flags, async (session) => (await import("./token-command.ts")).removeToken(session, id)),
+    run(flags, async (session) => (await load()).removeToken(session, id)),
   );
 }

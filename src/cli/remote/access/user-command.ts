@@ -30,7 +30,7 @@ export interface Removal {
 /** Undefined: the cluster has no authorizer, or does not show its ACLs. */
 const tryReadAcls = (client: KafkaClient, principal: string | null) => findAcls(client, [everythingOf(principal)]).catch(ignoreTrouble);
 
-export async function listUsers({ client, output, print }: BrokerSession): Promise<number> {
+export async function listUsers({ client, output, print }: BrokerSession): Promise<void> {
   const all = await readUsers(client, null);
   const acls = await tryReadAcls(client, null);
   const held = acls && Map.groupBy(acls, ({ principal }) => principal);
@@ -44,10 +44,9 @@ export async function listUsers({ client, output, print }: BrokerSession): Promi
     roles?.join(","),
   ]);
   await print(output === "json" ? renderJson({ users }) : renderTable(["user", "mechanisms", "roles"], rows));
-  return 0;
 }
 
-export async function createUser(session: BrokerSession, given: string, request: Creation): Promise<number> {
+export async function createUser(session: BrokerSession, given: string, request: Creation): Promise<void> {
   const { client, output, print, warn } = session;
   const name = parseName(given);
   const credentials = chooseCredentials(request, []);
@@ -57,16 +56,15 @@ export async function createUser(session: BrokerSession, given: string, request:
     const remedy = `\`weir user set-password ${word}\` changes its password`;
     if (!request.ifNotExists) throw nonRetryable("user-already-exists", message, remedy);
     await print(output === "json" ? renderJson({ user: name, created: false }) : `${message}\n`);
-    return 0;
+    return;
   }
   await store(session, { name, credentials }, request, { created: true }, "created user");
   const acls = await tryReadAcls(client, `User:${name}`);
   if (acls !== undefined && acls.length > 0) warn(`the new user has ACLs already; \`weir acl roles --user ${word}\` shows them`);
   else if (acls !== undefined && output === "table") writeLine(2, `next: weir acl grant ROLE --user ${word} --topic TOPIC`);
-  return 0;
 }
 
-export async function changePassword(session: BrokerSession, given: string, request: PasswordRequest): Promise<number> {
+export async function changePassword(session: BrokerSession, given: string, request: PasswordRequest): Promise<void> {
   const user = await readUser(session.client, parseName(given));
   await store(
     session,
@@ -75,7 +73,6 @@ export async function changePassword(session: BrokerSession, given: string, requ
     {},
     "set the password of user",
   );
-  return 0;
 }
 
 export async function deleteUsers(session: BrokerSession, given: readonly string[], { ifExists, force }: Removal): Promise<number> {

@@ -8,16 +8,14 @@ import { renderDollars, renderFields, renderJson, renderTable } from "../../outp
 import type { BrokerSession } from "../broker-session.ts";
 import { renderZoneCosts } from "./render-zone-costs.ts";
 
-export async function showCost({ client, output, print }: BrokerSession): Promise<number> {
+export async function showCost({ client, output, print }: BrokerSession): Promise<void> {
   const costs = sumCosts(await client.retrying(() => readCostReports(client)));
   await print(output === "json" ? renderJson(costs) : render(costs));
-  return 0;
 }
 
-export async function showTenantCosts({ client, output, print }: BrokerSession): Promise<number> {
+export async function showTenantCosts({ client, output, print }: BrokerSession): Promise<void> {
   const costs = await client.retrying(() => readTenantCosts(client));
   await print(output === "json" ? renderJson(costs) : renderTenants(costs));
-  return 0;
 }
 
 function renderTenants(costs: TenantCosts): string {

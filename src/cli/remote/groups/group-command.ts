@@ -1,7 +1,7 @@
 /** `weir group list|describe|delete`: groups of every type, with the lag of each partition they have committed or are assigned. */
 
 import { showElapsed } from "../../../base/text/elapsed.ts";
-import { escapeControls, keepTrouble, Trouble } from "../../../base/trouble.ts";
+import { escapeControls, keepTrouble, type Trouble } from "../../../base/trouble.ts";
 import { type GroupRow, readRows } from "../../../client/admin/groups/committed-offsets.ts";
 import { readLags } from "../../../client/admin/groups/group-lags.ts";
 import { deleteGroup, readListings } from "../../../client/admin/groups/group-listing.ts";
@@ -48,17 +48,13 @@ function showTimes({ lagMs, committedAtMs }: Pick<LagCause, "lagMs" | "committed
   return [lagMs === null ? null : showElapsed(lagMs), committedAtMs === null ? null : `${showElapsed(nowMs - committedAtMs)} ago`];
 }
 
-export interface DescribeOptions {
-  /** A line for each member instead of one for each partition. */
-  readonly members: boolean;
-}
-
-export async function describeGroup(session: BrokerSession, groupId: string, options: DescribeOptions): Promise<number> {
+/** `byMember`: a line for each member instead of one for each partition. */
+export async function describeGroup(session: BrokerSession, groupId: string, byMember = false): Promise<number> {
   const { client, output, print } = session;
   const nowMs = client.options.clock.wallMs();
   const { found, exitCode } = await readKnown(session, async (onMissing) => {
     const group = await readGroup(client, groupId);
-    if (options.members && output === "table") return { group, rows: [], table: showMembers(group) };
+    if (byMember && output === "table") return { group, rows: [], table: showMembers(group) };
     const explain = async <Row extends GroupRow | ShareRow>(rows: readonly Row[]): Promise<(Row & LagCause)[]> => {
       const places = rows.map((row: GroupRow | ShareRow) => ({ ...row, offset: "committed" in row ? row.committed : row.start }));
       const { partitions } = await explainLag(client, groupId, places, () => {});
@@ -166,8 +162,7 @@ export async function deleteGroups(session: BrokerSession, groupIds: readonly st
       await client.retrying(() => deleteGroup(client, groupId));
       deleted.push(groupId);
     } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-      failures.set(groupId, error);
+      failures.set(groupId, keepTrouble(error));
     }
   }
   return reportDeletions(session, "group", deleted, failures);

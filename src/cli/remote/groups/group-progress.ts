@@ -10,7 +10,7 @@ import { type ChangedGroup, expectNoMembers, findOrNameGroup, writeOffsets } fro
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
-import { onStopSignal } from "../../stop-signals.ts";
+import { watchForStop } from "../../stop-signals.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import type { Ranges } from "../records/last-records.ts";
 
@@ -19,7 +19,7 @@ export class GroupProgress {
   readonly #group: ChangedGroup;
   readonly #topic: TopicInfo;
   readonly #committed = new Map<number, bigint>();
-  #isStopping = false;
+  #isStopping = (): boolean => false;
 
   constructor(session: BrokerSession, groupId: string, topic: TopicInfo) {
     this.#session = session;
@@ -29,7 +29,7 @@ export class GroupProgress {
 
   /** A signal has arrived. The caller ends after the commit of what it has printed. */
   get isStopping(): boolean {
-    return this.#isStopping;
+    return this.#isStopping();
   }
 
   /** Moves the starts of `ranges` to the group's offsets, and commits them. So a group that rejects commits fails before a record is printed. */
@@ -60,10 +60,7 @@ export class GroupProgress {
     }
     await this.commit(new Map([...resumed].map(([partition, { start }]) => [partition, start])), failure);
     if (outside.length > 0) warn(`the offsets in ${showPartitions(outside)} are out of range, so the group continues at the start or end`);
-    onStopSignal(client.options.clock, () => {
-      if (this.#isStopping) process.exit(1);
-      this.#isStopping = true;
-    });
+    this.#isStopping = watchForStop(client.options.clock);
     return resumed;
   }
 

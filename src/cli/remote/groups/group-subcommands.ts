@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import type { NewGroupType } from "../../../client/admin/groups/offset-plan.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { addRemote, collect, parseNumber, type Run, withBrokerOptions } from "../subcommand-options.ts";
+import { addRemote, collect, parseNumber, parseOneOf, type Run, withBrokerOptions } from "../subcommand-options.ts";
 import type { MakeChange, OffsetFlags } from "./offsets-command.ts";
 import type { TransactionPlace } from "./transaction-command.ts";
 
@@ -24,12 +24,13 @@ Examples:
 The flags of kafka-consumer-groups.sh work too, except for resetting offsets.`;
 
 export function addGroupSubcommands(program: Command, run: Run): void {
+  const load = () => import("./group-command.ts");
   const group = program
     .command("group")
     .description("manage consumer, share and streams groups and their offsets")
     .addHelpText("after", GROUP_EXAMPLES);
   addRemote(group, "list", "list groups with their states and lag").action((flags: BrokerFlags) =>
-    run(flags, async (session) => (await import("./group-command.ts")).listGroups(session)),
+    run(flags, async (session) => (await load()).listGroups(session)),
   );
   withBrokerOptions(
     group
@@ -37,14 +38,11 @@ export function addGroupSubcommands(program: Command, run: Run): void {
       .description("show committed offsets or start offsets and lag, or the members")
       .option("--members", "show current and target assignment of each member instead of offsets; --output json has both"),
   ).action((groupId: string, flags: BrokerFlags & { readonly members?: boolean }) =>
-    run(flags, async (session) =>
-      (await import("./group-command.ts")).describeGroup(session, groupId, { members: flags.members === true }),
-    ),
+    run(flags, async (session) => (await load()).describeGroup(session, groupId, flags.members)),
   );
   addOffsetSubcommands(group, run);
   addRemote(group, "delete <groups...>", "delete groups that have no members, and their offsets").action(
-    (groupIds: readonly string[], flags: BrokerFlags) =>
-      run(flags, async (session) => (await import("./group-command.ts")).deleteGroups(session, groupIds)),
+    (groupIds: readonly string[], flags: BrokerFlags) => run(flags, async (session) => (await load()).deleteGroups(session, groupIds)),
   );
 }
 
@@ -56,10 +54,7 @@ function parseShift(text: string): bigint {
   throw invalidValue("--shift-by", text, "use a number of offsets, such as -100; for a time, use --to");
 }
 
-function parseType(text: string): NewGroupType {
-  if (text === "consumer" || text === "share") return text;
-  throw invalidValue("--type", text, "use consumer or share");
-}
+const parseType = parseOneOf("--type", ["consumer", "share"]);
 
 function addOffsetSubcommands(group: Command, run: Run): void {
   type Flags<Own> = BrokerFlags & OffsetFlags & Readonly<Own>;

@@ -15,7 +15,7 @@ export interface OffsetFlags {
 /** The change of a subcommand. `readPlace` parses the value of --to. */
 export type MakeChange = (readPlace: (text: string) => Place) => OffsetChange;
 
-export async function changeOffsets(session: BrokerSession, groupId: string, flags: OffsetFlags, makeChange: MakeChange): Promise<number> {
+export async function changeOffsets(session: BrokerSession, groupId: string, flags: OffsetFlags, makeChange: MakeChange): Promise<void> {
   const { client, output, print, warn } = session;
   const { dryRun } = flags;
   const change = makeChange((text) => parsePlace("--to", text, client.options.clock.wallMs()));
@@ -43,7 +43,6 @@ export async function changeOffsets(session: BrokerSession, groupId: string, fla
   }
   for (const warning of plan.warnings) warn(warning);
   if (place?.kind === "place" && place.timestamp > client.options.clock.wallMs()) warn(`${time} is in the future`);
-  return 0;
 }
 
 function describePlan({ change, group: { group, type } }: OffsetPlan, time: string | undefined): readonly [done: string, planned: string] {

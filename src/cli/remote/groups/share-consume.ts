@@ -1,13 +1,13 @@
 /** `weir consume TOPIC --share-group GROUP`: a member of a share group. A record is acknowledged after stdout has taken it. */
 
-import { invalidValue } from "../../../base/trouble.ts";
 import { ShareConsumer } from "../../../client/share-consumer.ts";
 import { AcknowledgeType } from "../../../client/share-session.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
-import { onStopSignal } from "../../stop-signals.ts";
+import { watchForStop } from "../../stop-signals.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { type ConsumeLimits, findTopic, POLL_MS } from "../records/consume-command.ts";
 import { RecordPrinter, type Rendering } from "../records/print-records.ts";
+import { parseOneOf } from "../subcommand-options.ts";
 
 export interface ShareConsumeArguments extends Rendering, ConsumeLimits {
   readonly group: string;
@@ -18,28 +18,19 @@ const MAX_RECORDS_OF_A_ROUND = 500;
 /** `--timeout-ms` counts from the assignment, or from this time after the start if none comes. */
 const ASSIGNMENT_WAIT_MS = 15_000;
 
-export function parseAcknowledge(text: string): AcknowledgeType {
-  if (text === "accept" || text === "release" || text === "reject") return AcknowledgeType[text];
-  throw invalidValue("--acknowledge", text, "use accept, release or reject");
-}
-
-export async function consumeShared(session: BrokerSession, args: ShareConsumeArguments): Promise<number> {
+export async function consumeShared(session: BrokerSession, args: ShareConsumeArguments): Promise<void> {
   const { client, warn } = session;
   const { clock } = client.options;
   const printer = new RecordPrinter(session, args);
-  const type = parseAcknowledge(args.acknowledge);
+  const type = AcknowledgeType[parseOneOf("--acknowledge", ["accept", "release", "reject"])(args.acknowledge)];
   const consumer = new ShareConsumer(client, args.group, await client.retrying(() => findTopic(client, args.topic)), loadAddon());
-  let isStopping = false;
-  onStopSignal(clock, () => {
-    if (isStopping) process.exit(1);
-    isStopping = true;
-  });
+  const isStopping = watchForStop(clock);
   let left = args.maxMessages ?? Number.POSITIVE_INFINITY;
   let quietFromMs = clock.monotonicMs() + ASSIGNMENT_WAIT_MS;
   // Each delivery counts against the limit of a record, so one record finds out whether stdout takes any.
   let roundRecords = 1;
   try {
-    while (left > 0 && !isStopping) {
+    while (left > 0 && !isStopping()) {
       const restMs = quietFromMs + (args.timeoutMs ?? Number.POSITIVE_INFINITY) - clock.monotonicMs();
       if (restMs <= 0) break;
       const polled = await consumer.poll(Math.min(POLL_MS, Math.ceil(restMs)), Math.min(left, roundRecords));
@@ -57,5 +48,4 @@ export async function consumeShared(session: BrokerSession, args: ShareConsumeAr
   } finally {
     await consumer.close();
   }
-  return 0;
 }

@@ -1,9 +1,9 @@
 /** `weir transaction list|abort`: the transactions that are open in partitions. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
-import { escapeControls, mistake, nonRetryable, type Trouble } from "../../../base/trouble.ts";
+import { mistake, nonRetryable, type Trouble } from "../../../base/trouble.ts";
 import { describeOpenTransaction } from "../../../client/admin/lag-attention.ts";
 import { abortTransaction, type OpenTransaction, readOpenTransactions } from "../../../client/admin/open-transactions.ts";
-import { renderJson, renderTable } from "../../output.ts";
+import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { readKnown } from "../known-answers.ts";
 
@@ -42,7 +42,7 @@ export async function listTransactions(session: BrokerSession, topic: string | u
 }
 
 /** Returns when the transaction has ended in its partition. */
-export async function abortOpenTransaction(session: BrokerSession, place: TransactionPlace, isDryRun: boolean): Promise<number> {
+export async function abortOpenTransaction(session: BrokerSession, place: TransactionPlace, isDryRun: boolean): Promise<void> {
   const { client, output, print, warn } = session;
   const { topic, partition, offset } = place;
   const find = async (): Promise<OpenTransaction | undefined> => {
@@ -66,7 +66,5 @@ export async function abortOpenTransaction(session: BrokerSession, place: Transa
   if (outcome === "unknown")
     warn("the transaction has ended, but its broker cannot confirm that it was not committed just before the abort");
   const text = isDryRun ? `${describeOpenTransaction(open)}\nNothing was changed.` : `aborted ${what}`;
-  const lines = text.split("\n").map((line) => `${escapeControls(line)}\n`);
-  await print(output === "json" ? renderJson({ ...toTransactionJson(open), aborted: !isDryRun }) : lines.join(""));
-  return 0;
+  await print(output === "json" ? renderJson({ ...toTransactionJson(open), aborted: !isDryRun }) : renderLines(text.split("\n")));
 }

@@ -8,7 +8,7 @@ import { type SourceRequest, showProgress, withClusters } from "./open-clusters.
 /** `topics` are patterns. */
 export type ReturnArguments = SourceRequest & ({ readonly group: string } | { readonly topics: readonly string[] });
 
-export async function returnToSource(session: BrokerSession, args: ReturnArguments): Promise<number> {
+export async function returnToSource(session: BrokerSession, args: ReturnArguments): Promise<void> {
   const result = await withClusters(session, args, (clusters) => {
     if ("group" in args) return returnGroup(clusters, args.group);
     return returnTopics(
@@ -18,7 +18,6 @@ export async function returnToSource(session: BrokerSession, args: ReturnArgumen
     );
   });
   await session.print(session.output === "json" ? renderLinkJson(result) : renderReturn(result));
-  return 0;
 }
 
 function renderReturn({ partitions, offsets, notes }: Return): string {

@@ -44,7 +44,7 @@ export const POLL_MS = 500;
 const HELD_WARNING_MS = 3000;
 const ENDLESS = 2n ** 63n - 1n;
 
-export async function consume(session: BrokerSession, args: ConsumeArguments): Promise<number> {
+export async function consume(session: BrokerSession, args: ConsumeArguments): Promise<void> {
   const printer = new RecordPrinter(session, args);
   const { topic, ranges: found } = await findRanges(session, args);
   const progress = args.group === undefined ? undefined : new GroupProgress(session, args.group, topic);
@@ -54,7 +54,7 @@ export async function consume(session: BrokerSession, args: ConsumeArguments): P
   if (args.last !== undefined) rounds = reader.readLast(ranges, args.last);
   else rounds = reader.read(args.untilEnd ? ranges : toEndless(ranges, "start"), args.timeoutMs);
   let left = args.maxMessages ?? Number.POSITIVE_INFINITY;
-  if (!(await printer.print([]))) return 0;
+  if (!(await printer.print([]))) return;
   for await (const records of rounds) {
     const printed = records.length > left ? records.slice(0, left) : records;
     if (progress?.isStopping || !(await printer.print(printed))) break;
@@ -64,7 +64,6 @@ export async function consume(session: BrokerSession, args: ConsumeArguments): P
     left -= records.length;
     if (left <= 0 || progress?.isStopping) break;
   }
-  return 0;
 }
 
 const toEndless = (ranges: Ranges, from: "start" | "end"): Ranges =>

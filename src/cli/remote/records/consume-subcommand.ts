@@ -10,7 +10,7 @@ import { warn } from "../../terminal.ts";
 import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
 import type { ChoiceFlags } from "../schemas/chosen-schemas.ts";
 import { withRegistryOption } from "../schemas/schema-options.ts";
-import { addRemote, collect, parseCount, parseDuration, parseNumber, type Run } from "../subcommand-options.ts";
+import { addRemote, collect, parseCount, parseDuration, parseNumber, parseOneOf, type Run } from "../subcommand-options.ts";
 import type { Format, Rendering } from "./print-records.ts";
 
 const EXAMPLES = `
@@ -56,15 +56,8 @@ interface ConsumeFlags extends BrokerFlags, ChoiceFlags {
   readonly headerDecoder: readonly string[];
 }
 
-function parseFormat(text: string): Format {
-  if (text === "value" || text === "key-value" || text === "json" || text === "csv") return text;
-  throw invalidValue("--format", text, "use value, key-value, json or csv");
-}
-
-function parseIsolation(text: string): string {
-  if (text === "read_committed" || text === "read_uncommitted") return text;
-  throw invalidValue("--isolation", text, "use read_committed or read_uncommitted");
-}
+const parseFormat = parseOneOf("--format", ["value", "key-value", "json", "csv"]);
+const parseIsolation = parseOneOf("--isolation", ["read_committed", "read_uncommitted"]);
 
 const parseDecoder = (option: string) => (text: string) => {
   if (isDecoderChoice(text)) return text;

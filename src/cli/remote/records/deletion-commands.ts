@@ -1,6 +1,6 @@
 /** `weir topic empty` and `weir topic delete-key`. */
 
-import { escapeControls, ignoreTrouble, mistake, nonRetryable, Trouble, usage } from "../../../base/trouble.ts";
+import { escapeControls, ignoreTrouble, mistake, nonRetryable, Trouble, unlessTrouble, usage } from "../../../base/trouble.ts";
 import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import * as emptying from "../../../client/admin/topics/empty-topic.ts";
@@ -20,17 +20,13 @@ import { makeProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { checkRowLosses } from "../outcomes.ts";
 import { openCodec } from "../schemas/open-registry.ts";
+import type { DataLossFlags } from "../subcommand-options.ts";
 
 const POLL_MS = 500;
 /** A partition that has a record to send and sends none for so long fails the search. */
 const STALL_MS = 60_000;
 
-export interface EmptyOptions {
-  readonly dryRun: boolean;
-  readonly acceptDataLoss: boolean;
-}
-
-export async function emptyTopic(session: BrokerSession, name: string, { dryRun, acceptDataLoss }: EmptyOptions): Promise<number> {
+export async function emptyTopic(session: BrokerSession, name: string, { dryRun, acceptDataLoss }: DataLossFlags): Promise<number> {
   const { client, output, print, warn } = session;
   const plan = await client.retrying(() => emptying.planEmptying(client, name));
   if (dryRun) await rejectIfProtected(client, name, "empty");
@@ -57,7 +53,7 @@ export interface DeleteKeyOptions {
   readonly force: boolean;
 }
 
-export async function deleteKey(session: BrokerSession, name: string, key: string, options: DeleteKeyOptions): Promise<number> {
+export async function deleteKey(session: BrokerSession, name: string, key: string, options: DeleteKeyOptions): Promise<void> {
   const { client, output, print, warn } = session;
   const { keyDecoder, dryRun, force } = options;
   const select = makeSelection(session, name, key, keyDecoder);
@@ -100,7 +96,6 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
   }
   if (output === "json") await print(renderJson({ topic: name, tombstones, dryRun }));
   else if (tombstones.length === 0) await print(renderLines([`the key is deleted already in topic ${name}`]));
-  return 0;
 }
 
 /** Fails a dry run where the broker would reject the real one. It passes if this user may not see the reason. */
@@ -144,13 +139,9 @@ function makeSelection(session: BrokerSession, topic: string, text: string, deco
 
 /** Null without DESCRIBE_CONFIGS, which the roles producer and consumer lack. */
 async function readSetting(client: KafkaClient, topic: string, setting: string): Promise<string | null> {
-  try {
-    const configs = await client.retrying(() => readConfigs(client, topicResource(topic)));
-    return configs.find(({ name }) => name === setting)?.value ?? null;
-  } catch (error) {
-    if (error instanceof Trouble && error.code === "topic-authorization-failed") return null;
-    throw error;
-  }
+  const reading = client.retrying(() => readConfigs(client, topicResource(topic)));
+  const configs = await unlessTrouble(reading, "topic-authorization-failed");
+  return configs?.find(({ name }) => name === setting)?.value ?? null;
 }
 
 /** The committed records of all partitions, and then all records from an open transaction on. */

@@ -5,7 +5,7 @@ import { messageOf, nonRetryable, usage } from "../../../base/trouble.ts";
 import { trySplitArray } from "../../../client/records/json-pieces.ts";
 import { trimLine } from "../../../client/records/record-lines.ts";
 
-type Chunks = AsyncIterable<Uint8Array>;
+export type Chunks = AsyncIterable<Uint8Array>;
 type Encoding = "bytes" | "utf-16le" | "utf-16be";
 
 const LINE_FEED = 0x0a;

@@ -12,6 +12,7 @@ import type { RecordHeader } from "../../../protocol/records.ts";
 import { noSuchPartition, renderJson } from "../../output.ts";
 import { makeProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
+import type { Chunks } from "./input-lines.ts";
 import { LineSender } from "./line-sender.ts";
 import { explainZone, parseTime } from "./positions.ts";
 import { ProduceChecks } from "./produce-checks.ts";
@@ -29,8 +30,6 @@ export interface ProduceArguments extends InputArguments {
   readonly deliverAt?: string | undefined;
   readonly delayMs?: number | undefined;
 }
-
-type Chunks = AsyncIterable<Uint8Array>;
 
 const ACKS = new Map<string, -1 | 0 | 1>([
   ["all", -1],
@@ -70,7 +69,7 @@ export function parseDelivery({
   return () => dueAt(timeMs);
 }
 
-export async function produce(session: BrokerSession, args: ProduceArguments, open: () => Chunks): Promise<number> {
+export async function produce(session: BrokerSession, args: ProduceArguments, open: () => Chunks): Promise<void> {
   const { client, output, print, warn } = session;
   const acks = parseAcks(args.acks);
   const codec = parseCompression(args.compression);
@@ -129,7 +128,6 @@ export async function produce(session: BrokerSession, args: ProduceArguments, op
   if ((args.layout === "json" || !isByLine) && sender.total === 0) warn("the input has no records");
   if (output === "json")
     await print(renderJson({ topic: args.topic, records: sender.total, partitions: Object.fromEntries(sender.counts) }));
-  return 0;
 }
 
 /** Partitions of the topic, which the broker makes where it creates topics by itself. */

@@ -8,7 +8,7 @@ import type { BrokerSession } from "../broker-session.ts";
 import { type KeepsPart, type LineEncoder, namesSchema } from "../schemas/encode-lines.ts";
 import type { RecordSchemas } from "../schemas/schema-options.ts";
 import { requireSchemas, toLatestSchemas, tryFindSchemas } from "../schemas/topic-schemas.ts";
-import { readInput, readLines, readWhole, toUtf8 } from "./input-lines.ts";
+import { type Chunks, readInput, readLines, readWhole, toUtf8 } from "./input-lines.ts";
 import type { ReadRecords } from "./line-sender.ts";
 import { type LineLayout, parseEachLine, splitLines } from "./text-lines.ts";
 
@@ -29,8 +29,6 @@ export interface InputArguments {
   /** A person types the lines. */
   readonly isTyped: boolean;
 }
-
-type Chunks = AsyncIterable<Uint8Array>;
 
 const [CARRIAGE_RETURN, SPACE, TAB] = [0x0d, 0x20, 0x09];
 

@@ -32,16 +32,15 @@ async function judge(registry: RegistryClient, subject: string, schema: Schema, 
   return { isCompatible: true, messages: [], problems: [] };
 }
 
-export async function checkSchema(session: BrokerSession, name: string, file: SchemaFile, normalize: boolean): Promise<number> {
+export async function checkSchema(session: BrokerSession, name: string, file: SchemaFile, normalize: boolean): Promise<void> {
   const registry = openRegistry(session);
   const { subject, version } = parseVersionName("<subject>", name);
   const verdict = await judge(registry, subject, await readSchemaFile(registry, subject, file, session.warn), version, normalize);
   await session.print(renderVerdict(session, subject, verdict));
   if (!verdict.isCompatible) throw incompatible(name);
-  return 0;
 }
 
-export async function registerSchema(session: BrokerSession, subject: string, file: SchemaFile, normalize: boolean): Promise<number> {
+export async function registerSchema(session: BrokerSession, subject: string, file: SchemaFile, normalize: boolean): Promise<void> {
   const registry = openRegistry(session);
   // `check` takes SUBJECT:VERSION. The same words here would start a new subject, which is compared with nothing.
   if (parseVersionName("<subject>", subject).version !== undefined && !(await unlessRefused(registry.listVersions(subject), 404))) {
@@ -56,7 +55,6 @@ export async function registerSchema(session: BrokerSession, subject: string, fi
   const version = registered.version ?? (await registry.lookUp(subject, schema, normalize))?.version ?? null;
   const fields = { subject, version, id: registered.id, type: schema.schemaType };
   await session.print(session.output === "json" ? renderJson(fields) : renderFields(Object.entries(fields)));
-  return 0;
 }
 
 export interface DeleteRequest {
@@ -64,7 +62,7 @@ export interface DeleteRequest {
   readonly acceptDataLoss: boolean;
 }
 
-export async function deleteSchema(session: BrokerSession, name: string, { permanent, acceptDataLoss }: DeleteRequest): Promise<number> {
+export async function deleteSchema(session: BrokerSession, name: string, { permanent, acceptDataLoss }: DeleteRequest): Promise<void> {
   if (acceptDataLoss && !permanent) throw usage("--accept-data-loss is for a permanent deletion", "add --permanent, or leave it out");
   const { output, print } = session;
   const registry = openRegistry(session);
@@ -87,5 +85,4 @@ export async function deleteSchema(session: BrokerSession, name: string, { perma
   await print(
     output === "json" ? renderJson({ subject, versions, permanent }) : `${permanent ? "permanently deleted" : "soft-deleted"} ${what}\n`,
   );
-  return 0;
 }

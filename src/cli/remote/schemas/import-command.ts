@@ -4,7 +4,7 @@ import type { Progress } from "../../../client/registry/import/read-registry.ts"
 import { type PreparedImport, prepareImport, runImport } from "../../../client/registry/import/registry-import.ts";
 import { counted, renderFields, renderJson, renderTable } from "../../output.ts";
 import { makeProgress } from "../../progress.ts";
-import { onStopSignal } from "../../stop-signals.ts";
+import { watchForStop } from "../../stop-signals.ts";
 import { type BrokerSession, readSettingsOf } from "../broker-session.ts";
 import { openRegistry } from "./open-registry.ts";
 
@@ -64,14 +64,7 @@ export async function importRegistry(session: BrokerSession, request: ImportRequ
   if (prepared.source.versions.length === 0)
     session.warn(`${source.name} shows no subjects. Check the URL, and the permissions of its user`);
   const isRefused = conflicts.length > 0 && !request.skipConflicts;
-  if (!request.dryRun && !isRefused) {
-    let isStopped = false;
-    onStopSignal(clock, () => {
-      if (isStopped) process.exit(1);
-      isStopped = true;
-    });
-    await runImport(options, prepared, () => isStopped);
-  }
+  if (!request.dryRun && !isRefused) await runImport(options, prepared, watchForStop(clock));
   await session.print(renderReport(session, prepared, request.dryRun ? "dry run" : isRefused ? "refused" : "verified"));
   if (!isRefused) return 0;
   throw nonRetryable(

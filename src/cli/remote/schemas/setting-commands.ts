@@ -36,14 +36,13 @@ function toScope(subject: string | undefined): string {
   return subject ?? "";
 }
 
-async function printSettings({ output, print }: BrokerSession, inForce: object, own: object): Promise<number> {
+async function printSettings({ output, print }: BrokerSession, inForce: object, own: object): Promise<void> {
   const rows = Object.entries(inForce).map(([name, value]) => ({ name, value, inherited: !Object.hasOwn(own, name) }));
   const cells = rows.map(({ name, value, inherited }) => [name, typeof value === "string" ? value : JSON.stringify(value), inherited]);
   await print(output === "json" ? renderJson(rows) : renderTable(["name", "value", "inherited"], cells));
-  return 0;
 }
 
-export async function configure(session: BrokerSession, subject: string | undefined, request: ConfigRequest): Promise<number> {
+export async function configure(session: BrokerSession, subject: string | undefined, request: ConfigRequest): Promise<void> {
   const scope = toScope(subject);
   const registry = openRegistry(session);
   const { compatibility, policy, normalize, alias, reset } = request;
@@ -61,7 +60,7 @@ export async function configure(session: BrokerSession, subject: string | undefi
   return printSettings(session, (await registry.readConfig(scope, true)) ?? (await registry.readConfig("")) ?? {}, own ?? {});
 }
 
-export async function changeMode(session: BrokerSession, subject: string | undefined, { set, force, reset }: ModeRequest): Promise<number> {
+export async function changeMode(session: BrokerSession, subject: string | undefined, { set, force, reset }: ModeRequest): Promise<void> {
   const scope = toScope(subject);
   const registry = openRegistry(session);
   if (reset && set !== undefined) throw usage("--reset cannot be combined with --set", "use one of them");
@@ -73,7 +72,7 @@ export async function changeMode(session: BrokerSession, subject: string | undef
   return printSettings(session, { mode }, own === undefined ? {} : { mode });
 }
 
-export async function adoptTopic({ client, output, print, warn }: BrokerSession, isRelease: boolean): Promise<number> {
+export async function adoptTopic({ client, output, print, warn }: BrokerSession, isRelease: boolean): Promise<void> {
   const resource = { title: `topic ${SCHEMAS_TOPIC}`, resourceType: ConfigResourceType.TOPIC, resourceName: SCHEMAS_TOPIC };
   await client.retrying(() => changeConfigs(client, resource, [[REGISTRY_SETTING, String(!isRelease)]]));
   if (!isRelease) warn(`stop the registry that has written ${SCHEMAS_TOPIC} until now. Its writes are rejected from now on`);
@@ -81,5 +80,4 @@ export async function adoptTopic({ client, output, print, warn }: BrokerSession,
     ? `released ${SCHEMAS_TOPIC}: Weir serves it read-only, and another registry may write it`
     : `adopted ${SCHEMAS_TOPIC}: only Weir's registry writes it`;
   await print(output === "json" ? renderJson({ topic: SCHEMAS_TOPIC, adopted: !isRelease }) : `${result}\n`);
-  return 0;
 }

@@ -16,7 +16,7 @@ const CONTEXT_LINES = 3;
 const renderReference = ({ name, subject, version }: Reference): string => `${name}=${subject}:${version}`;
 
 /** A user who may list a subject may still not read its schemas. Those cells are empty. */
-export async function listSubjects(session: BrokerSession, { prefix, deleted = false }: ListOptions): Promise<number> {
+export async function listSubjects(session: BrokerSession, { prefix, deleted = false }: ListOptions): Promise<void> {
   const registry = openRegistry(session);
   const live = new Set(await registry.listSubjects({ prefix }));
   const all = deleted ? await registry.listSubjects({ prefix, deleted }) : [...live];
@@ -31,10 +31,9 @@ export async function listSubjects(session: BrokerSession, { prefix, deleted = f
     return { subject, version, id, type, deleted: !live.has(subject) };
   });
   await printRows(session, rows, ["subject", "version", "id", "type"], deleted);
-  return 0;
 }
 
-export async function listVersions(session: BrokerSession, subject: string, deleted: boolean): Promise<number> {
+export async function listVersions(session: BrokerSession, subject: string, deleted: boolean): Promise<void> {
   const registry = openRegistry(session);
   const all = await registry.listVersions(subject, deleted);
   const live = new Set(deleted ? await unlessRefused(registry.listVersions(subject), 404) : all);
@@ -43,7 +42,6 @@ export async function listVersions(session: BrokerSession, subject: string, dele
     return { version, id, type, guid, deleted: !live.has(version) };
   });
   await printRows(session, rows, ["version", "id", "type", "guid"], deleted);
-  return 0;
 }
 
 function printRows(session: BrokerSession, rows: readonly Record<string, Cell>[], always: readonly string[], withDeleted: boolean) {
@@ -70,7 +68,7 @@ async function readShown(registry: RegistryClient, name: string | undefined, { i
   return { ...schema, id: Number(id), usedBy: await unlessRefused(registry.listUses(Number(id), name), 403, 404) };
 }
 
-export async function showSchema(session: BrokerSession, name: string | undefined, request: ShowRequest): Promise<number> {
+export async function showSchema(session: BrokerSession, name: string | undefined, request: ShowRequest): Promise<void> {
   const shown: Schema & Partial<SubjectVersion> & { readonly usedBy?: readonly Omit<Reference, "name">[] | undefined } = await readShown(
     openRegistry(session),
     name,
@@ -89,7 +87,6 @@ export async function showSchema(session: BrokerSession, name: string | undefine
     ];
     await session.print(`${renderFields(fields.filter(([, value]) => value !== undefined))}\n${text}`);
   }
-  return 0;
 }
 
 interface Side {
@@ -172,7 +169,7 @@ export async function showDiff(
   first: string,
   second: string | undefined,
   file: SchemaFile | undefined,
-): Promise<number> {
+): Promise<void> {
   const [older, newer] = await readSides(session, first, second, file);
   const lines = diffLines(toLines(older.schema), toLines(newer.schema));
   const same = lines.every(({ kind }) => kind === "same");
@@ -181,5 +178,4 @@ export async function showDiff(
     : renderLines([`--- ${older.name}`, `+++ ${newer.name}`]) + renderHunks(lines);
   const result = { older: older.name, newer: newer.name, same, lines };
   await session.print(session.output === "json" ? renderJson(result) : text);
-  return 0;
 }

@@ -6,7 +6,7 @@ import { ignoreTrouble, usage } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
 import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { KafkaClient } from "../../../client/kafka-client.ts";
-import { RegistryRefusal } from "../../../client/registry/answers.ts";
+import { unlessRefused } from "../../../client/registry/answers.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { openRegistry } from "./open-registry.ts";
@@ -30,12 +30,8 @@ export function toLatestSchemas(topic: string, parts: readonly RecordPart[]): Re
 
 async function listRegistered(session: BrokerSession, topic: string, parts: readonly RecordPart[]): Promise<RecordPart[]> {
   const registry = openRegistry(session);
-  const find = (part: RecordPart): Promise<RecordPart[]> =>
-    registry.readVersion(`${topic}-${part}`, "latest").then(
-      () => [part],
-      (error: unknown) => (error instanceof RegistryRefusal && error.status === 404 ? [] : Promise.reject(error)),
-    );
-  return (await Promise.all(parts.map(find))).flat();
+  const found = await Promise.all(parts.map((part) => unlessRefused(registry.readVersion(`${topic}-${part}`, "latest"), 404)));
+  return parts.filter((_, at) => found[at] !== undefined);
 }
 
 /** For `--schema`. Rejects with a Trouble. */

@@ -9,6 +9,7 @@ import type { CatalogEndpoint } from "../../../protocol/tables/table-calls.ts";
 import type { TableFields } from "../../../protocol/tables/table-report.ts";
 import { type Cell, escapeHighControls, lossNotAccepted, renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
+import type { DataLossFlags } from "../subcommand-options.ts";
 
 const NO_ENDPOINT = "This broker does not serve the catalog, because http.listener is empty or console.access is off.\n";
 const IN_MEMORY = "No reader can open this table's files, because they are in the broker's memory. Start the broker without --memory.";
@@ -21,11 +22,10 @@ const showTime = (timeMs: number | null | undefined): Cell =>
 /** Errors and columns have text from records and schemas. */
 const toJson = (value: unknown): string => escapeHighControls(renderJson(value));
 
-export async function showTables({ client, output, print, warn }: BrokerSession): Promise<number> {
+export async function showTables({ client, output, print, warn }: BrokerSession): Promise<void> {
   const { tables, obstacle } = await client.retrying(() => listTables(client));
   await print(output === "json" ? toJson(tables) : renderTables(tables));
   if (obstacle !== null) warn(obstacle);
-  return 0;
 }
 
 export function renderTables(tables: readonly TableFields[]): string {
@@ -40,7 +40,7 @@ export function renderTables(tables: readonly TableFields[]): string {
   return [renderTable(titles, rows), ...(problems.length === 0 ? [] : [problems.join("")])].join("\n");
 }
 
-export async function showTable({ client, output, print, warn }: BrokerSession, topic: string): Promise<number> {
+export async function showTable({ client, output, print, warn }: BrokerSession, topic: string): Promise<void> {
   const { tables, door, reading } = await client.retrying(() => describeTable(client, topic));
   const table = tables[0]!;
   const consoleUrl = door === null ? undefined : findConsoleUrl(door, (await client.any()).place.host);
@@ -49,7 +49,6 @@ export async function showTable({ client, output, print, warn }: BrokerSession, 
   const query = readers === null ? NO_ENDPOINT : `In DuckDB:\n${readers.duckdb.split("\n").map(escapeControls).join("\n")}\n`;
   await print(output === "json" ? toJson({ ...table, readers }) : `${renderDescription(table)}\n${query}`);
   if (table.detail?.location?.startsWith("memory:")) warn(IN_MEMORY);
-  return 0;
 }
 
 /** `brokerHost`: where this client has reached the broker that has answered. */
@@ -97,20 +96,14 @@ export function renderDescription(table: TableFields): string {
   ].join("\n");
 }
 
-export async function continueTable({ client, output, print }: BrokerSession, topic: string, isResumed: boolean): Promise<number> {
+export async function continueTable({ client, output, print }: BrokerSession, topic: string, isResumed: boolean): Promise<void> {
   const problem = await resumeTable(client, topic, !isResumed);
   const text = `${isResumed ? `resumed the table of topic ${topic}. It had` : `The table of topic ${topic} has`} stopped: ${problem.message}`;
   await print(output === "json" ? toJson({ topic, problem, isResumed }) : `${escapeControls(text)}\n`);
   if (!isResumed) throw lossNotAccepted("the table may keep such rows");
-  return 0;
 }
 
-export interface DropOptions {
-  readonly dryRun: boolean;
-  readonly acceptDataLoss: boolean;
-}
-
-export async function removeTable({ client, output, print }: BrokerSession, topic: string, options: DropOptions): Promise<number> {
+export async function removeTable({ client, output, print }: BrokerSession, topic: string, options: DataLossFlags): Promise<void> {
   const planned = await client.retrying(() => dropTable(client, topic, { isDryRun: true }));
   const isRefused = losesRows(planned) && !options.acceptDataLoss;
   const isDropped = !options.dryRun && !isRefused;
@@ -120,5 +113,4 @@ export async function removeTable({ client, output, print }: BrokerSession, topi
   const text = `${done}${describeDrop(result)}\n${options.dryRun ? "nothing was changed\n" : ""}`;
   await print(output === "json" ? renderJson({ ...result, isDropped }) : text);
   if (isRefused && !options.dryRun) throw lossNotAccepted("those rows are not needed");
-  return 0;
 }

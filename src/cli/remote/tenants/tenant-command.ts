@@ -1,4 +1,4 @@
-/** `weir tenant`. Each function gives the exit code, and rejects with a Trouble. */
+/** `weir tenant`. Each function rejects with a Trouble. */
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { invalidValue } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
@@ -20,23 +20,15 @@ export interface TenantFlags {
   readonly adopt?: boolean;
 }
 
-export function createTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<number> {
-  return show(session, { verb: "create", name, settings: toSettings(flags), adopts: flags.adopt === true });
+export function createTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<void> {
+  return requestTenants(session, { verb: "create", name, settings: toSettings(flags), adopts: flags.adopt === true });
 }
 
-export function setTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<number> {
-  return show(session, { verb: "set", name, settings: toSettings(flags) });
+export function setTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<void> {
+  return requestTenants(session, { verb: "set", name, settings: toSettings(flags) });
 }
 
-export function setClosed(session: BrokerSession, name: string, isClosed: boolean): Promise<number> {
-  return show(session, { verb: "set", name, settings: { isClosed } });
-}
-
-export function listTenants(session: BrokerSession): Promise<number> {
-  return show(session, { verb: "list" });
-}
-
-async function show({ client, output, print, warn }: BrokerSession, question: TenantRequest): Promise<number> {
+export async function requestTenants({ client, output, print, warn }: BrokerSession, question: TenantRequest): Promise<void> {
   const tenants = await askTenants(client, question);
   if (question.verb !== "list") for (const note of explainAdmins(question.name, question.settings)) warn(note);
   const rate = (bytes: number | null) => (bytes === null ? null : `${renderBytes(bytes)}/s`);
@@ -46,7 +38,6 @@ async function show({ client, output, print, warn }: BrokerSession, question: Te
   ]);
   const header = ["tenant", "state", "topics", "partitions", "limit", "users", "produce rate", "fetch rate", "admins"];
   await print(output === "json" ? renderJson(question.verb === "list" ? tenants : tenants[0]) : renderTable(header, rows));
-  return 0;
 }
 
 /** An ordinary user may be an administrator, but the prefix is easily forgotten. */

@@ -28,7 +28,7 @@ export function addTenantSubcommands(program: Command, run: Run): void {
       run(flags, async (session) => (await load()).createTenant(session, name, flags)),
     );
   addRemote(tenant, "list", "list tenants with their usage and limits").action((flags: BrokerFlags) =>
-    run(flags, async (session) => (await load()).listTenants(session)),
+    run(flags, async (session) => (await load()).requestTenants(session, { verb: "list" })),
   );
   withSettings(tenant.command("set <name>").description("change the limits and administrators of a tenant"))
     .option("--remove-admin <principal>", "remove this administrator; can be repeated", collect, [])
@@ -40,7 +40,9 @@ export function addTenantSubcommands(program: Command, run: Run): void {
     ["reopen", "let the users of a closed tenant authenticate again"],
   ] as const) {
     addRemote(tenant, `${verb} <name>`, description).action((name: string, flags: BrokerFlags) =>
-      run(flags, async (session) => (await load()).setClosed(session, name, verb === "close")),
+      run(flags, async (session) =>
+        (await load()).requestTenants(session, { verb: "set", name, settings: { isClosed: verb === "close" } }),
+      ),
     );
   }
 }

@@ -1,9 +1,8 @@
 /** Lists the groups of all brokers, and deletes one. */
 
-import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { deleteGroupsApi, newDeleteGroupsRequest } from "../../../protocol/messages/delete-groups.ts";
 import { type ListedGroup, listGroupsApi, newListGroupsRequest } from "../../../protocol/messages/list-groups.ts";
-import { expectNone } from "../../client-troubles.ts";
+import { expectNone, expectSuccess } from "../../client-troubles.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { task } from "../../plain-errors.ts";
 import { noteMissing, type OnMissing } from "./partition-bounds.ts";
@@ -30,9 +29,5 @@ export async function readListings(client: KafkaClient, onMissing: OnMissing): P
 export async function deleteGroup(client: KafkaClient, groupId: string): Promise<void> {
   const coordinator = await client.coordinator(groupId);
   const [result] = (await coordinator.request(deleteGroupsApi, newDeleteGroupsRequest({ groupsNames: [groupId] }))).results;
-  expectNone(
-    result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR,
-    task(`group ${groupId} was not deleted`, `delete group ${groupId}`, ["DELETE", "group", groupId]),
-    result?.errorMessage,
-  );
+  expectSuccess(result, task(`group ${groupId} was not deleted`, `delete group ${groupId}`, ["DELETE", "group", groupId]));
 }

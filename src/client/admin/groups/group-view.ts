@@ -18,7 +18,7 @@ import {
   type TaskIds,
 } from "../../../protocol/messages/streams-group-describe.ts";
 import type { ClientConnection } from "../../client-connection.ts";
-import { expectNone, kafkaTrouble } from "../../client-troubles.ts";
+import { expectSuccess, kafkaTrouble } from "../../client-troubles.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 
 export type GroupType = "classic" | "consumer" | "share" | "streams";
@@ -106,7 +106,7 @@ export async function readGroup(client: KafkaClient, groupId: string): Promise<G
 function isFound<Group extends Pick<DescribedGroup, "groupId" | "errorCode" | "errorMessage">>(group: Group | undefined): group is Group {
   if (group === undefined || group.errorCode === ErrorCodes.GROUP_ID_NOT_FOUND || group.errorCode === ErrorCodes.UNSUPPORTED_VERSION)
     return false;
-  expectNone(group.errorCode, `group ${group.groupId}`, group.errorMessage);
+  expectSuccess(group, `group ${group.groupId}`);
   return true;
 }
 
@@ -116,15 +116,15 @@ function viewHead(group: ConsumerGroup | ShareGroup | StreamsGroup, type: GroupV
   return { group: groupId, state: groupState, type, assignor: assignorName ?? "", epoch: groupEpoch, targetEpoch: assignmentEpoch };
 }
 
+function viewMember(member: (ConsumerGroup | ShareGroup | StreamsGroup)["members"][number], instance: string | null) {
+  return { member: member.memberId, instance, client: member.clientId, host: member.clientHost, epoch: member.memberEpoch };
+}
+
 function viewConsumer(group: ConsumerGroup): GroupView {
   return {
     ...viewHead(group, "consumer"),
     members: group.members.map((member) => ({
-      member: member.memberId,
-      instance: member.instanceId,
-      client: member.clientId,
-      host: member.clientHost,
-      epoch: member.memberEpoch,
+      ...viewMember(member, member.instanceId),
       protocol: member.memberType === 0 ? "classic" : "consumer",
       assigned: flatten(member.assignment),
       target: flatten(member.targetAssignment),
@@ -136,11 +136,7 @@ function viewShare(group: ShareGroup): GroupView {
   return {
     ...viewHead(group, "share"),
     members: group.members.map((member) => ({
-      member: member.memberId,
-      instance: null,
-      client: member.clientId,
-      host: member.clientHost,
-      epoch: member.memberEpoch,
+      ...viewMember(member, null),
       protocol: "share",
       assigned: flatten(member.assignment),
       target: null,
@@ -161,11 +157,7 @@ function viewStreams(group: StreamsGroup): GroupView {
     ...viewHead(group, "streams"),
     inputTopics: [...new Set(subtopologies.flatMap(({ sourceTopics }) => sourceTopics))].sort(),
     members: group.members.map((member) => ({
-      member: member.memberId,
-      instance: member.instanceId,
-      client: member.clientId,
-      host: member.clientHost,
-      epoch: member.memberEpoch,
+      ...viewMember(member, member.instanceId),
       protocol: "streams",
       assigned: listInputs(member.assignment.activeTasks),
       target: listInputs(member.targetAssignment.activeTasks),

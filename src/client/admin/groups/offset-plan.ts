@@ -17,6 +17,7 @@ export interface Choice {
   readonly partitions?: readonly number[] | undefined;
 }
 
+/** The timestamp is a time in ms, `EARLIEST` or `LATEST`. */
 export type StartTarget = { readonly kind: "place"; readonly timestamp: bigint } | { readonly kind: "offset"; readonly offset: bigint };
 export type ResetTarget = StartTarget | { readonly kind: "shift"; readonly by: bigint };
 

@@ -9,12 +9,12 @@ import {
   type DescribeShareGroupOffsetsResponseGroup,
   describeShareGroupOffsetsApi,
 } from "../../../protocol/messages/describe-share-group-offsets.ts";
-import { expectNone } from "../../client-troubles.ts";
+import { expectNone, expectSuccess } from "../../client-troubles.ts";
 import { Consumer } from "../../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
 import { task } from "../../plain-errors.ts";
 import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from "./group-view.ts";
-import { laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
+import { laterOf, noteMissing, type OnMissing, readBounds } from "./partition-bounds.ts";
 import { expectAllChanged } from "./partition-results.ts";
 
 /** Enough for the first batch of many partitions in one answer. */
@@ -48,14 +48,13 @@ export function toShareStarts(group: DescribeShareGroupOffsetsResponseGroup | un
   if (group === undefined || group.errorCode === ErrorCodes.UNSUPPORTED_VERSION || group.errorCode === ErrorCodes.GROUP_ID_NOT_FOUND)
     return [];
   const { groupId } = group;
-  expectNone(group.errorCode, `start offsets of group ${groupId}`, group.errorMessage);
+  expectSuccess(group, `start offsets of group ${groupId}`);
   return group.topics.flatMap(({ topicName: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, startOffset, lag, errorCode, errorMessage }) => {
       try {
         expectNone(errorCode, `start offset of group ${groupId} in ${topic}-${partition}`, errorMessage);
       } catch (error) {
-        if (onMissing === undefined || !(error instanceof Trouble)) throw error;
-        onMissing(error);
+        noteMissing(error, onMissing);
         return { topic, partition, start: null, lag: null };
       }
       return { topic, partition, start: startOffset < 0n ? null : startOffset, lag: lag < 0n ? null : lag };
@@ -75,7 +74,7 @@ export async function alterShareStarts(
     partitions: ofTopic.map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset })),
   }));
   const answer = await (await client.coordinator(groupId)).request(alterShareGroupOffsetsApi, { groupId, topics });
-  expectNone(answer.errorCode, task(failure, `change the offsets of group ${groupId}`, ["READ", "group", groupId]), answer.errorMessage);
+  expectSuccess(answer, task(failure, `change the offsets of group ${groupId}`, ["READ", "group", groupId]));
   const results = answer.responses.flatMap(({ topicName: topic, partitions }) =>
     partitions.map((each) => ({ ...each, topic, partition: each.partitionIndex })),
   );
@@ -95,7 +94,7 @@ export async function deleteShareStarts(
   const topics = [...byTopic.keys()].map((topicName) => ({ topicName }));
   const action = `delete the offsets of group ${groupId}`;
   const response = await (await client.coordinator(groupId)).request(deleteShareGroupOffsetsApi, { groupId, topics });
-  expectNone(response.errorCode, task(failure, action, ["DELETE", "group", groupId]), response.errorMessage);
+  expectSuccess(response, task(failure, action, ["DELETE", "group", groupId]));
   const results = response.responses.flatMap((result) => (byTopic.get(result.topicName) ?? []).map((at) => ({ ...at, ...result })));
   expectAllChanged(results, ({ topic }) => task(`${failure}: ${topic}`, action, ["READ", "topic", topic]));
 }

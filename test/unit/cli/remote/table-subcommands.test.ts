@@ -55,7 +55,7 @@ test("a description has the remedy, the gaps, the columns and the lines for Duck
   const problem = { code: "table-renamed", message: "its name has changed", remedy: "set it back" };
   const gaps = [{ partition: 0, from: 3, to: 7, atMs: 0 }];
   const { session, seen } = script({ ...ANSWER, tables: [makeTableFields("orders", { state: "stopped", problem, gaps })] });
-  expect(await showTable(session, "orders")).toBe(0);
+  expect(await showTable(session, "orders")).toBeUndefined();
   const lines = seen.output.split("\n").map((line) => line.trim().replace(/ +/g, " "));
   const attach = "ATTACH '' AS weir (TYPE iceberg, ENDPOINT 'http://broker-1:8080/iceberg', AUTHORIZATION_TYPE 'none');";
   for (const line of ["remedy set it back", "last error not JSON", "0 3 6 1970-01-01T00:00:00Z", "amount long", attach]) {
@@ -77,7 +77,7 @@ test("a table is resumed only with --accept-data-loss, and both answers name the
   const { session, seen } = script();
   await expect(continueTable(session, "orders", false)).rejects.toMatchObject({ code: "data-loss-not-accepted" });
   expect(seen.resumes).toBe(0);
-  expect([await continueTable(session, "orders", true), seen.resumes]).toEqual([0, 1]);
+  expect([await continueTable(session, "orders", true), seen.resumes]).toEqual([undefined, 1]);
   expect(seen.output.match(/offsets were deleted/g)).toHaveLength(2);
 });
 
@@ -130,17 +130,17 @@ test.each<[Partial<DroppedTable>, boolean, string]>([
   [{ isOutside: true, deletedOffsets: 9 }, false, "where it stays"],
 ])("the drop of %j needs --accept-data-loss: %p", async (facts, needsConsent, words) => {
   const { session, seen } = script(undefined, { ...WHOLE, ...facts });
-  expect([await removeTable(session, "orders", { dryRun: true, acceptDataLoss: true }), seen.drops]).toEqual([0, 0]);
+  expect([await removeTable(session, "orders", { dryRun: true, acceptDataLoss: true }), seen.drops]).toEqual([undefined, 0]);
   expect(seen.output).toContain(words);
   const outcome = await removeTable(session, "orders", { dryRun: false, acceptDataLoss: false }).catch(({ code }) => code);
-  expect([outcome, seen.drops]).toEqual(needsConsent ? ["data-loss-not-accepted", 0] : [0, 1]);
+  expect([outcome, seen.drops]).toEqual(needsConsent ? ["data-loss-not-accepted", 0] : [undefined, 1]);
   await removeTable(session, "orders", { dryRun: false, acceptDataLoss: true });
   expect(seen.drops).toBe(needsConsent ? 1 : 2);
 });
 
 test("a server without tables lists none and says why, and no drop is reported", async () => {
   const { session, seen } = script();
-  expect([await showTables(session), seen.warnings]).toEqual([0, [expect.stringContaining("earlier release")]]);
+  expect([await showTables(session), seen.warnings]).toEqual([undefined, [expect.stringContaining("earlier release")]]);
   await expect(showTable(session, "orders")).rejects.toMatchObject({ code: "no-table", remedy: expect.stringContaining("not Weir") });
   await expect(removeTable(session, "orders", { dryRun: false, acceptDataLoss: true })).rejects.toThrow("was not dropped");
 });
