@@ -34,7 +34,7 @@ export function addEventRoutes(api: ApiRouter): void {
     createRoute({
       method: "get",
       path: "/events",
-      operationId: "followStats",
+      operationId: "followFigures",
       summary: "Stream live stats as server-sent events",
       description: DESCRIPTION,
       request: { query: EventQuery },

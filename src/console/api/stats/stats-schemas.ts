@@ -9,10 +9,10 @@ export type Rates = z.infer<typeof Rates>;
 
 const storedBytes = z.number().describe("The size of the record batches in the object store and in WALs, before Weir's compression.");
 
-export const TopicStats = z.object({ ...Rates.shape, storedBytes }).openapi("TopicStats");
+export const TopicStats = z.object({ ...Rates.shape, storedBytes }).openapi("TopicFigures");
 export type TopicStats = z.infer<typeof TopicStats>;
 
-export const NamedTopicStats = z.object({ name: TopicName, ...TopicStats.shape }).openapi("NamedTopicStats");
+export const NamedTopicStats = z.object({ name: TopicName, ...TopicStats.shape }).openapi("NamedTopicFigures");
 
 export const MissingBroker = z
   .object({ id: Count, reason: z.string() })

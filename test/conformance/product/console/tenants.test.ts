@@ -12,7 +12,7 @@ const RULES = {
   /** It begins or ends a login, and is about no resource. */
   login: "logIn logOut beginSingleSignOn finishSingleSignOn",
   /** It answers every member, with what is inside the tenant. */
-  filtered: `getSession listTopics listTopicSettingKinds listDeletedTopics listTables listSubjects listGroups describeCluster followStats
+  filtered: `getSession listTopics listTopicSettingKinds listDeletedTopics listTables listSubjects listGroups describeCluster followFigures
     listOpenTransactions describeAccess listTenants createProducer`,
   /** It names a resource, and is refused if that is outside. Inside, ACLs decide. */
   named: `getTopic createTopic forkTopic deleteTopic listPartitions addPartitions deleteRecords emptyTopic getTopicSettings changeTopicSettings
@@ -100,7 +100,7 @@ function nameFields(id: string, place: Place, second = place): Readonly<Record<s
     readRecords: { decode: "true" },
     readRecord: { offset: "0" },
     downloadRecord: { offset: "0" },
-    followStats: { watch: "cluster,brokers", topics: topic, rounds: 1 },
+    followFigures: { watch: "cluster,brokers", topics: topic, rounds: 1 },
     resetGroup: { topics: [{ name: secondTopic }] },
     createGroup: { group: `${place.prefix}fresh`, topics: [{ name: secondTopic }] },
     copyGroup: { target: `${second.prefix}copy` },
@@ -204,7 +204,7 @@ check("a member reads nothing by a name outside its tenant, and cannot tell what
 check("a member changes nothing outside its tenant", async () => {
   const readState = async () =>
     [...(await readAll(ROOT, OTHER)), ...(await readAll(ROOT, ORDINARY))].filter(
-      ({ id }) => !/^(?:listBrokers|followStats|describeCluster|getTopicPrice|readRecords|exportRecords)$/.test(id),
+      ({ id }) => !/^(?:listBrokers|followFigures|describeCluster|getTopicPrice|readRecords|exportRecords)$/.test(id),
     );
   const before = await readState();
   const answers: Awaited<ReturnType<typeof call>>[] = [];
