@@ -60,7 +60,7 @@ const OF_SERVER: Causes = [
 const NO_KDC = ["the KDC cannot be reached", "check the realm's kdc in krb5.conf, the network and DNS"] as const;
 
 const OF_CLIENT: Causes = [
-  [/^(Cannot contact any KDC|Cannot find KDC|Cannot resolve network address|no answer within)/, ...NO_KDC],
+  [/^(Cannot contact any KDC|Cannot find KDC|Cannot resolve network address|no response within)/, ...NO_KDC],
   [
     /^Server .*not found in Kerberos database/,
     "the KDC does not know the service principal",
