@@ -139,10 +139,10 @@ function moveIntoZones(all: readonly Task[], threads: readonly Thread[]): void {
       Iterator.from(ids).flatMap((id) => (byId.has(id) ? [byId.get(id)!] : [])),
       (task) => task.subtopologyId,
     );
-  const vacancies = threads.map((thread) => ({ thread, now: sortOut(thread.active), before: sortOut(thread.member.previous.active) }));
+  const placements = threads.map((thread) => ({ thread, now: sortOut(thread.active), before: sortOut(thread.member.previous.active) }));
   for (const [subtopologyId, { length }] of Map.groupBy(all, (task) => task.subtopologyId)) {
     const most = Math.ceil(length / threads.length);
-    const holders = vacancies.map(({ thread, now, before }) => {
+    const holders = placements.map(({ thread, now, before }) => {
       const held = now.get(subtopologyId) ?? [];
       const items = held.filter(({ isStateful, warm }) => !isStateful || !warm.some(({ process }) => process === thread.process));
       const hasExtra = thread.active.size > share && items.length > 0;
