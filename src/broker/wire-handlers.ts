@@ -32,38 +32,63 @@ export interface HandlerInputs extends ServingParts {
 }
 
 export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
-  const { config, world, metadata, owned, cluster, security, coordinators, traffic, tables } = inputs;
-  const { fencing, waiters, relay, stats, lag, registry, links, decompress } = inputs;
+  const { config, world, metadata, owned, cluster, security, coordinators, waiters, decompress } = inputs;
+  const { clock, random, logger, metrics, storeUsage, crc32c, blockCodecs } = world;
+  const { storage, partitions, topicRules } = owned;
+  const { authorizer, credentials, tokens, quotas } = security;
+  const { groups, transactions, gate, markers } = coordinators;
   return createApiHandlers({
-    ...world,
-    ...owned,
-    ...security,
-    ...coordinators,
     config,
     metadata,
     ranges: metadata.committedRanges,
     admin: cluster.admin,
-    fencing,
+    fencing: inputs.fencing,
+    storage,
+    bandwidth: world.bandwidth,
+    partitions,
+    topicRules,
     waiters,
-    relay,
-    stats,
-    lag,
-    registry,
-    links,
+    authorizer,
+    credentials,
+    tokens,
+    quotas,
+    clientZones: inputs.traffic.clientZones,
+    zoneTraffic: inputs.traffic,
+    relay: inputs.relay,
+    stats: inputs.stats,
+    lag: inputs.lag,
+    registry: inputs.registry,
+    startChecker: (listener) => world.startChecker(listener),
+    links: inputs.links,
+    tables: inputs.tables.commands,
+    groups,
+    transactions,
+    gate,
+    markers,
+    shareCoordinator: coordinators.shareCoordinator,
+    shareState: coordinators.shareState,
+    shares: coordinators.shares,
     decompress,
-    clientZones: traffic.clientZones,
-    zoneTraffic: traffic,
-    tables: tables.commands,
+    blockCodecs,
+    crc32c,
+    clock,
+    random,
+    logger,
+    metrics,
+    storeUsage,
     ...(config.getBoolean("client.metrics.enable") ? { clientMetrics: receiveClientMetrics(inputs) } : {}),
   });
 }
 
 function receiveClientMetrics({ config, world, metadata }: HandlerInputs): ClientMetrics {
+  const { clock, metrics, crc32c, blockCodecs } = world;
   const { CLIENT_METRICS } = ConfigResourceType;
   return new ClientMetrics({
-    ...world,
+    clock,
+    metrics,
+    crc32c,
     maxBytes: config.getNumber("telemetry.max.bytes"),
-    decompress: (codec, bytes, maxBytes) => decompressBytes(codec, bytes, maxBytes, world.blockCodecs),
+    decompress: (codec, bytes, maxBytes) => decompressBytes(codec, bytes, maxBytes, blockCodecs),
     subscriptions: {
       getToken: () => metadata.image.getConfigsToken(CLIENT_METRICS),
       list: () =>
