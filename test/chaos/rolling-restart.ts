@@ -3,19 +3,23 @@
  * and the Python clients.
  *
  *   bun test/chaos/rolling-restart.ts [--wal s3,peer,mirror-s3] [--node-id without,with] [--pace quick,slow] [--rounds 1]
- *                                     [--override KEY=VALUE]... [--logs]
+ *                                     [--override KEY=VALUE]... [--earlier FILE] [--logs]
  *
  * A quick restart stops the next broker as soon as the last one is ready. A slow one waits until the balancer has filled it. Both end when
  * every broker has partitions again. A pause is the longest time that a record waits for its acknowledgement or its reader, or that a
  * transaction takes. Pauses are printed, and are never a finding.
  *
+ * With --earlier, the cluster begins with that executable of an earlier release. The restarts change to this release and back, in turns.
+ *
  * The exit code is 1 if an error reaches an application, a member cannot commit or misses a record, or a broker ends with an error.
  */
+import { realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { metadataApi, newMetadataRequest } from "../../src/protocol/messages/metadata.ts";
 import { readMachineBusySeconds } from "../bench/process-usage.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
+import { weirExecutable } from "../support/weir-process.ts";
 import { waitUntil } from "./cluster/stage.ts";
 import { Application, everyJavaClient, franzGo, librdkafka } from "./hosts/applications.ts";
 import type { Host, Settings } from "./hosts/host.ts";
@@ -34,6 +38,7 @@ export interface RestartOptions {
   /** One rolling restart for each. */
   readonly paces: readonly (typeof PACES)[number][];
   readonly settings: Settings;
+  readonly earlier?: string | undefined;
   /** Keeps the brokers' logs also when nothing is found. */
   readonly logs: boolean;
   readonly say: (line: string) => void;
@@ -73,7 +78,7 @@ class RollingRestart {
 
   async start(): Promise<void> {
     const hosts = await Promise.all([1, 2, 3].map(() => this.#hosts.add()));
-    await Promise.all(hosts.map((host) => this.#startBroker(host)));
+    await Promise.all(hosts.map((host) => this.#startBroker(host, this.#options.earlier)));
     for (const library of LIBRARIES) {
       const options = { title: library.name, topic: library.name.toLowerCase(), intervalMs: INTERVAL_MS };
       this.#applications.push(await Application.start(this.#hosts, library, options));
@@ -84,11 +89,11 @@ class RollingRestart {
   }
 
   async restartAll(): Promise<void> {
-    for (const pace of this.#options.paces) {
+    for (const [turn, pace] of this.#options.paces.entries()) {
       await this.#measure(pace, async () => {
         for (const host of this.#hosts.present) {
           await host.stop();
-          await this.#startBroker(host);
+          await this.#startBroker(host, turn % 2 === 1 ? this.#options.earlier : undefined);
           if (pace === "slow") await this.#waitWhole();
         }
         await this.#waitWhole();
@@ -97,8 +102,9 @@ class RollingRestart {
     }
   }
 
-  #startBroker(host: Host): Promise<void> {
-    return host.start({ settings: { "node.id": this.#options.hasNodeId ? `${host.member}` : undefined } });
+  async #startBroker(host: Host, executable = weirExecutable): Promise<void> {
+    await host.start({ executable, settings: { "node.id": this.#options.hasNodeId ? `${host.member}` : undefined } });
+    if (realpathSync(`/proc/${host.pid}/exe`) !== realpathSync(executable)) throw new Error(`${host.name} does not run ${executable}`);
   }
 
   async #waitWorking(): Promise<void> {
@@ -192,6 +198,7 @@ async function main(): Promise<number> {
       pace: text(PACES.join(",")),
       rounds: text("1"),
       override: { type: "string", multiple: true, default: [] },
+      earlier: { type: "string" },
       logs: { type: "boolean", default: false },
     },
   });
@@ -204,7 +211,15 @@ async function main(): Promise<number> {
   const results = new Map<string, RestartResult>();
   for (const wal of values.wal.split(",").map(parseWalKind)) {
     for (const word of parseWords("node-id", values["node-id"], ["without", "with"])) {
-      const options = { wal, hasNodeId: word === "with", paces, settings, logs: values.logs, say: console.log };
+      const options = {
+        wal,
+        hasNodeId: word === "with",
+        paces,
+        settings,
+        earlier: values.earlier && realpathSync(values.earlier),
+        logs: values.logs,
+        say: console.log,
+      };
       results.set(describeRun(options), await runRollingRestart(options));
     }
   }
