@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { runFeatureSimulation } from "./feature-simulation.ts";
 import { FEATURES } from "./stage.ts";
 
-test.each([2, 4])(
+test.each([2, 5])(
   "seed %d finds nothing with all features at once",
   (seed) => {
     const { findings, tallies } = runFeatureSimulation({ seed, minutes: 2.5 }, [...FEATURES]);
