@@ -410,8 +410,11 @@ export class PartitionRegistry {
       const limits = { endOffset, maxBytes: REBUILD_READ_BYTES, atLeastOneBatch: true };
       const slice = stream.tryRead(at, limits) ?? (await stream.read(at, limits));
       try {
-        // Unreadable is not absent: producer state without these batches would take duplicates for new ones.
-        if (slice.sizeBytes === 0) throw unreadable(log, at, endOffset);
+        if (slice.sizeBytes === 0) {
+          if (await this.#isCompactedAway(stream, at, endOffset)) break;
+          // Unreadable is not absent: producer state without these batches would take duplicates for new ones.
+          throw unreadable(log, at, endOffset);
+        }
         await forEachHeader(slice, (batch, bytes) => {
           log.replayBatch(batch, bytes, nowMs);
           batches += 1;
@@ -422,6 +425,15 @@ export class PartitionRegistry {
       }
     }
     return batches;
+  }
+
+  /** Log compaction may remove the last batches below the point of a fork. The next stored batch proves that. */
+  async #isCompactedAway(stream: Stream, fromOffset: number, endOffset: number): Promise<boolean> {
+    if (endOffset >= this.#findCompactedEnd(stream.id)) return false;
+    const next = await stream.read(fromOffset, { endOffset: stream.nextOffset, maxBytes: 1, atLeastOneBatch: true });
+    const isBeyond = next.sizeBytes > 0 && next.firstOffset >= endOffset;
+    next.release();
+    return isBeyond;
   }
 
   #add(log: PartitionLog): void {

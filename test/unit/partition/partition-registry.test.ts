@@ -1,12 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { readStoredBatch, viewOf } from "../../../src/partition/batch/batch-layout.ts";
+import { makeEmptyBatch } from "../../../src/partition/batch/empty-batch.ts";
 import { decodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { CHECKPOINT_BATCHES, CHECKPOINT_NEW_PRODUCERS } from "../../../src/partition/checkpoint-pace.ts";
 import { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../src/protocol/messages/produce.ts";
 import type { CommittedRangesPort } from "../../../src/storage/ports.ts";
+import type { ReadLimits, RecordsSlice } from "../../../src/storage/types.ts";
 import { ApiHarness, ApiHarnessOver } from "../support/api-harness.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { FakeStorage, type FakeStream } from "../support/fake-storage.ts";
@@ -279,6 +281,48 @@ describe("compacted partitions", () => {
       await api.partitions.open(topicId, 0);
     }
     expect(opened).toEqual([50, 50, 0, 0]);
+  });
+
+  test.each([
+    ["compact", 10, true],
+    ["compact", 8, false],
+    ["delete", 10, false],
+  ])("a fork at 10 without a checkpoint, with %s and no batch from 5 to %d, opens: %p", async (policy, nextStart, opens) => {
+    const ranges: CommittedRangesPort = {
+      ...NO_PAGES,
+      findRange: () => undefined,
+      getRanges: () => [],
+      getForkedEnd: () => 10,
+      getStateEnd: () => 0,
+      getCommittedEnd: () => 20,
+      getCheckpoint: () => undefined,
+      getOwner: () => undefined,
+    };
+    const api = new ApiHarnessOver({}, new FakeStorage(), new FakeMetadata(), undefined, { ranges });
+    const { topicId } = api.metadata.addTopic("t", 1, { "cleanup.policy": policy });
+    api.metadata.setPartition(topicId, 0, { committedEndOffset: 20 });
+    const stored = [
+      [0, 5],
+      [nextStart, 20],
+    ] as const;
+    const readOne = (offset: number, { endOffset }: ReadLimits): RecordsSlice => {
+      const [firstOffset, nextOffset] = stored.find(([, end]) => offset < end && end <= endOffset) ?? [offset, offset];
+      const offsets = nextOffset - firstOffset;
+      const bytes = offsets === 0 ? new Uint8Array() : makeEmptyBatch({ baseOffset: firstOffset, offsets, leaderEpoch: 0 }, () => 0);
+      const tryCopy = (at: number, length: number, target: Uint8Array, targetAt: number): boolean => {
+        target.set(bytes.subarray(at, at + length), targetAt);
+        return true;
+      };
+      return { firstOffset, nextOffset, sizeBytes: bytes.length, tryCopy, release: () => {} } as RecordsSlice;
+    };
+    const openStream = api.storage.openStream.bind(api.storage);
+    api.storage.openStream = (id, options) =>
+      Object.assign(openStream(id, options), {
+        tryRead: readOne,
+        read: async (offset: number, limits: ReadLimits) => readOne(offset, limits),
+      });
+    const opened = await api.partitions.open(topicId, 0).catch(() => undefined);
+    expect(opened instanceof PartitionLog).toBe(opens);
   });
 
   test("each upload has a checkpoint, so that log compaction reaches the end of a log that falls silent", async () => {
