@@ -117,6 +117,7 @@ class Simulation {
   readonly #hosts: SimHosts | undefined;
   readonly #pool: HostPool | undefined;
   readonly #nemesis: Nemesis | NodeNemesis | HostNemesis;
+  readonly #sweepsSoon: boolean;
   readonly #objects: ObjectWatch;
   readonly #audit: BucketAudit;
   /** The first of the workloads. Every scenario has it. */
@@ -201,6 +202,9 @@ class Simulation {
       wallMs: () => WALL_BASE_MS + this.#scheduler.nowMs,
       find: hasPages ? (anomaly, detail) => this.#history.find(anomaly, detail) : find,
     });
+    this.#sweepsSoon =
+      (this.#hosts ?? this.#scenario.pages) !== undefined ||
+      launcherOptions.sizes.settings?.some((text) => text.startsWith("sweep.interval.ms=")) === true;
     if (hasPages) bucket.watchers.push(new PageTallies((name) => this.#history.tally(name)));
     this.#audit = new BucketAudit(bucket, this.#objects, auditor, find, this.#hosts?.fastBuckets ?? []);
   }
@@ -366,7 +370,7 @@ class Simulation {
     }
     if (this.#hosts !== undefined && (this.#options.crashesAreFindings ?? true)) await this.#awaitSweeps(this.#hosts, sleep);
     // Elsewhere the second sweep is an hour away, and the last restart repeats the first.
-    const zombieKeys = (this.#hosts ?? this.#scenario.pages) === undefined ? [] : this.#objects.zombieKeys;
+    const zombieKeys = this.#sweepsSoon ? this.#objects.zombieKeys : [];
     await this.#audit.run(true, new Set([...this.#objects.revivedKeys, ...zombieKeys, ...(this.#hosts?.lateKeys ?? [])]));
     await this.#nodes?.audit();
     const cluster = this.#cluster;
