@@ -320,7 +320,9 @@ describe("weir's verbs", () => {
         const line = `${script}\nCOMP_WORDS=(${words}); COMP_CWORD=${index}; _weir; echo "\${COMPREPLY[@]}"`;
         return (await runTool(["bash", "-c", line])).stdout.trim();
       };
-      expect(await ask('weir topic ""', 2)).toBe("list create describe fork restore-uncleaned delete undelete empty delete-key add-partitions");
+      expect(await ask('weir topic ""', 2)).toBe(
+        "list create describe fork restore-uncleaned delete undelete empty delete-key add-partitions",
+      );
       expect(await ask("weir topic create --pa", 3)).toBe("--partitions");
       expect(await ask("weir topic create add-part", 3)).toBe("");
       expect(await ask("weir comp", 1)).toBe("completion");
