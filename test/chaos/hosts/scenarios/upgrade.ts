@@ -1,6 +1,6 @@
 /** A cluster of an earlier release is upgraded under load, as docs/upgrade.md describes, and then changes its kind of WAL. */
 import { realpathSync } from "node:fs";
-import { FORMAT_LEVELS, NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
+import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { weirExecutable } from "../../../support/weir-process.ts";
 import { type BrokerOptions, type Host, KAFKA_PORT } from "../host.ts";
 import { type Hosts, plainWalKinds, WAL_FILE, type WalKind, walSettings } from "../hosts.ts";
@@ -78,12 +78,10 @@ async function upgrade(stage: Stage): Promise<void> {
   await roll(stage, "to this release", (host) => asBefore(host, weirExecutable));
   await roll(stage, "back to the earlier release", (host) => asBefore(host, earlier), second);
 
-  const format = Number(
-    /^weir\.format\s+(\d+)/m.exec(await hosts.weir(["features", "describe", "--bootstrap-server", hosts.bootstrap]))?.[1],
-  );
-  if (!(format > 0)) throw new Error("weir features describe shows no cluster format");
+  // Early releases do not show their format. Remote sides came in the same release as `weir cluster balance`.
+  const hasSides = /^ *balance\b/m.test(Bun.spawnSync([earlier, "cluster", "--help"]).stdout.toString());
   await first.stop();
-  if (format < FORMAT_LEVELS.sides) await expectRefusal(stage, first, withKind(options.wal), /cluster-format-old/);
+  if (!hasSides) await expectRefusal(stage, first, withKind(options.wal), /cluster-format-old/);
   await startAgain(stage, first, asBefore(first, weirExecutable));
   await second.kill();
   await startAgain(stage, second, asBefore(second, weirExecutable));
