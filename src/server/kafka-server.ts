@@ -311,9 +311,9 @@ export class KafkaServer {
     return this.dispatcher.countLatencies(apiKey);
   }
 
-  /** The listeners that clients have used within the last seconds. */
-  listReached(): readonly string[] {
-    return this.shared.reached.list();
+  /** The listeners that clients have used after that time. Default: within the last seconds. */
+  listReached(sinceMs?: number): readonly string[] {
+    return this.shared.reached.list(sinceMs);
   }
 
   /** The connections of the HTTP API's users are left out. */

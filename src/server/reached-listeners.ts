@@ -21,8 +21,7 @@ export class ReachedListeners {
     if (API_KEYS.has(apiKey)) this.#reachedMs.set(listenerName, nowMs);
   }
 
-  list(): readonly string[] {
-    const sinceMs = this.#clock.monotonicMs() - WITHIN_MS;
+  list(sinceMs = this.#clock.monotonicMs() - WITHIN_MS): readonly string[] {
     return [...this.#reachedMs].flatMap(([name, atMs]) => (atMs > sinceMs ? [name] : []));
   }
 }

@@ -223,4 +223,10 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     bug: "A recovering broker kept failing on a damaged side. The restarted broker had the intact device, and waited for its turn for ever",
     fix: "The process that has the device waits at most 10 s for another attempt (`src/recovery/takeover-plan.ts`)",
   },
+  {
+    seed: 1_339_379,
+    scenario: "machines-half-working",
+    bug: "A listener broke just before a partition arrived. Its last clients counted as proof, so the broker kept the partition",
+    fix: "Earlier requests count only if the load has ended at other brokers too (`src/cluster/fitness/reachability.ts`)",
+  },
 ];

@@ -87,7 +87,7 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
   const shedding = new Shedding({ ...common, ownership, handOver, getWork: (id) => meter.getWork(id), isUploadStalled });
   const reachability = new Reachability({
     ...{ ...common, meter, ownership, shedding },
-    listReached: () => server.listReached(),
+    listReached: (sinceMs) => server.listReached(sinceMs),
     isHindered: () => store.isStalled || storage.state.kind !== "serving",
     isBalanced: config.getBoolean("auto.leader.rebalance.enable"),
   });

@@ -22,7 +22,7 @@ export async function findResumed(options: OtherOwnersOptions, partitions: reado
   const owners = partitions.flatMap((id) => options.metadata.image.getPartition(id.topicId, id.partition)?.ownerNodeId ?? []);
   const keys = new Set(partitions.map(streamKey));
   const measured = await ask(options, listOthers(options, owners));
-  return measured.filter((work) => keys.has(streamKey(work)) && isActiveWithin((work.writes ?? 0) | (work.reads ?? 0), RECENT_SAMPLES));
+  return measured.filter((work) => keys.has(streamKey(work)) && isRecent(work));
 }
 
 /** Those of `own` whose topic has regular clients at half of its partitions on some other brokers. */
@@ -42,11 +42,29 @@ export async function findBusyElsewhere(options: OtherOwnersOptions, own: readon
   });
 }
 
+/** Whether other brokers lead ordinary partitions, and those that are asked all respond that these have no clients. */
+export async function areOthersIdle(options: OtherOwnersOptions): Promise<boolean> {
+  const { image } = options.metadata;
+  const owners = [...image.topics()].flatMap(({ isInternal, partitions }) =>
+    isInternal ? [] : partitions.map((each) => each.ownerNodeId),
+  );
+  const responses = await askEach(options, listOthers(options, owners).slice(0, COMPARED_BROKERS));
+  const isUsed = (work: PartitionWork): boolean => image.getTopicById(work.topicId)?.isInternal === false && isRecent(work);
+  return responses.length > 0 && responses.every((measured) => measured !== undefined && !measured.some(isUsed));
+}
+
+function isRecent({ writes = 0, reads = 0 }: PartitionWork): boolean {
+  return isActiveWithin(writes | reads, RECENT_SAMPLES);
+}
+
 function listOthers({ nodeId }: OtherOwnersOptions, owners: readonly number[]): readonly number[] {
   return [...new Set(owners)].filter((owner) => owner !== nodeId && owner >= 0);
 }
 
-async function ask({ peers }: OtherOwnersOptions, nodeIds: readonly number[]): Promise<readonly PartitionWork[]> {
-  const answers = await Promise.all(nodeIds.map((nodeId) => peers.request(nodeId, WORK, null, ASK_WITHIN_MS).catch(ignoreTrouble)));
-  return answers.flatMap((work) => work ?? []);
+async function ask(options: OtherOwnersOptions, nodeIds: readonly number[]): Promise<readonly PartitionWork[]> {
+  return (await askEach(options, nodeIds)).flatMap((work) => work ?? []);
+}
+
+function askEach({ peers }: OtherOwnersOptions, nodeIds: readonly number[]): Promise<(readonly PartitionWork[] | undefined)[]> {
+  return Promise.all(nodeIds.map((nodeId) => peers.request(nodeId, WORK, null, ASK_WITHIN_MS).catch(ignoreTrouble)));
 }

@@ -20,7 +20,7 @@ import { Holdings } from "../balance/holdings.ts";
 import { findLongestPause } from "../load/activity.ts";
 import type { PartitionWork } from "../load/load-report.ts";
 import type { WorkMeter } from "../load/work-meter.ts";
-import { findBusyElsewhere, findResumed, type OtherOwnersOptions } from "./other-owners.ts";
+import { areOthersIdle, findBusyElsewhere, findResumed, type OtherOwnersOptions } from "./other-owners.ts";
 import type { Shedding } from "./shedding.ts";
 
 export interface ReachabilityOptions extends OtherOwnersOptions {
@@ -28,8 +28,8 @@ export interface ReachabilityOptions extends OtherOwnersOptions {
   readonly meter: Pick<WorkMeter, "onTold" | "onSampled" | "getActivity" | "silentSamples">;
   readonly ownership: Pick<Ownership, "leaderEpochOf" | "list" | "onChange">;
   readonly shedding: Pick<Shedding, "isPossible" | "shed">;
-  /** The listeners that clients have used within the last seconds. */
-  readonly listReached: () => readonly string[];
+  /** The listeners that clients have used after that time. Default: within the last seconds. */
+  readonly listReached: (sinceMs?: number) => readonly string[];
   /** Clients that came now might not be served. */
   readonly isHindered: () => boolean;
   /** `auto.leader.rebalance.enable` */
@@ -39,17 +39,24 @@ export interface ReachabilityOptions extends OtherOwnersOptions {
   readonly metrics: Metrics;
 }
 
-/** Partitions whose clients have not come. Times are in samples of the work meter, so a pause of this process does not count. */
-interface Awaited {
+/** Partitions whose clients have not come. */
+interface Missed {
   readonly partitions: readonly StreamId[];
   /** Those of their clients that nobody has reached here. Empty: any listener. */
-  readonly listeners: readonly string[];
+  listeners: readonly string[];
+}
+
+/** The wait is in samples of the work meter, so a pause of this process does not count. */
+interface Awaited extends Missed {
+  readonly arrivedMs: number;
+  /** Clients came shortly before the arrival. Since then the listener has broken, or the load has ended. */
+  readonly wasReached: boolean;
   /** The longest that their clients have made. */
   readonly pause: number;
   samples: number;
 }
 
-interface Returned extends Awaited {
+interface Returned extends Missed {
   /** They are watched at their next owners until then. */
   watchedUntilMs: number;
   /** No partitions are wanted until then. */
@@ -124,8 +131,7 @@ export class Reachability {
       );
     if (this.#returned !== undefined) await this.#watch(this.#returned);
     if (!shedding.isPossible) return;
-    const overdue = this.#awaited.find(({ samples, pause }) => samples >= Math.max(WAIT.leastSamples, WAIT.pauses * (pause + 1)));
-    const missed = overdue ?? (await this.#findDeserted());
+    const missed = (await this.#findOverdue()) ?? (await this.#findDeserted());
     if (missed !== undefined) await this.#return(missed);
   }
 
@@ -137,18 +143,17 @@ export class Reachability {
     return this.#options.metadata.image.getTopicById(topicId)?.isInternal === true;
   }
 
-  #isReached(listeners: Awaited["listeners"]): boolean {
-    const reached = this.#options.listReached();
+  #isReached(listeners: Missed["listeners"], sinceMs?: number): boolean {
+    const reached = this.#options.listReached(sinceMs);
     return listeners.length === 0 ? reached.length > 0 : listeners.every((name) => reached.includes(name));
   }
 
-  #await(arrived: readonly PartitionWork[], usedListeners: readonly string[]): void {
+  #await(arrived: readonly PartitionWork[], listeners: readonly string[]): void {
     const busy = arrived.filter((work) => !this.#isInternal(work) && (work.writes ?? 0) + (work.reads ?? 0) > 0);
     const pause = findLongestPause(busy.reduce((bits, { writes = 0, reads = 0 }) => bits | writes | reads, 0));
     if (pause === undefined) return;
-    const listeners = usedListeners.filter((name) => !this.#isReached([name]));
-    if (this.#isReached(usedListeners)) this.#count("proven");
-    else this.#awaited.push({ partitions: busy, listeners, pause, samples: 0 });
+    const arrivedMs = this.#options.clock.monotonicMs();
+    this.#awaited.push({ partitions: busy, listeners, arrivedMs, wasReached: this.#isReached(listeners), pause, samples: 0 });
   }
 
   #noteSample(): void {
@@ -156,8 +161,10 @@ export class Reachability {
     const isUsed = (id: StreamId): boolean => ((meter.getActivity(id).writes | meter.getActivity(id).reads) & 1) !== 0;
     this.#awaited = this.#awaited.filter((awaited) => {
       awaited.samples += Number(!isHindered());
+      const { listeners, arrivedMs, partitions } = awaited;
+      awaited.listeners = listeners.filter((name) => !this.#isReached([name], arrivedMs));
       // The clients of a relay use no listener here.
-      if (!this.#isReached(awaited.listeners) && !awaited.partitions.some(isUsed)) return true;
+      if (!this.#isReached(listeners, arrivedMs) && !partitions.some(isUsed)) return true;
       this.#count("proven");
       this.#counts = { returns: 0, verdicts: 0, desertions: 0 };
       return false;
@@ -166,8 +173,20 @@ export class Reachability {
     this.#desertedSamples = isHindered() || this.#isReached([]) || meter.silentSamples === 0 ? 0 : this.#desertedSamples + 1;
   }
 
+  async #findOverdue(): Promise<Missed | undefined> {
+    const overdue = this.#awaited.find(({ samples, pause }) => samples >= Math.max(WAIT.leastSamples, WAIT.pauses * (pause + 1)));
+    if (overdue?.wasReached !== true) return overdue;
+    const hasLoadEnded = await areOthersIdle(this.#options);
+    // Its clients may have come meanwhile.
+    if (!this.#awaited.includes(overdue)) return undefined;
+    if (!hasLoadEnded) return overdue;
+    this.#awaited = this.#awaited.filter((other) => other !== overdue);
+    this.#count("quiet");
+    return undefined;
+  }
+
   /** No move leads to new topics, to a takeover or to a listener that breaks later. A pinned partition counts only if it has had clients. */
-  async #findDeserted(): Promise<Awaited | undefined> {
+  async #findDeserted(): Promise<Missed | undefined> {
     const { metadata, meter, ownership, isBalanced, clock, nodeId } = this.#options;
     if (!isBalanced || this.#desertedSamples < DESERTED_SAMPLES || clock.monotonicMs() < this.#compareFromMs) return undefined;
     this.#desertedSamples = 0;
@@ -180,10 +199,10 @@ export class Reachability {
     );
     if (partitions.length === 0 || this.#isReached([])) return undefined;
     this.#compareFromMs = clock.monotonicMs() + longestPauseMs(AFTER_DESERTED, ++this.#counts.desertions);
-    return { partitions, listeners: [], pause: 0, samples: 0 };
+    return { partitions, listeners: [] };
   }
 
-  async #return(missed: Awaited): Promise<void> {
+  async #return(missed: Missed): Promise<void> {
     const { shedding, clock, logger } = this.#options;
     const hasOtherCause = this.#isOtherInTrouble();
     const moved = await shedding.shed(missed.partitions, WHY);
@@ -194,7 +213,8 @@ export class Reachability {
     logger.info("broker.misses-clients", message, { topics: this.#nameTopics(moved), addresses: this.#describeAddresses() });
     const watchedUntilMs = clock.monotonicMs() + RESUME_WITHIN_MS;
     const untilMs = clock.monotonicMs() + longestPauseMs(WITHOUT_PROOF, ++this.#counts.returns);
-    this.#returned = { ...missed, partitions: [...moved, ...(this.#returned?.partitions ?? [])], watchedUntilMs, untilMs, hasOtherCause };
+    const partitions = [...moved, ...(this.#returned?.partitions ?? [])];
+    this.#returned = { listeners: missed.listeners, partitions, watchedUntilMs, untilMs, hasOtherCause };
   }
 
   async #watch(returned: Returned): Promise<void> {

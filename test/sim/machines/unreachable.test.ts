@@ -186,6 +186,35 @@ test(
   TIMEOUT_MS,
 );
 
+test(
+  "clients that came before a move do not prove that the listener still works",
+  () => {
+    const cluster = start(2, 4, false);
+    const producer = new SteadyProducer(cluster, TOPIC);
+    const victim = cluster.hosts[1]!;
+    cluster.run(12_000);
+    cluster.network.shutOutClients(victim.address, "refuse");
+    expect(cluster.reassign(1, TOPIC, cluster.listOwners(TOPIC).indexOf(1), 2)).toBe(ErrorCodes.NONE);
+    awaitVerdict(cluster, victim, 20_000);
+    expect([countOwned(cluster, 2), producer.listUnserved()]).toEqual([0, []]);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "a move right after the end of all load is not undone",
+  () => {
+    const cluster = start(2, 4, false);
+    const producer = new SteadyProducer(cluster, TOPIC);
+    cluster.run(12_000);
+    producer.isPaused = true;
+    expect(cluster.reassign(1, TOPIC, cluster.listOwners(TOPIC).indexOf(1), 2)).toBe(ErrorCodes.NONE);
+    cluster.run(30_000);
+    expect([countOwned(cluster, 2), listEvents(cluster, "broker.misses-clients")]).toEqual([3, []]);
+  },
+  TIMEOUT_MS,
+);
+
 /** Broker 2 gets a partition whose producer stops at that moment. It also has a busy partition of TOPIC. */
 function moveStopped(isBalanced: boolean) {
   const cluster = start(2, 2, isBalanced);
