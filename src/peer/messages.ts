@@ -6,7 +6,7 @@
  * A newer release may add properties, kinds and, above a version, types.
  */
 import { nonRetryable } from "../base/trouble.ts";
-import { decodeBody, encodeBody } from "./body-codec.ts";
+import { decodeBody, encodeBody, type Renames } from "./body-codec.ts";
 
 export const PROTOCOL_VERSION = 1;
 export const FRAME_HEADER_BYTES = 4;
@@ -21,29 +21,20 @@ export type PeerMessage =
   | { readonly type: "failure"; readonly id: number; readonly code: string; readonly message: string; readonly retryable: boolean };
 
 /** In the requests of these calls, some fields have another name on the wire than in the code. No key there is chosen by a user. */
-const RENAMED_CALLS: ReadonlySet<string> = new Set(["controller", "relay", "give", "share-state"]);
-const TO_WIRE = new Map([
+const RENAMED_CALLS: ReadonlySet<unknown> = new Set(["controller", "relay", "give", "share-state"]);
+const TO_WIRE: Renames = [
   ["leaderEpoch", "term"],
   ["recoveringBroker", "custodian"],
-]);
-const FROM_WIRE = new Map(Array.from(TO_WIRE, ([name, onWire]) => [onWire, name]));
+];
+const FROM_WIRE: Renames = TO_WIRE.map(([name, onWire]) => [onWire, name]);
 
-function renameBody(message: PeerMessage, names: ReadonlyMap<string, string>): PeerMessage {
-  return "kind" in message && RENAMED_CALLS.has(message.kind) ? { ...message, body: renameFields(message.body, names) } : message;
-}
-
-function renameFields(value: unknown, names: ReadonlyMap<string, string>): unknown {
-  if (Array.isArray(value)) return value.map((item) => renameFields(item, names));
-  if (value instanceof Map) return new Map(Array.from(value, ([key, held]) => [key, renameFields(held, names)]));
-  if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
-  const renamed: Record<string, unknown> = {};
-  for (const [name, held] of Object.entries(value)) renamed[names.get(name) ?? name] = renameFields(held, names);
-  return renamed;
+function isRenamed(message: unknown): boolean {
+  return RENAMED_CALLS.has((message as { readonly kind?: unknown } | null)?.kind);
 }
 
 /** Throws Trouble "peer-message-too-large". */
 export function encodeFrame(message: PeerMessage): Uint8Array {
-  const body = encodeBody(renameBody(message, TO_WIRE));
+  const body = encodeBody(message, isRenamed(message) ? TO_WIRE : []);
   if (body.length > MESSAGE_BYTES_MAX) {
     throw nonRetryable("peer-message-too-large", `a message to another broker has ${body.length} bytes; the limit is ${MESSAGE_BYTES_MAX}`);
   }
@@ -63,11 +54,11 @@ const FIELDS: Readonly<Record<PeerMessage["type"], Readonly<Record<string, strin
 
 /** Throws on anything that is no message. */
 export function decodeMessage(bytes: Uint8Array): PeerMessage {
-  const value = decodeBody(bytes) as Readonly<Record<string, unknown>> | null;
+  const value = decodeBody(bytes, (json) => (isRenamed(json) ? FROM_WIRE : [])) as Readonly<Record<string, unknown>> | null;
   const type = value?.type;
   if (value === null || typeof type !== "string" || !Object.hasOwn(FIELDS, type)) throw new TypeError("unknown message type");
   for (const [field, wanted] of Object.entries(FIELDS[type as PeerMessage["type"]])) {
     if (typeof value[field] !== wanted) throw new TypeError(`${type}.${field} is not a ${wanted}`);
   }
-  return renameBody(value as PeerMessage, FROM_WIRE);
+  return value as PeerMessage;
 }

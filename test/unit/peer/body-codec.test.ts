@@ -25,6 +25,15 @@ test("every value that may be sent comes back", () => {
   expect(polluted.isAdmin).toBeUndefined();
 });
 
+test("properties are renamed at any depth and in their order, keys of maps are not, and the sender's value stays", () => {
+  const make = () => ({ a: 1, z: [{ b: 2, a: new Map([["a", { a: 3 }]]) }] });
+  const value = make();
+  const body = encodeBody(value, Object.entries({ a: "x", b: "y" }));
+  expect(Buffer.from(body).toString()).toBe('{"x":1,"z":[{"y":2,"x":{"$":"map","value":[["a",{"x":3}]]}}]}');
+  expect(value).toEqual(make());
+  expect(decodeBody(body, () => Object.entries({ x: "a", y: "b" }))).toEqual(make());
+});
+
 test("a part of a larger buffer is sent alone", () => {
   expect(decodeBody(encodeBody(Buffer.from("abcdef").subarray(2, 4)))).toEqual(new Uint8Array([99, 100]));
 });
