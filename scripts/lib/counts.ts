@@ -15,16 +15,6 @@ export function formatCounts(counts: Counts): string {
   return `${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`;
 }
 
-/** Counts of a JUnit report: the attributes of its <testsuites> element. Throws when it has none. */
-export function parseJunit(xml: string): Counts {
-  const element = /<testsuites\b[^>]*>/.exec(xml)?.[0];
-  if (element === undefined) throw new Error("the JUnit report has no <testsuites> element");
-  const attribute = (name: string): number => Number(new RegExp(`\\b${name}="(\\d+)"`).exec(element)?.[1] ?? 0);
-  const failed = attribute("failures") + attribute("errors");
-  const skipped = attribute("skipped");
-  return { passed: attribute("tests") - failed - skipped, failed, skipped };
-}
-
 /** Sum of cargo's "test result:" lines. Ignored tests count as skipped. */
 export function parseCargoOutput(output: string): Counts {
   let counts = noTests;

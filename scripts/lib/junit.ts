@@ -1,11 +1,22 @@
 /** Reads the JUnit report of `bun test`. */
 import type { AllowedSkip } from "../../test/allowed-skips.ts";
+import type { Counts } from "./counts.ts";
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: "&", apos: "'", gt: ">", lt: "<", quot: '"' };
 
 function readAttribute(element: string, name: string): string {
   const text = new RegExp(` ${name}="([^"]*)"`).exec(element)?.[1] ?? "";
   return text.replace(/&(\w+);/g, (whole, entity: string) => ENTITIES[entity] ?? whole);
+}
+
+/** Counts of a JUnit report: the attributes of its <testsuites> element. Throws when it has none. */
+export function parseJunit(xml: string): Counts {
+  const element = /<testsuites\b[^>]*>/.exec(xml)?.[0];
+  if (element === undefined) throw new Error("the JUnit report has no <testsuites> element");
+  const attribute = (name: string): number => Number(readAttribute(element, name));
+  const failed = attribute("failures") + attribute("errors");
+  const skipped = attribute("skipped");
+  return { passed: attribute("tests") - failed - skipped, failed, skipped };
 }
 
 /** Each skipped or todo test that is not allowed, with its file and its groups, which may carry the reason. */

@@ -1,16 +1,6 @@
 /** The counts that `npm test` and CI print are the runners' own. */
 import { expect, test } from "bun:test";
-import { addCounts, formatCounts, parseCargoOutput, parseJunit } from "../../../scripts/lib/counts.ts";
-
-test("JUnit: skipped and todo are not passed, errors are failures", () => {
-  const xml =
-    '<?xml version="1.0"?>\n<testsuites name="bun test" tests="7" assertions="9" failures="1" errors="1" skipped="2" time="0.1">\n</testsuites>';
-  expect(parseJunit(xml)).toEqual({ passed: 3, failed: 2, skipped: 2 });
-});
-
-test("JUnit: a report without its element is refused", () => {
-  expect(() => parseJunit("<html/>")).toThrow("no <testsuites>");
-});
+import { addCounts, formatCounts, parseCargoOutput } from "../../../scripts/lib/counts.ts";
 
 test("cargo: every test binary's line is summed", () => {
   const output = `

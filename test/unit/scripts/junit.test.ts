@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { listFileTimes, listUnexpectedSkips } from "../../../scripts/lib/junit.ts";
+import { listFileTimes, listUnexpectedSkips, parseJunit } from "../../../scripts/lib/junit.ts";
 import { listConcerned, readWatches } from "../../../scripts/lib/nightly-tests.ts";
 import { ALLOWED_SKIPS } from "../../allowed-skips.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -14,6 +14,16 @@ test.if(false)("it's <off>", () => {});
 test.todo("is not written");
 describe.skipIf(true)("a group", () => test("is allowed elsewhere", () => {}));
 `;
+
+test("skipped and todo are not passed, errors are failures", () => {
+  const xml =
+    '<?xml version="1.0"?>\n<testsuites name="bun test" tests="7" assertions="9" failures="1" errors="1" skipped="2" time="0.1">\n</testsuites>';
+  expect(parseJunit(xml)).toEqual({ passed: 3, failed: 2, skipped: 2 });
+});
+
+test("a report without its element is refused", () => {
+  expect(() => parseJunit("<html/>")).toThrow("no <testsuites>");
+});
 
 test("each way to switch a test off is found in the runner's own report", async () => {
   using folder = new TemporaryFolder("junit");
