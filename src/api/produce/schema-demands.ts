@@ -16,6 +16,7 @@ import type { ValueChecks } from "../../registry/validation/value-checks.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
+import { SchemaWarnings } from "./schema-warnings.ts";
 
 /**
  * With `unverified`, the batch must not be appended before `confirm` has passed it. It is set, and may be empty, if `valueCheck` is.
@@ -38,10 +39,6 @@ interface Append {
   readonly log: PartitionLog | undefined;
 }
 
-/** The copies of stored batches that wait for the checker. Each counts as at least MIN_WATCHED_BYTES. */
-const MAX_WATCHED_BYTES = 16 * 1024 ** 2;
-const MIN_WATCHED_BYTES = 4096;
-
 const REASONS = ["no-id", "not-registered", "content", "unavailable"] as const;
 type Reason = (typeof REASONS)[number];
 
@@ -49,8 +46,7 @@ export class SchemaDemands {
   readonly #services: ApiServices;
   readonly #refusals: ReadonlyMap<Reason, Counter>;
   readonly #lookUps: Counter;
-  readonly #watched: Readonly<Record<"valid" | "invalid" | "skipped", Counter>>;
-  #watchedBytes = 0;
+  readonly #warnings: SchemaWarnings;
   #loaded: BatchCheck | undefined;
   #values: ValueChecks | undefined;
 
@@ -66,9 +62,7 @@ export class SchemaDemands {
       "Schema ids that this broker accepts in produced records without a look-up.",
       () => this.#loaded?.cachedCount ?? 0,
     );
-    const watchedHelp = "Record batches that topics with weir.schema.check=warn have stored, by result: valid, invalid or skipped.";
-    const watched = (result: string): Counter => metrics.counter("weir_schema_check_batches_total", watchedHelp, { result });
-    this.#watched = { valid: watched("valid"), invalid: watched("invalid"), skipped: watched("skipped") };
+    this.#warnings = new SchemaWarnings(services, () => this.#loadValues());
     metrics.observedGauge(
       "weir_schema_check_waiting_bytes",
       "Record batches that wait for the checker process.",
@@ -100,23 +94,9 @@ export class SchemaDemands {
     return found === undefined || log?.isDuplicate(batch) === true ? undefined : this.#reject(found, "content", valueCheck, answer);
   }
 
-  /** For `warn`: checks a copy of a batch that was just appended. No producer waits for it. Never rejects. */
-  async watch(
-    { bytes, valueCheck }: ProducedBatch,
-    { index, baseOffset }: PartitionProduceResponse,
-    context: RequestContext,
-  ): Promise<void> {
-    const sizeBytes = Math.max(bytes.length, MIN_WATCHED_BYTES);
-    if (this.#watchedBytes >= MAX_WATCHED_BYTES) return this.#watched.skipped.add(1);
-    this.#watchedBytes += sizeBytes;
-    const { found, usedMs } = await this.#loadValues().check(new Uint8Array(bytes), valueCheck!);
-    this.#watchedBytes -= sizeBytes;
-    this.#countTime(context, usedMs);
-    if (found?.kind !== "refused") return this.#watched[found === undefined ? "valid" : "skipped"].add(1);
-    this.#watched.invalid.add(1);
-    const [first] = found.recordErrors;
-    const place = { topic: valueCheck!.topicName, partition: index, offset: Number(baseOffset) + (first?.batchIndex ?? 0) };
-    this.#services.logger.warn("schema.value-invalid", first?.message ?? found.message, place);
+  /** For `warn`, after the append. The checker's time counts against the producer's quota. Never rejects. */
+  async watch({ bytes, valueCheck }: ProducedBatch, answer: PartitionProduceResponse, context: RequestContext): Promise<void> {
+    this.#countTime(context, await this.#warnings.watch(bytes, valueCheck!, answer));
   }
 
   /** Returns the throttle time. */
