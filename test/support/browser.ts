@@ -6,7 +6,8 @@ import type { Browser, Page } from "playwright-core";
 import { repositoryRoot } from "./tools.ts";
 import { hasWeir, weirMissing } from "./weir-process.ts";
 
-const chromiumPath = Bun.which("chromium") ?? Bun.which("chromium-browser");
+/** The headless shell has the same engine, and builds no browser window for each tab. */
+const chromiumPath = Bun.which("chromium-headless-shell") ?? Bun.which("chromium") ?? Bun.which("chromium-browser");
 
 /** For `testIf(canBrowse, browserMissing)`. */
 export const canBrowse = chromiumPath !== null && hasWeir;
