@@ -146,7 +146,7 @@ function writeBatch(
 
 /** What stands for a batch of which no record is left, where its offsets or its header are needed. A marker becomes an ordinary batch. */
 export function emptyBatch(bytes: Uint8Array, crc32c: Crc32c): Uint8Array {
-  const { attributes, baseOffset, leaderEpoch: leaderEpoch } = readStoredBatch(viewOf(bytes), 0);
+  const { attributes, baseOffset, leaderEpoch } = readStoredBatch(viewOf(bytes), 0);
   if ((attributes & CONTROL_BIT) !== 0) return makeEmptyBatch({ baseOffset, offsets: 1, leaderEpoch }, crc32c);
   const empty = bytes.slice(0, BATCH_HEADER_BYTES);
   setInt32(empty, LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LOG_OVERHEAD);
