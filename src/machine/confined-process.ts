@@ -18,8 +18,8 @@ export interface ConfinedProcess {
 export interface StreamingProcess extends Omit<ConfinedProcess, "write"> {
   /** Resolves when the pipe has taken the bytes, or is closed. Never rejects. */
   send(bytes: Uint8Array): Promise<void>;
-  /** From now on it runs only on a core that nothing else wants. */
-  useIdleCores(): void;
+  /** From now on it runs only on a core that nothing else wants. False: it runs as before. */
+  useIdleCores(): boolean;
 }
 
 export interface ProcessListener {
@@ -82,7 +82,7 @@ export function startConfinedProcess(command: readonly string[], listener: Proce
     send,
     useIdleCores: () => {
       const { moveToIdleClass }: typeof import("./idle-class.ts") = require("./idle-class.ts");
-      if (child.exitCode === null && child.signalCode === null) moveToIdleClass(child.pid);
+      return child.exitCode === null && child.signalCode === null && moveToIdleClass(child.pid);
     },
     write: (chunks) => void send(join(chunks)),
     readProcessorMs: () => {

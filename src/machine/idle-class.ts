@@ -6,11 +6,13 @@ const SCHED_IDLE = 5;
 
 const libc = dlopen("libc.so.6", { sched_setscheduler: { args: [FFIType.i32, FFIType.i32, FFIType.ptr], returns: FFIType.i32 } }).symbols;
 
-/** For all threads of a child, as far as the system allows it. Without privileges there is no way back. */
-export function moveToIdleClass(processId: number): void {
+/** For all threads of a child. False: the system has moved none. Without privileges there is no way back. */
+export function moveToIdleClass(processId: number): boolean {
   try {
-    for (const thread of readdirSync(`/proc/${processId}/task`)) libc.sched_setscheduler(Number(thread), SCHED_IDLE, new Int32Array(1));
+    const move = (thread: string): number => libc.sched_setscheduler(Number(thread), SCHED_IDLE, new Int32Array(1));
+    return readdirSync(`/proc/${processId}/task`).map(move).includes(0);
   } catch {
     // The process has ended, or /proc does not show it.
+    return false;
   }
 }

@@ -125,9 +125,7 @@ export class WorkerProcess {
 
   useIdleCores(): void {
     const startMs = this.#share === undefined ? this.#process.readProcessorMs() : undefined;
-    if (startMs === undefined) return;
-    this.#share = { waitedMs: 0, startMs };
-    this.#process.useIdleCores();
+    if (startMs !== undefined && this.#process.useIdleCores()) this.#share = { waitedMs: 0, startMs };
   }
 
   readMemoryBytes(): number {

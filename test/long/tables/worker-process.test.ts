@@ -19,7 +19,7 @@ const testWithReader = testIf(hasReader("pyiceberg"), NO_READERS);
 
 function openRig(command: readonly string[], mode: "append" | "upsert", recordMs = 5_000) {
   // Other tests may leave no core idle, and no committer is here to repeat a job whose worker has starved.
-  const startTableWorker = (listener: ProcessListener) => ({ ...startConfinedProcess(command, listener), useIdleCores: () => {} });
+  const startTableWorker = (listener: ProcessListener) => ({ ...startConfinedProcess(command, listener), useIdleCores: () => false });
   const rig = new JobRig(mode, {
     parts: { clock: new SystemClock(), limits: { memoryBytes: 256 * 1024 ** 2, recordMs }, startTableWorker },
   });

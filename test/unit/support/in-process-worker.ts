@@ -66,7 +66,7 @@ export function startInProcessWorker(listener: ProcessListener, options: InProce
       received.push(...reader.read(bytes.slice()));
       if (received.length > count) post(work);
     },
-    useIdleCores: () => {},
+    useIdleCores: () => false,
     readProcessorMs: () => 0,
     readMemoryBytes: () => 0,
     kill: () => {

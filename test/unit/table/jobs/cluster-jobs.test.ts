@@ -142,9 +142,10 @@ test("long work is left to idle cores, but not for a while after a worker has st
   rig.wrapWorker = (start, listener) => {
     let isDemoted = false;
     const worker = start({ ...listener, onOutput: (chunk) => (!isDemoted || hasIdleCores) && listener.onOutput(chunk) });
-    const useIdleCores = (): void => {
+    const useIdleCores = (): boolean => {
       isDemoted = true;
       demotions += 1;
+      return true;
     };
     return { ...worker, useIdleCores };
   };
@@ -160,4 +161,29 @@ test("long work is left to idle cores, but not for a while after a worker has st
   hasIdleCores = true;
   await rig.run(job);
   expect(demotions).toBe(2);
+});
+
+test("a slow worker that could not be moved to idle cores is not ended as starved", async () => {
+  const rig = await prepare();
+  const held: (() => void)[] = [];
+  let isSlow = false;
+  rig.wrapWorker = (start, listener) => {
+    const worker = start({
+      ...listener,
+      onOutput: (chunk) => (isSlow ? held.push(() => listener.onOutput(chunk)) : listener.onOutput(chunk)),
+    });
+    const useIdleCores = (): boolean => {
+      isSlow ||= held.length === 0;
+      return false;
+    };
+    return { ...worker, useIdleCores };
+  };
+  await rig.run();
+  for (const value of ["v".repeat(9_000_000), "w"]) await rig.produce([value]);
+  const running = rig.run(rig.nextJob);
+  await pass(rig, 6_000);
+  expect(held).not.toBeEmpty();
+  isSlow = false;
+  for (const deliver of held) deliver();
+  expect((await running).errorRows).toBe(0);
 });
