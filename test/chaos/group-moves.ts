@@ -165,6 +165,8 @@ export async function runGroupMoves({ rounds, sessionMs, heartbeatMs, settings, 
     const groups = KINDS.flatMap((kind) => {
       const own = ENDINGS.map((_, number) => new Group(kind, number));
       const args = [cluster.bootstrap, TOPIC, toGroupPrefix(kind), "-", `${sessionMs}`, "groups=each"];
+      // While librdkafka retries a commit after a move, it can close its own connection again and again, and no heartbeat gets through.
+      if (kind.name.startsWith("confluent-kafka")) args.push("commit=never");
       const sink: ConstructorParameters<typeof MemberProcess>[3] = ({ kind, number, partition, atUs }) => {
         if (kind !== "R") return;
         reading.add(own[number]!);

@@ -1,4 +1,4 @@
-"""Members of a group, in Python: group_member.py confluent|kafka-python and the arguments of GroupMember.java."""
+"""Members of a group, in Python: group_member.py confluent|kafka-python and the arguments of GroupMember.java. confluent also takes commit=never."""
 
 import signal
 import sys
@@ -43,7 +43,7 @@ class RebalanceRepeats:
 
 
 def run_confluent(topic, number, settings):
-    from confluent_kafka import Consumer, KafkaException
+    from confluent_kafka import Consumer, KafkaError, KafkaException
 
     by_protocol = (
         {"group.protocol": settings["protocol"]}
@@ -69,6 +69,10 @@ def run_confluent(topic, number, settings):
         messages = consumer.consume(int(settings.get("poll", 50)), 0.2)
         for error in filter(None, (each.error() for each in messages)):
             print(f"poll: {error}", file=sys.stderr)
+            # librdkafka does not ask for the offsets again, and would never read these partitions (docs/clients.md).
+            if error.code() == KafkaError.NOT_COORDINATOR and "Failed to fetch committed offsets" in error.str():
+                consumer.unsubscribe()
+                consumer.subscribe([topic], on_assign=repeats.on_rebalance, on_revoke=repeats.on_rebalance)
         polled = [(each.partition(), each.offset()) for each in messages if each.error() is None]
         records = repeats.leave_out(polled)
         if len(records) < len(polled):
@@ -77,6 +81,8 @@ def run_confluent(topic, number, settings):
             continue
         write(lines_of("R", number, records))
         time.sleep(int(settings.get("work", 5)) / 1000)
+        if settings.get("commit") == "never":
+            continue
         try:
             committed = consumer.commit(asynchronous=False)
             write(lines_of("C", number, [(each.partition, each.offset) for each in committed if each.error is None]))
