@@ -16,8 +16,8 @@ import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "./world/faults.ts
 import { REQUIRED_STRIKES } from "./zones/scenarios.ts";
 
 export interface SoakKind {
-  /** What CI runs of it: so many seeds, of so many virtual minutes each. With `--all`, they have `nightMinutes` if that is set. */
-  readonly short?: { readonly seeds: number; readonly minutes: number; readonly nightMinutes?: number };
+  /** What CI runs of it: so many seeds, of so many virtual minutes each. */
+  readonly short?: { readonly seeds: number; readonly minutes: number };
   /** True: its workers end before the runtime's last compiler has paid for itself. */
   readonly isBrief?: boolean;
   readonly shareOf: (scenario: Scenario) => number;
@@ -39,7 +39,7 @@ export interface SoakKind {
 export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   // All scenarios of one machine.
   mixed: {
-    short: { seeds: 24, minutes: 2, nightMinutes: 5 },
+    short: { seeds: 24, minutes: 5 },
     isBrief: true,
     shareOf: ({ soakShare }) => soakShare,
     minOperationsPerSecond: 20,
