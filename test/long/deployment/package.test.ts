@@ -148,7 +148,7 @@ describe("packages", () => {
       stubSystemTools(tree.changes, device.path);
       const [kafkaPort, httpPort] = getFreePorts(2);
       const steps = readInstallationSteps({
-        "weir_0.2.0_amd64.deb": basename(deb),
+        "weir_0.3.0_amd64.deb": basename(deb),
         "/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_$VOLUME": device.path,
         "10.0.0.7:9092": `127.0.0.1:${kafkaPort}`,
         "10.0.0.7:8080": `127.0.0.1:${httpPort}`,
