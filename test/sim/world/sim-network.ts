@@ -43,6 +43,10 @@ export class SimNetwork {
   private nextPort = 40_000;
   readonly #silent = new Set<string>();
   readonly #shut = new Map<string, "refuse" | "drop">();
+  /** By `HOST:PORT`. */
+  readonly #broken = new Map<string, "refuse" | "drop">();
+  /** Name -> address. */
+  readonly names = new Map<string, string>();
   /** By way. */
   readonly #distancesMs = new Map<string, number>();
 
@@ -53,7 +57,7 @@ export class SimNetwork {
   transportOf(process: SimProcess): Transport {
     return {
       listen: (options, events) => this.listen(process, options, events),
-      connect: (host, port, events) => this.connect(process, host, port, events),
+      connect: (host, port, events) => this.connect(process, this.names.get(host) ?? host, port, events),
     };
   }
 
@@ -89,6 +93,15 @@ export class SimNetwork {
     for (const end of [...this.ends]) if (isClient(end.process) && end.peer.process.host === host) end.reset();
   }
 
+  /**
+   * New connections to this port are refused or get no answer, also those of brokers. So it is with a name or a load balancer that still
+   * leads to a former address. Returns the function that ends the fault.
+   */
+  breakAddress(host: string, port: number, how: "refuse" | "drop"): () => void {
+    this.#broken.set(`${host}:${port}`, how);
+    return () => void this.#broken.delete(`${host}:${port}`);
+  }
+
   admitClients(host: string): void {
     this.#shut.delete(host);
   }
@@ -100,6 +113,7 @@ export class SimNetwork {
 
   heal(nowMs: number): void {
     this.#shut.clear();
+    this.#broken.clear();
     for (const host of this.cutOffUntilMs.keys()) this.cutOffUntilMs.set(host, nowMs);
   }
 
@@ -157,7 +171,7 @@ export class SimNetwork {
     if (!process.effect("net.connect")) return promise;
     const { scheduler } = process;
     const waitMs = Math.max(this.waitOf(process.host, host, scheduler.nowMs), this.waitOf(host, process.host, scheduler.nowMs));
-    const shut = isClient(process) ? this.#shut.get(host) : undefined;
+    const shut = this.#broken.get(`${host}:${port}`) ?? (isClient(process) ? this.#shut.get(host) : undefined);
     if (waitMs === NEVER_MS || shut === "drop") return promise;
     const wayMs = (): number => TYPICAL_MS * (0.5 + process.random.nextFloat()) + waitMs;
     const listening = this.listeners.get(`${host}:${port}`);
