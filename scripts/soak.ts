@@ -26,6 +26,7 @@ import { runFeatureSimulation } from "../test/sim/features/feature-simulation.ts
 import { ALL_SCENARIOS, getScenario } from "../test/sim/find-scenario.ts";
 import { askGit, readFirstSeed, SIMULATED } from "../test/sim/fresh-seeds.ts";
 import { runLinkSimulation } from "../test/sim/links/link-simulation.ts";
+import { runOrdinarySimulation } from "../test/sim/ordinary/ordinary-simulation.ts";
 import { runOverloadSimulation } from "../test/sim/overload/overload-simulation.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
 import { getSoakKind } from "../test/sim/soak-kinds.ts";
@@ -78,7 +79,12 @@ const { values, positionals } = parseArgs({
 const [kindName = "mixed"] = positionals;
 const kind = getSoakKind(kindName);
 /** Undefined: its seeds run the scenarios of `runSimulation`. */
-const runOwn = { features: runFeatureSimulation, links: runLinkSimulation, overload: runOverloadSimulation }[kindName];
+const runOwn = {
+  features: runFeatureSimulation,
+  links: runLinkSimulation,
+  ordinary: runOrdinarySimulation,
+  overload: runOverloadSimulation,
+}[kindName];
 const { minStrikes = MIN_STRIKES } = kind;
 
 /** Which scenario the n-th seed runs: each as often as its share says. */

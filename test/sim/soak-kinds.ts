@@ -10,6 +10,7 @@ import { ICEBERG_HAZARDS, IcebergStrike } from "./faults/iceberg-strikes.ts";
 import { COMMAND_NAMES } from "./features/commands.ts";
 import { LINK_STRIKES } from "./links/link-nemesis.ts";
 import { LINK_TALLIES } from "./links/link-simulation.ts";
+import { HICCUP_KINDS } from "./ordinary/hiccups.ts";
 import { OVERLOAD_STRIKES } from "./overload/overload-simulation.ts";
 import type { Scenario } from "./scenarios.ts";
 import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "./world/faults.ts";
@@ -145,6 +146,17 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
     crashPoints: [],
     // For 20 hours, where the others have 200.
     minStrikes: 20,
+  },
+  // A light load, and hiccups that must stay hiccups.
+  ordinary: {
+    short: { seeds: 8, minutes: 3, nightMinutes: 10 },
+    isBrief: true,
+    shareOf: () => 0,
+    minOperationsPerSecond: 1,
+    faults: HICCUP_KINDS,
+    crashPoints: [],
+    // For 20 hours, where the others have 200.
+    minStrikes: 10,
   },
   // Iceberg tables.
   tables: {

@@ -206,7 +206,7 @@ function isFilledWith(view: DataView, start: number, end: number, byte: number):
 
 const varintBytes = (value: number): number => (value < 64 ? 1 : value < 8192 ? 2 : value < 1048576 ? 3 : 4);
 
-function writeVarint(bytes: Buffer, at: number, value: number): number {
+export function writeVarint(bytes: Buffer, at: number, value: number): number {
   let rest = value * 2;
   let place = at;
   for (; rest >= 0x80; rest = Math.floor(rest / 128)) bytes[place++] = (rest % 128) | 0x80;

@@ -200,6 +200,14 @@ export class SimStore implements ObjectStore {
       process.post(latency(), "store.failed", () => fail("store-unavailable", "503"));
       return;
     }
+    if (fate.kind === "reset") {
+      const code = call.operation === "createOnce" ? "store-outcome-unknown" : "store-unavailable";
+      process.scheduler.post(undefined, latency(), "store.arrives", () => {
+        if (fate.isApplied) call.apply().catch(() => {});
+        process.post(latency(), "store.failed", () => fail(code, "connection reset"));
+      });
+      return;
+    }
     if (fate.kind === "missing") {
       process.post(latency(), "store.reply", () => answer(undefined as T));
       return;

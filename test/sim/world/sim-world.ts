@@ -186,6 +186,9 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
       observedGauge: (name, _help, read, labels) => {
         gauges.set(name, (gauges.get(name) ?? new Map()).set(JSON.stringify(labels), read));
       },
+      observedSeries: (name, _help, _labelNames, read) => {
+        gauges.set(name, new Map([["", () => [...read()].reduce((sum, { value }) => sum + value, 0)]]));
+      },
       counter: (name, help, labels) => {
         if (name !== "weir_relay_bytes_total") return NO_METRICS.counter(name, help);
         const way = `${labels?.api} ${labels?.way}`;

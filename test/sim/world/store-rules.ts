@@ -17,6 +17,8 @@ export interface StoreRequest {
 export type StoreFate =
   /** 503. The request is not applied. */
   | { readonly kind: "refuse" }
+  /** The connection is reset, so the sender does not know whether the request was applied. */
+  | { readonly kind: "reset"; readonly isApplied: boolean }
   /** 404 to a read, although the object is there. */
   | { readonly kind: "missing" }
   /** The request is applied when `until` resolves, even if its sender has given up or died. Without `until` it is lost. */

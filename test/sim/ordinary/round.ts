@@ -1,0 +1,149 @@
+/**
+ * One hiccup or two, the calm after them, and the checks. `client-checks.ts` has those of clients.
+ *
+ *   takeover      a broker was taken over, or has ended by itself
+ *   mark-stays    a broker has a mark 30 s after the hiccup
+ *   unready       a broker is not ready by then
+ *   broker-wanted autoscalers were asked for a further broker. With the default `scaling.window.ms` that lasts for 30 minutes
+ *   capacity-lost 30 s after the hiccup, the cluster's utilization is more than twice what it was
+ */
+import { nameOf } from "../workloads/sim-routes.ts";
+import type { Client } from "./client.ts";
+import { findUsual, judgeLatency, judgeRate } from "./client-checks.ts";
+import { Consumer } from "./consumers.ts";
+import type { Hiccup } from "./hiccups.ts";
+import type { Span } from "./meter.ts";
+import { COPIES, type OrdinaryCluster } from "./ordinary-cluster.ts";
+
+const RECOVERY_MS = 5_000;
+const CHECKED_MS = 10_000;
+const VERDICTS_END_MS = 30_000;
+const LOOK_EVERY_MS = 500;
+const LONGEST_STALL_MS = 5_000;
+/** After a restart the balancer returns partitions. Their clients wait for the hand-over, and then look for the new leader. */
+const MOVE_MS = 1_000;
+/** The load leaves so much of a limited network. */
+const SPARE_SHARE = 0.7;
+const WANTED = "weir_cluster_brokers_wanted";
+const USE = "weir_cluster_use";
+
+/** What all rounds of a seed share. */
+export class Rounds {
+  readonly #cluster: OrdinaryCluster;
+  /** The times without a hiccup or its aftermath. */
+  readonly #calm: Span[] = [];
+  /** By client: who has served it at the last look, and when that has changed. */
+  readonly #places = new Map<Client, { owners: string; readonly movesMs: number[] }>();
+  #hasRestarted = false;
+  #mostWanted = 0;
+
+  constructor(cluster: OrdinaryCluster) {
+    this.#cluster = cluster;
+  }
+
+  get #nowMs(): number {
+    return this.#cluster.scheduler.nowMs;
+  }
+
+  runCalm(forMs: number): void {
+    const fromMs = this.#nowMs;
+    this.#runUntil(() => this.#nowMs >= fromMs + forMs);
+    this.#calm.push({ fromMs, toMs: this.#nowMs });
+  }
+
+  /** Returns the spans in which the hiccups have struck, and in which clients had to be as before. */
+  run(hiccups: readonly Hiccup[]): { readonly during: Span; readonly after: Span; readonly needing: ReadonlySet<Client> } {
+    const cluster = this.#cluster;
+    const what = hiccups.map(({ description }) => description).join(" AND ");
+    const find = (anomaly: string, detail: string): void => cluster.history.find(anomaly, `${detail}. Hiccup: ${what}`);
+    const before = { wanted: cluster.readHighest(WANTED), use: cluster.readHighest(USE), eventCount: cluster.events.length };
+    const isRestart = hiccups.some((hiccup) => hiccup.isRestart);
+    this.#hasRestarted ||= isRestart;
+    this.#mostWanted = 0;
+    const { during, needing } = this.#strike(hiccups);
+    const after = { fromMs: during.toMs + RECOVERY_MS, toMs: during.toMs + RECOVERY_MS + CHECKED_MS };
+    const settledMs = after.fromMs + this.#findCatchUpMs(during.toMs);
+    this.#runUntil(() => this.#nowMs >= during.toMs + VERDICTS_END_MS);
+    this.#checkBrokers(before, find);
+    this.#runUntil(() => this.#nowMs >= settledMs + 2 * CHECKED_MS);
+    // The last seconds are left out, because their work may still be open.
+    const settled = { fromMs: settledMs, toMs: this.#nowMs - 2_000 };
+    for (const client of cluster.clients) {
+      const { meter, name } = client;
+      const report = (anomaly: string, text: string | undefined): void => void (text === undefined || find(anomaly, `${name} ${text}`));
+      const getUsual = (extraMs: number) => findUsual(meter, this.#calm, this.#nowMs, extraMs);
+      const allowMove = (span: Span): number => (this.#hasRestarted && this.#hasMoved(client, span) ? MOVE_MS : 0);
+      if (!needing.has(client)) {
+        const usual = getUsual(isRestart ? LONGEST_STALL_MS : allowMove(during));
+        report("slow-during", judgeRate(meter, usual, during));
+        if (isRestart) report("stall", judgeLatency(meter, usual, during, this.#nowMs, 1));
+      }
+      report("slow-after", judgeRate(meter, getUsual(allowMove(after)), after));
+      report("late-after", judgeLatency(meter, getUsual(allowMove(settled)), settled, this.#nowMs));
+    }
+    this.#calm.push({ fromMs: settledMs + CHECKED_MS / 2, toMs: settled.toMs });
+    return { during, after, needing };
+  }
+
+  #strike(hiccups: readonly Hiccup[]) {
+    const [fromMs, needing] = [this.#nowMs, new Set<Client>()];
+    let toMs: number | undefined;
+    void Promise.all(hiccups.map((hiccup) => hiccup.run())).then(() => {
+      toMs = this.#nowMs;
+    });
+    const isInNeed = (client: Client): boolean => hiccups.some((hiccup) => hiccup.isNeededBy(client));
+    this.#runUntil(() => {
+      for (const client of this.#cluster.clients) if (isInNeed(client)) needing.add(client);
+      return toMs !== undefined;
+    });
+    return { during: { fromMs, toMs: toMs! }, needing };
+  }
+
+  /**
+   * For how long a limited network is busy with what the clients have held back. No broker can have the usual p99 before that.
+   * Example: a consumer has paused for 50 s and is 8 MB behind. 70 % of 4 MB/s carry that in 2.9 s.
+   */
+  #findCatchUpMs(atMs: number): number {
+    const { clients, day } = this.#cluster;
+    const bytes = clients.reduce((sum, client) => sum + client.meter.countBacklog(atMs) * (client instanceof Consumer ? 1 : COPIES), 0);
+    return day.network === undefined ? 0 : (1_000 * bytes) / (SPARE_SHARE * day.network.bytesPerSecond);
+  }
+
+  #checkBrokers(before: { wanted: number; use: number; eventCount: number }, find: (anomaly: string, detail: string) => void): void {
+    const cluster = this.#cluster;
+    for (const { event, process, message } of cluster.events.slice(before.eventCount))
+      if (event === "takeover.started" || event === "broker.fenced") find("takeover", `${process.name} logs ${event}: ${message}`);
+    for (const host of cluster.hosts) {
+      const marks = cluster.listMarks(host);
+      const problems = host.current?.broker?.getReadinessProblems() ?? ["it does not serve"];
+      if (marks.length > 0) find("mark-stays", `broker ${host.nodeId} has the mark ${marks.join(", ")}`);
+      if (problems.length > 0) find("unready", `broker ${host.nodeId}: ${problems.join(", ")}`);
+    }
+    if (before.wanted > 0 && this.#mostWanted > before.wanted)
+      find("broker-wanted", `${this.#mostWanted} brokers were wanted instead of ${before.wanted}`);
+    const use = cluster.readHighest(USE);
+    // The metric has four decimal places.
+    if (before.use > 0 && use > 2 * before.use + 0.001) find("capacity-lost", `the utilization is ${use} instead of ${before.use}`);
+  }
+
+  #hasMoved(client: Client, { fromMs, toMs }: Span): boolean {
+    return this.#places.get(client)!.movesMs.some((atMs) => atMs > fromMs - MOVE_MS && atMs < toMs + MOVE_MS + LOOK_EVERY_MS);
+  }
+
+  #runUntil(isOver: () => boolean): void {
+    const cluster = this.#cluster;
+    while (!isOver()) {
+      cluster.run(LOOK_EVERY_MS);
+      this.#mostWanted = Math.max(this.#mostWanted, cluster.readHighest(WANTED));
+      for (const client of cluster.clients) {
+        const owners = client
+          .listUses()
+          .map(({ target, through }) => `${nameOf(target)} ${cluster.brokers.tryFindOwner(target)?.name} ${through}`)
+          .join();
+        const place = this.#places.getOrInsert(client, { owners, movesMs: [] });
+        if (place.owners !== owners) place.movesMs.push(this.#nowMs);
+        place.owners = owners;
+      }
+    }
+  }
+}
