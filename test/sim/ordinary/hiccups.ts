@@ -1,5 +1,6 @@
 /** The hiccups of ordinary days. Each says which clients need the part that it slows down. */
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
+import { KAFKA_PORT } from "../world/broker-launcher.ts";
 import { hasDevice, type SimHost } from "../world/sim-hosts.ts";
 import type { StoreFate, StoreRequest } from "../world/store-rules.ts";
 import { isPut } from "../world/store-rules.ts";
@@ -165,18 +166,18 @@ const restartWithLateName: Draw = (stage) => {
   const { cluster, random } = stage;
   const [host, lateMs, how] = [random.pick(cluster.hosts), drawBetween(random, 30_000, 120_000), random.pick(["refuse", "drop"] as const)];
   return {
-    description: `broker ${host.nodeId} restarts, and for ${lateMs} ms its address ${how === "drop" ? "is silent for" : "refuses"} clients`,
+    description: `broker ${host.nodeId} restarts, and for ${lateMs} ms its address ${how === "drop" ? "is silent" : "refuses connections"}`,
     isRestart: true,
     isNeededBy: () => false,
     run: async () => {
       cluster.brokers.drain(host);
       while (host.current !== undefined) await sleep(stage, 100);
       cluster.hidden.add(host);
-      cluster.network.shutOutClients(host.address, how);
+      const mend = cluster.network.breakAddress(host.address, KAFKA_PORT, how);
       await sleep(stage, 2_000);
       cluster.brokers.startBroker(host);
       await sleep(stage, lateMs);
-      cluster.network.admitClients(host.address);
+      mend();
       cluster.hidden.delete(host);
     },
   };

@@ -1,5 +1,6 @@
 /** The acknowledged batches of one partition. Consumers learn here what they have to read. */
-import { SeededRandom } from "../../unit/support/seeded-random.ts";
+import { createCipheriv } from "node:crypto";
+import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { type BatchIdentity, HEADER_BYTES, sealBatch, writeVarint } from "../workloads/sim-batch.ts";
 import type { Work } from "./meter.ts";
 
@@ -8,9 +9,7 @@ const CHECKSUM_AT = 17;
 /** The most that a record needs beside its value. */
 const RECORD_BYTES = 16;
 /** Values do not compress, so uploads are as large as what was produced. */
-const NOISE = ((random) => Buffer.from(Uint32Array.from({ length: 1 << 20 }, () => random.nextFloat() * 2 ** 32).buffer))(
-  new SeededRandom(1),
-);
+const NOISE = createCipheriv("aes-128-ctr", Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(8 * 1024 * 1024));
 
 export interface Entry {
   readonly baseOffset: number;

@@ -88,6 +88,7 @@ export class OrdinaryCluster extends ScriptedHosts implements Site {
       seed,
     });
     this.day = day;
+    this.network.splitsWrites = false;
     this.faults.storeLatencyMs = 12;
     this.brokers.hasRelays = day.relay !== "none";
     if (day.network !== undefined) for (const { address } of this.hosts) this.faults.limits.set(address, day.network);

@@ -34,6 +34,8 @@ interface Listening {
 
 export class SimNetwork {
   readonly faults: Faults;
+  /** One write in ten arrives in two pieces. Pieces never join again, so a long transfer ends up in tiny ones, and becomes slow. */
+  splitsWrites = true;
   private readonly listeners = new Map<string, Listening>();
   private readonly ends = new Set<End>();
   /** Hosts, and ways from one to another, that are cut off until the time given. */
@@ -255,7 +257,7 @@ class End implements TransportConnection {
       this.process.scheduler.post(undefined, random.nextFloat() * 2, "net.reset", () => this.reset());
     }
     this.inFlightBytes += taken;
-    const cut = taken > 4 && random.chance(10) ? 1 + random.nextInt(taken - 1) : taken;
+    const cut = this.network.splitsWrites && taken > 4 && random.chance(10) ? 1 + random.nextInt(taken - 1) : taken;
     this.send(bytes.slice(0, cut));
     if (cut < taken) this.send(bytes.slice(cut, taken));
     return taken;
