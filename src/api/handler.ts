@@ -2,6 +2,7 @@
 
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import type { Who } from "../security/authorizer.ts";
+import type { Reader } from "../storage/catch-up-share.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { ApiError } from "./answers.ts";
 import type { ApiServices } from "./services.ts";
@@ -25,7 +26,7 @@ export interface LoginPort {
   answer(message: Uint8Array): Promise<LoginAnswer>;
 }
 
-export interface ConnectionView extends Who {
+export interface ConnectionView extends Who, Reader {
   readonly id: number;
   readonly listenerName: string;
   /** "127.0.0.1:51234" */

@@ -1,7 +1,6 @@
 /** The dependencies of every Kafka request handler, which are constructed once when the broker starts. */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
-import type { Bandwidth } from "../base/network/bandwidth.ts";
 import type { Random } from "../base/random.ts";
 import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
 import type { Config } from "../config/config.ts";
@@ -81,7 +80,6 @@ export interface ApiServices {
   /** What of each partition lies in the object store. */
   readonly ranges: CommittedRangesPort;
   readonly storage: Storage;
-  readonly bandwidth: Pick<Bandwidth, "reads" | "recentBytes">;
   readonly partitions: PartitionRegistry;
   readonly waiters: FetchWaiters;
   readonly topicRules: TopicRulesCache;

@@ -30,7 +30,6 @@ export interface TransportConnection {
 
 /** Since the connection began. */
 export interface TcpMovement extends Movement {
-  /** Several segments wait to be sent or acknowledged. */
   readonly isSending: boolean;
 }
 

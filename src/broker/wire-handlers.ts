@@ -44,7 +44,6 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     admin: cluster.admin,
     fencing: inputs.fencing,
     storage,
-    bandwidth: world.bandwidth,
     partitions,
     topicRules,
     waiters,

@@ -437,6 +437,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.chunkLease = undefined;
   }
 
+  readonly readMovement = () => this.transport.readMovement?.();
+
   private readonly recycleChunk = (chunk: Uint8Array): void => this.transport.recycle?.(chunk);
   private readonly recycleFrame = (buffer: Uint8Array): void => this.shared.frameBuffers.give(buffer);
 

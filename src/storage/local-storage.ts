@@ -152,7 +152,6 @@ export class LocalStorage implements Storage, MovableStorage {
     });
     this.#cache = new SegmentCache({
       store: options.store,
-      bandwidth,
       ranges: options.ranges,
       jobs: options.jobs,
       crc32c: options.crc32c,

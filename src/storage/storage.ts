@@ -1,6 +1,7 @@
 /** The interface of a broker's record storage: append, read, upload to the bucket, recover. It knows no Kafka messages. */
 
 import type { Admission } from "./admission.ts";
+import type { CatchUpShare } from "./catch-up-share.ts";
 import type { CommittedRange } from "./ports.ts";
 import type { CheckpointSource, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "./types.ts";
 
@@ -38,7 +39,9 @@ export interface Storage {
    * Trouble "batch-too-large".
    */
   reserve(bytes: number, batches: number, signal?: AbortSignal, sender?: object): Promise<Reservation>;
-  readonly admission: Pick<Admission, "isBehind" | "throttle" | "silentMs" | "waitedMs">;
+  readonly admission: Pick<Admission, "isBehind" | "throttle" | "silentMs" | "waitedMs"> & {
+    readonly catchUp: Pick<CatchUpShare, "findLimit" | "noteResponse">;
+  };
 
   /** Opens a stream; what the WAL scan recovered of it above `committedEndOffset` is in it. One at a time per stream. */
   openStream(id: StreamId, options: OpenStreamOptions): Stream;

@@ -65,8 +65,6 @@ export interface ReadLimits {
    * against the limits. A slice without bytes has the end of those that were left out as its `nextOffset`.
    */
   readonly emptyBatchBytes?: number | undefined;
-  /** For `tryRead`: a batch that lies further behind the end of the WAL counts as not in memory. */
-  readonly withinWalBytes?: number;
   /** The reader will go on to `endOffset`, so objects are read ahead from its first read on. */
   readonly isScan?: boolean;
   /** The reader reads so many streams in turn, and announces its reads. The streams share its read-ahead. */

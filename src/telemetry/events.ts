@@ -424,6 +424,12 @@ export const EVENTS = {
     "Clients cannot reach this broker: producers held records until it returned their partitions, or it advertises the address of another broker.",
   "broker.marked": "This broker is cordoned, which keeps partitions away from it. The line names the mark and explains it.",
   "broker.unmarked": "A cordon (mark) of this broker has ended.",
+  "overload.started":
+    "The `resource` of this broker, its network or its volume, carries no more. Producers wait in turn, and background work yields. A bucket that only responds late does not count.",
+  "overload.ended": "The `resource` has room again, and nothing waits for it. It was full for about `seconds`.",
+  "catch-up.started":
+    "The network is full, and consumers are behind. Producers get about half of their rate, so that the lag of those consumers shrinks.",
+  "catch-up.ended": "The consumers have caught up, or the network has room again. Producers no longer give way.",
   "broker.saturated":
     "This broker cannot keep up. The line names the resource: network, volume, event-loop or wal-room. For an hour, the load that it managed counts as its capacity, so it sheds load and autoscalers add brokers.",
   "balance.wanted": "A broker has joined the cluster, or has come back. It takes its share of the partitions from the others.",

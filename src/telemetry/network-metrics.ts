@@ -3,7 +3,8 @@ import { type Bandwidth, LINES } from "../base/network/bandwidth.ts";
 import type { Metrics } from "./telemetry.ts";
 
 export function declareNetworkMetrics(metrics: Metrics, bandwidth: Bandwidth): void {
-  const fullHelp = "1 while producers wait for the network. Cold reads, merging, tables and backfills are then slowed down.";
+  const fullHelp =
+    "1 while the bytes of producers queue in the network. Merging, log compaction, tables and backfills are then slowed down.";
   metrics.observedGauge("weir_network_full", fullHelp, () => Number(bandwidth.isFull));
   const windowHelp = "Bytes of object store requests that may be in flight. The limit adapts to recent throughput.";
   metrics.observedGauge("weir_network_window_bytes", windowHelp, () => Math.round(bandwidth.wal.bytes), { priority: "wal" });

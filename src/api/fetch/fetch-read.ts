@@ -77,8 +77,6 @@ export interface FetchRead {
   bytes: number;
   /** Some partition has an answer that does not wait for bytes. */
   isUrgent: boolean;
-  /** Cold records were left out, because the network is full. They may be read after so long. */
-  pauseMs?: number;
 }
 
 export interface FetchReadOptions {
@@ -141,7 +139,7 @@ export async function readTargets(
     if (trySendToReplica(one, options) || !hasRecords) continue;
     if (!tryReadOne(services, read, one, options) && cold.push(one) === 1 && read.bytes === 0) first = one;
   }
-  if (cold.length > 0) await readColdInPace(services, read, cold, first, options);
+  if (cold.length > 0) await readCold(services, read, cold, first, options);
   if (first !== undefined) makeRoomFor(first, read, options.maxBytes);
   for (const one of read.reads) if (one.isUrgent) read.isUrgent = true;
   return read;
@@ -323,14 +321,7 @@ function tryReadOne(services: ApiServices, read: FetchRead, one: TargetRead & { 
   if (left <= 0 && !atLeastOneBatch) return true;
   const limits = { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch };
   if (tryName(services, read, one, limits, options)) return true;
-  const withinWalBytes = services.bandwidth.recentBytes;
-  const bounds = {
-    endOffset: limits.endOffset,
-    maxBytes: limits.maxBytes,
-    atLeastOneBatch,
-    emptyBatchBytes: BATCH_HEADER_BYTES,
-    withinWalBytes,
-  };
+  const bounds = { endOffset: limits.endOffset, maxBytes: limits.maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
   let slice = one.log.tryRead(one.fromOffset, bounds);
   while (slice?.sizeBytes === 0 && slice.nextOffset > one.fromOffset) {
     one.fromOffset = slice.nextOffset;
@@ -367,16 +358,6 @@ function take(read: FetchRead, one: TargetRead, log: PartitionLog, slice: Record
   if (isReadCommitted) one.aborted = log.listAborted(one.fromOffset, slice.nextOffset);
 }
 
-async function readColdInPace(...[services, read, cold, first, options]: Parameters<typeof readCold>): Promise<void> {
-  const { reads } = services.bandwidth;
-  const [pauseMs, warmBytes] = [reads.pauseMs, read.bytes];
-  if (pauseMs > 0) read.pauseMs = pauseMs;
-  else {
-    await readCold(services, read, cold, first, options);
-    reads.spend(read.bytes - warmBytes);
-  }
-}
-
 function readCold(
   services: ApiServices,
   read: FetchRead,
@@ -385,7 +366,7 @@ function readCold(
   asked: FetchReadOptions,
 ): Promise<void> {
   // Cold records have half of that memory. An answer that took more would wait for what it holds itself.
-  const coldBytes = Math.min(Math.floor(services.config.catchUpMemoryBytes / 2), services.bandwidth.reads.portionBytes);
+  const coldBytes = Math.floor(services.config.catchUpMemoryBytes / 2);
   const maxBytes = Math.min(asked.maxBytes, read.bytes + coldBytes);
   const options = { ...asked, maxBytes };
   const { namesRanges, context, minBytes = 1 } = options;

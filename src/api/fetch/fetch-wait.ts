@@ -67,7 +67,7 @@ export async function readWhenEnough(
     const hasMoved = hasWoken || isOutdated(read, isReadCommitted);
     const logs: Awaitable[] = session === undefined ? read.reads.flatMap((one) => one.log ?? []) : [session];
     releaseRead(read);
-    if (!hasMoved) await waiters.wait(logs, missingBytes, Math.min(leftMs, Math.ceil(read.pauseMs ?? leftMs)), hurry, isReadCommitted);
+    if (!hasMoved) await waiters.wait(logs, missingBytes, leftMs, hurry, isReadCommitted);
   }
 }
 

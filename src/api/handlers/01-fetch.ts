@@ -12,6 +12,7 @@
  * A client that names a replica id is served like a consumer: Weir has no followers.
  *
  * ACLs are checked for every topic of a session, and again each time that a waiting fetch looks.
+ * On a full network, a consumer that is behind gets its share (`storage/catch-up-share.ts`). Only bytes that are sent count for it.
  * A client above its quota gets an empty answer with the throttle time, before anything is read.
  *
  * For a relayed topic, the leader sends a client of another zone to the relay there (KIP-392), which asks the leader
@@ -20,6 +21,7 @@
  * Not done: followers' fields (log start offset, directory id, high watermark).
  */
 
+import type { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type FetchRequest,
@@ -96,7 +98,10 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       const sessionId = fetch.kind === "incremental" ? fetch.session.id : NO_SESSION;
       return newFetchResponse({ throttleTimeMs: room.throttleMs, sessionId });
     }
-    const maxBytes = Math.min(request.maxBytes, this.#maxBytes, room.maxBytes);
+    const { catchUp } = this.services.storage.admission;
+    const share = catchUp.findLimit(context.connection);
+    const shareBytes = Math.max(share?.maxBytes ?? Number.POSITIVE_INFINITY, request.minBytes);
+    const maxBytes = Math.min(request.maxBytes, this.#maxBytes, room.maxBytes, shareBytes);
     const isReadCommitted = request.isolationLevel === 1;
     const { closed } = context.connection;
     const options = {
@@ -110,12 +115,14 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       hurry: closed,
       findReplica: this.#chooseReplicas(request, context),
     };
+    if (share !== undefined && share.pauseMs > 0) await this.services.waiters.wait([], 1, Math.ceil(share.pauseMs), closed, false);
     const read = await this.#read(fetch, options);
     if (closed.aborted) {
       releaseRead(read);
       return undefined;
     }
     if (context.apiVersion >= REPLICAS_FROM_VERSION) this.#followReplicas(read, context, request.rackId);
+    catchUp.noteResponse(context.connection, read.bytes, listBehind(read));
     return this.#answer(fetch, read, context, isReadCommitted);
   }
 
@@ -214,6 +221,18 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
     });
     if (leaders.length > 0) response.nodeEndpoints = listNodeEndpoints(image, leaders, context.connection.listenerName);
   }
+}
+
+/** The logs whose end the response does not reach. Undefined: there are none. */
+function listBehind({ reads }: FetchRead): PartitionLog[] | undefined {
+  let logs: PartitionLog[] | undefined;
+  for (const { log, slice, replica, errorCode, fromOffset, seenEnd } of reads) {
+    if (log === undefined || errorCode !== ErrorCodes.NONE || replica !== undefined || (slice?.nextOffset ?? fromOffset) >= seenEnd)
+      continue;
+    logs ??= [];
+    logs.push(log);
+  }
+  return logs;
 }
 
 function sessionErrorCode(kind: "unknown-session" | "wrong-epoch" | "topic-id-mismatch"): number {

@@ -1,6 +1,6 @@
 /**
  * How one process shares its network (docs/decisions/0043-the-network-is-a-resource.md). Each path to a bucket or a peer has a priority.
- * The network is *full* while producers wait for it.
+ * The network is *full* while the bytes of producers queue in it, which `storage/bottleneck.ts` finds out.
  *
  * | Priority     | Bytes in flight                                       | While the network is full                    |
  * |--------------|-------------------------------------------------------|----------------------------------------------|
@@ -8,10 +8,11 @@
  * | `wal`        | 0.4 s of delivery, kept by `storage/admission.ts`     | no second copies                             |
  * | `parcels`    | 0.4 s                                                 | no second copies                             |
  * | `uploads`    | 4 s. Producers wait when more than that is waiting    | no more at once than the WAL has             |
- * | `reads`      | 1 s                                                   | the same, and 1/32 of the WAL's rate         |
+ * | `reads`      | 1 s                                                   |                                              |
  * | `background` | 4 s                                                   | the same, and 1/64 of the WAL's rate         |
  */
 import type { Clock } from "../clock.ts";
+import { Pace } from "../rates/pace.ts";
 import { DeliveryWindow, type WindowShape } from "./delivery-window.ts";
 import { Progress } from "./progress.ts";
 import { TransferLine, type TransferLineOptions } from "./transfer-line.ts";
@@ -23,8 +24,8 @@ export type Priority = "metadata" | "wal" | (typeof LINES)[number];
 const MEBIBYTE = 1024 * 1024;
 const FULL_FOR_MS = 3_000;
 const LATELY_MS = 15_000;
-const DOUBLING_MS = 3_000;
-const RECENT_MS = 15_000;
+/** The pace slows background work down, and never stops it. */
+const BACKGROUND = { share: 1 / 64, longestPauseMs: 60_000 };
 /** A full network loses packets, and TCP repeats one after 0.2 s, 0.4 s, 0.8 s and so on. */
 const PAUSE_WHILE_FULL_MS = 3_000;
 /** A request whose bytes cannot be seen is timed at this share of the known rate. Only sides and parcels expect more than 1 MB/s. */
@@ -36,38 +37,30 @@ export class Bandwidth {
   readonly uploads: TransferLine;
   readonly reads: TransferLine;
   readonly background: TransferLine;
+  /** For bytes of background work that reach this machine on another path than `background`. */
+  readonly backgroundPace: Pace;
   readonly #clock: Clock;
   #fullMs = Number.NEGATIVE_INFINITY;
   #sideQueuedMs = Number.NEGATIVE_INFINITY;
-  #queuedMs = Number.NEGATIVE_INFINITY;
+  #lateMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    const makeLine = (shape: WindowShape, rules: Partial<TransferLineOptions>): TransferLine => {
-      const onQueued = (): void => {
-        this.#queuedMs = clock.monotonicMs();
-      };
-      return new TransferLine({
-        ...shape,
-        clock,
-        onQueued,
-        getLimitBytes: () => Infinity,
-        getBytesPerMs: () => Infinity,
-        isPaced: false,
-        ...rules,
-      });
+    const onLate = (): void => {
+      this.#lateMs = clock.monotonicMs();
     };
-    const yielding = (share: number): Partial<TransferLineOptions> => ({
-      getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity),
-      getBytesPerMs: () => (this.wasFull ? share * this.#rateBytesPerMs * this.#regained : Infinity),
-    });
-    this.parcels = makeLine({ queueMs: 400, firstBytes: 8 * MEBIBYTE }, {});
+    const makeLine = (shape: WindowShape, rules?: Partial<TransferLineOptions>): TransferLine =>
+      new TransferLine({ ...shape, clock, onLate, isNetworkFull: () => this.isFull, getLimitBytes: () => Infinity, ...rules });
+    this.parcels = makeLine({ queueMs: 400, firstBytes: 8 * MEBIBYTE });
     // Where producers wait for uploads alone, fewer of them at once would only make it worse.
     const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? this.wal.bytes : Infinity);
     this.uploads = makeLine({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
-    // What is paced is the response to the consumer. It leaves this machine, and may be many times as large as what was read.
-    this.reads = makeLine({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE }, yielding(1 / 32));
-    this.background = makeLine({ queueMs: 4_000, firstBytes: 64 * MEBIBYTE }, { ...yielding(1 / 64), isPaced: true });
+    this.reads = makeLine({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE });
+    // A WAL that has only its device is faster than the network.
+    const getBytesPerMs = (): number => BACKGROUND.share * Math.min(this.wal.bytesPerMs, this.uploads.window.bytesPerMs);
+    this.backgroundPace = new Pace(clock, BACKGROUND.longestPauseMs, () => (this.wasFull ? getBytesPerMs() : Infinity));
+    const yielding = { pace: this.backgroundPace, getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity) };
+    this.background = makeLine({ queueMs: 4_000, firstBytes: 64 * MEBIBYTE }, yielding);
   }
 
   get isFull(): boolean {
@@ -83,14 +76,9 @@ export class Bandwidth {
     return this.#clock.monotonicMs() - this.#fullMs < LATELY_MS;
   }
 
-  /** It was full lately, or transfers have queued. Its latency then says nothing about a broker or a bucket. */
+  /** It was full lately, or transfers were late. Its latency then says nothing about a broker or a bucket. */
   get isCongested(): boolean {
-    return this.#clock.monotonicMs() - Math.max(this.#fullMs, this.#queuedMs) < LATELY_MS;
-  }
-
-  /** A consumer that is further behind the end of the WAL reads with the priority `reads`, also from memory. */
-  get recentBytes(): number {
-    return this.wasFull ? RECENT_MS * this.#rateBytesPerMs : Number.POSITIVE_INFINITY;
+    return this.#clock.monotonicMs() - Math.max(this.#fullMs, this.#lateMs) < LATELY_MS;
   }
 
   /** Producers wait, and bytes are being delivered. `forMs`: they were told to pause for so long. */
@@ -114,15 +102,5 @@ export class Bandwidth {
         isWatched ? window.targetMs * Math.min(2, bytes / window.bytes) : bytes / Math.min(fastest, UNWATCHED.share * window.bytesPerMs),
       getPauseMs: () => (this.isFull || isPeerFull?.() === true ? PAUSE_WHILE_FULL_MS : 0),
     });
-  }
-
-  /** A rate that came back at once would fill the network again before anybody notices. */
-  get #regained(): number {
-    return 2 ** Math.max(0, (this.#clock.monotonicMs() - this.#fullMs - FULL_FOR_MS) / DOUBLING_MS);
-  }
-
-  /** A WAL that has only its device is faster than the network. */
-  get #rateBytesPerMs(): number {
-    return Math.min(this.wal.bytesPerMs, this.uploads.window.bytesPerMs);
   }
 }

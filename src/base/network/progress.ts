@@ -10,6 +10,8 @@ export interface Movement {
   readonly bytes: number;
   /** Since the last of them. */
   readonly agoMs: number;
+  /** Several segments wait to be sent or acknowledged. */
+  readonly isSending?: boolean;
 }
 
 /** Undefined: the connection is gone, or is not open yet. It is called only when somebody asks, so a request in time costs nothing. */
@@ -32,6 +34,7 @@ export class Progress {
   #beganMs: number;
   #movedMs = Number.NEGATIVE_INFINITY;
   #movedBytes = 0;
+  #attemptCount = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs">, grace = NO_GRACE, whole?: Progress) {
     this.#clock = clock;
@@ -47,6 +50,10 @@ export class Progress {
   /** As of the last `silentMs`. */
   get hasMoved(): boolean {
     return this.#movedBytes > 0;
+  }
+
+  get isRepeated(): boolean {
+    return this.#attemptCount > 1;
   }
 
   get ageMs(): number {
@@ -65,6 +72,12 @@ export class Progress {
     return Math.max(0, nowMs - sinceMs - this.#grace.getPauseMs());
   }
 
+  /** Some of its bytes are not acknowledged yet, and they have moved within `pauseMs`. Otherwise it waits for the server, or hangs. */
+  isSending(pauseMs: number): boolean {
+    const isMoving = (movement: Movement | undefined) => movement?.isSending === true && movement.bytes > 0 && movement.agoMs <= pauseMs;
+    return this.#sources.some((read) => isMoving(read()));
+  }
+
   /** The request begins then, by the monotonic clock. Infinity: it waits for its turn. */
   beginAt(beganMs: number): void {
     this.#beganMs = beganMs;
@@ -72,6 +85,7 @@ export class Progress {
 
   /** For one request of several. What it moves also counts here. */
   beginAttempt(): Progress {
+    this.#attemptCount += 1;
     return new Progress(this.#clock, this.#grace, this);
   }
 

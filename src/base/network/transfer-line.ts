@@ -1,5 +1,6 @@
-/** Queues the network transfers of one priority, within the bytes in flight and the rate that `bandwidth.ts` allows. */
+/** Queues the network transfers of one priority, within the bytes in flight and the pace that `bandwidth.ts` allows. */
 import type { Clock, TimerHandle } from "../clock.ts";
+import type { Pace } from "../rates/pace.ts";
 import { abortableWait } from "../waits/abortable-wait.ts";
 import { DeliveryWindow, SMALL_BYTES, type WindowShape } from "./delivery-window.ts";
 import type { Progress } from "./progress.ts";
@@ -8,12 +9,11 @@ export interface TransferLineOptions extends WindowShape {
   readonly clock: Clock;
   /** A limit beside its own window. Infinity: none. */
   readonly getLimitBytes: () => number;
-  /** Infinity: they are not paced at present. */
-  readonly getBytesPerMs: () => number;
-  /** True: a transfer waits until it is within that rate. Otherwise the rate holds only for what is given to `spend`. */
-  readonly isPaced: boolean;
-  /** A large transfer has queued. */
-  readonly onQueued: () => void;
+  /** A transfer waits until it is within this rate. */
+  readonly pace?: Pace;
+  readonly isNetworkFull: () => boolean;
+  /** A large transfer was late. */
+  readonly onLate: () => void;
 }
 
 export interface Transfer {
@@ -27,10 +27,6 @@ interface Waiter {
 }
 
 const LOOK_EVERY_MS = 100;
-/** Unused rate is kept for so long. */
-const SAVED_MS = 500;
-/** The pace slows work down, and never stops it. */
-const LONGEST_PAUSE_MS = 60_000;
 
 export class TransferLine {
   readonly window: DeliveryWindow;
@@ -40,8 +36,6 @@ export class TransferLine {
   readonly #open = new Map<Transfer, number>();
   #openBytes = 0;
   #deliveredBytes = 0;
-  /** When all bytes until now are within the rate. */
-  #paidMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | undefined;
 
   constructor(options: TransferLineOptions) {
@@ -61,29 +55,12 @@ export class TransferLine {
     return this.#open.keys();
   }
 
-  /** Until what was spent is within the rate. */
-  get pauseMs(): number {
-    return Number.isFinite(this.#options.getBytesPerMs()) ? Math.max(0, this.#paidMs - this.#options.clock.monotonicMs()) : 0;
-  }
-
-  /** What may be spent at once. */
-  get portionBytes(): number {
-    return Math.ceil(this.#options.getBytesPerMs() * SAVED_MS);
-  }
-
-  spend(bytes: number): void {
-    const bytesPerMs = this.#options.getBytesPerMs();
-    if (!Number.isFinite(bytesPerMs)) return;
-    const nowMs = this.#options.clock.monotonicMs();
-    this.#paidMs = Math.min(nowMs + LONGEST_PAUSE_MS, Math.max(this.#paidMs, nowMs - SAVED_MS) + bytes / bytesPerMs);
-  }
-
   /** Undefined: it has begun. A small transfer never waits. Rejects with `signal.reason`. Whatever has begun must be given to `end`. */
   begin(transfer: Transfer, signal: AbortSignal | undefined): Promise<void> | undefined {
     const isFirst = this.#waiting.size === 0;
     const isSmall = transfer.bytes <= SMALL_BYTES;
     // One that is sent cannot be slowed down, so it pays before.
-    if (this.#options.isPaced && isFirst) this.spend(transfer.bytes);
+    if (isFirst) this.#options.pace?.spend(transfer.bytes);
     if (isSmall || (isFirst && this.#hasRoom)) return this.#add(transfer);
     return abortableWait(signal, (begin) => {
       const waiter = { transfer, begin };
@@ -99,18 +76,20 @@ export class TransferLine {
     const beforeBytes = this.#open.get(transfer)!;
     this.#open.delete(transfer);
     this.#openBytes -= bytes;
-    if (isDelivered) {
-      this.#deliveredBytes += bytes;
+    if (isDelivered) this.#deliveredBytes += bytes;
+    // The time of a request that was repeated says nothing about the network.
+    if (isDelivered && !progress.isRepeated) {
+      const { clock, isNetworkFull, onLate } = this.#options;
       if (bytes <= SMALL_BYTES) this.window.noteUsual(progress.ageMs);
-      else if (this.window.note(this.#deliveredBytes - beforeBytes, progress.ageMs, this.#options.clock.monotonicMs()))
-        this.#options.onQueued();
+      else if (this.window.note(this.#deliveredBytes - beforeBytes, progress.ageMs, clock.monotonicMs(), isNetworkFull()) !== "quick")
+        onLate();
     }
     this.#beginWaiting();
   }
 
   get #hasRoom(): boolean {
-    const { getLimitBytes, isPaced } = this.#options;
-    return this.#openBytes < Math.min(this.window.bytes, getLimitBytes()) && !(isPaced && this.pauseMs > 0);
+    const { getLimitBytes, pace } = this.#options;
+    return this.#openBytes < Math.min(this.window.bytes, getLimitBytes()) && (pace?.pauseMs ?? 0) === 0;
   }
 
   #add(transfer: Transfer): undefined {
@@ -119,14 +98,14 @@ export class TransferLine {
   }
 
   #beginWaiting(): void {
-    const { clock, isPaced } = this.#options;
+    const { clock, pace } = this.#options;
     for (const waiter of this.#waiting) {
       if (!this.#hasRoom) break;
       this.#waiting.delete(waiter);
       this.#add(waiter.transfer);
       waiter.transfer.progress.beginAt(clock.monotonicMs());
       waiter.begin();
-      if (isPaced) this.spend(this.#waiting.values().next().value?.transfer.bytes ?? 0);
+      pace?.spend(this.#waiting.values().next().value?.transfer.bytes ?? 0);
     }
     this.#timer?.cancel();
     this.#timer = this.#waiting.size === 0 ? undefined : clock.schedule(LOOK_EVERY_MS, () => this.#beginWaiting());

@@ -5,7 +5,8 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import type { Processor } from "../../machine/processor.ts";
-import { type Admission, RESOURCES, type Resource } from "../../storage/admission.ts";
+import type { Admission } from "../../storage/admission.ts";
+import { RESOURCES, type Resource } from "../../storage/bottleneck.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { CommitTimes } from "./commit-times.ts";

@@ -14,7 +14,14 @@ import { messageOf, Trouble } from "../../base/trouble.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { FrameSender } from "../../peer/frame-sender.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
-import { describeSide, SIDE_SEALED, type SideCommit, type SideListing, type WalSide } from "../../storage/wal/sides/wal-side.ts";
+import {
+  describeSide,
+  SENDING_PAUSE_MS,
+  SIDE_SEALED,
+  type SideCommit,
+  type SideListing,
+  type WalSide,
+} from "../../storage/wal/sides/wal-side.ts";
 import { encodeHeader, usedBytesOf, type WalHeader } from "../../storage/wal/wal-format.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { encodeReplicaMessage, type ReplicaFrame, ReplicaFrameReader, type ReplicaMessage } from "./replica-frames.ts";
@@ -97,6 +104,13 @@ export class StreamSide implements WalSide {
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
     oldest.progress ??= this.#watch(oldest);
     return oldest.progress.silentMs;
+  }
+
+  isSendingSince(ageMs: number): boolean {
+    const [oldest] = this.#writes;
+    if (oldest === undefined || this.#options.clock.monotonicMs() - oldest.sentMs < ageMs) return false;
+    oldest.progress ??= this.#watch(oldest);
+    return oldest.progress.isSending(SENDING_PAUSE_MS);
   }
 
   begin(header: WalHeader): Promise<void> {

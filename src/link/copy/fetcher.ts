@@ -203,7 +203,7 @@ export class Fetcher {
     const { fetchers, pacer } = this.#budget;
     const shareBytes = Math.max(MEBIBYTE, Math.min(MAX_ANSWER_BYTES, Math.floor(ALL_ANSWERS_BYTES / fetchers)));
     if (!this.kind.isBackfill) return { maxWaitMs: MAX_WAIT_MS, maxBytes: shareBytes, partitionMaxBytes: MAX_ANSWER_BYTES / 2 };
-    const pacedBytes = Math.min(Math.floor(pacer.bytesPerSecond / 4), this.#options.bandwidth.background.portionBytes);
+    const pacedBytes = Math.min(Math.floor(pacer.bytesPerSecond / 4), this.#options.bandwidth.backgroundPace.portionBytes);
     const maxBytes = Math.min(shareBytes, Math.max(LEAST_PACED_BYTES, pacedBytes));
     return { maxWaitMs: MAX_WAIT_MS, maxBytes, partitionMaxBytes: maxBytes };
   }
@@ -324,7 +324,7 @@ export class Fetcher {
       fetchAt: (offset) => this.#owner.fetchAt(copy, offset),
       countBytes: (bytes) => {
         this.#owner.countBytes(bytes);
-        if (this.kind.isBackfill) this.#options.bandwidth.background.spend(bytes);
+        if (this.kind.isBackfill) this.#options.bandwidth.backgroundPace.spend(bytes);
       },
       // A backfill that waited among the producers would take itself for them.
       sender: this.kind.isBackfill ? undefined : this,
@@ -367,7 +367,7 @@ export class Fetcher {
   get #mustYield(): boolean {
     const { wal, storage, bandwidth } = this.#options;
     if (this.#budget.isDraining || 2 * wal.usedBlocks >= wal.capacityBlocks) return true;
-    return bandwidth.background.pauseMs > 0 || (!bandwidth.isFull && storage.admission.isBehind);
+    return bandwidth.backgroundPace.pauseMs > 0 || (!bandwidth.isFull && storage.admission.isBehind);
   }
 }
 

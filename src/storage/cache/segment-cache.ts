@@ -11,7 +11,6 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { BlockJobs } from "../../base/jobs.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import { openBlock } from "../segment/open-block.ts";
 import { type IndexSource, readTail, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged } from "../segment/segment-format.ts";
@@ -39,7 +38,6 @@ const READ_AHEAD_REQUESTS = 128;
 
 export interface SegmentCacheOptions extends IndexSource {
   readonly jobs: BlockJobs;
-  readonly bandwidth?: Pick<Bandwidth, "isFull">;
   readonly clock: Clock;
   readonly capacityBytes: number;
   readonly fetchBudget: MemoryBudget;
@@ -99,7 +97,7 @@ export class SegmentCache {
   /** There is room to fetch what nobody waits for yet. */
   get canReadAhead(): boolean {
     const hasMemory = this.#options.fetchBudget.usedBytes * 2 <= this.#options.fetchBudget.capacityBytes;
-    return hasMemory && this.#options.bandwidth?.isFull !== true && this.#rangeRequests + this.#indexFlights.size < READ_AHEAD_REQUESTS;
+    return hasMemory && this.#rangeRequests + this.#indexFlights.size < READ_AHEAD_REQUESTS;
   }
 
   /** Raw bytes of unread blocks that the cache can keep. A block's memory is rounded up, and other readers need room too. */

@@ -7,7 +7,6 @@
 import { assert } from "../../base/assert.ts";
 import type { AppendInput, Glance, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId, TimeEstimate } from "../types.ts";
 import { BATCH_ENTRY_KIND, type Wal } from "../wal/wal.ts";
-import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
 import { type CatchUpReader, selectTail } from "./catch-up-reader.ts";
 import { estimateTime, glance } from "./glance.ts";
 import { emptySlice } from "./private-slice.ts";
@@ -82,7 +81,6 @@ export class LocalStream implements Stream {
     const sequence = log.index.find(fromOffset);
     if (!log.index.holds(sequence)) return emptySlice(fromOffset);
     if (!this.#wal.isInRing(log.index.location(sequence))) return undefined;
-    if ((this.#wal.headLsn - log.index.lsn(sequence)) * WAL_BLOCK_BYTES > (limits.withinWalBytes ?? Infinity)) return undefined;
     const bounded = endOffset === limits.endOffset ? limits : { ...limits, endOffset };
     const selection = selectTail(log, sequence, fromOffset, bounded, Number.MAX_SAFE_INTEGER - sequence);
     if (selection.sizeBytes === 0) return emptySlice(selection.nextOffset);

@@ -1,6 +1,6 @@
 /** Clients that write to one partition each, follow its leader, and remember the offset of each acknowledged record. */
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
-import { fetchRecords, produceBatch } from "../../support/raw-client.ts";
+import { type FetchOptions, fetchRecords, produceBatch } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { TOPIC } from "../machines/failure-scripts.ts";
@@ -63,6 +63,23 @@ export class Loads {
         if (errorCode !== 0) return;
         onRead(records.reduce((sum, { value }) => sum + value!.length, 0));
         offset = ((records.at(-1)?.offset ?? offset - 1) + 1) % Math.max(1, highWatermark);
+      }
+    });
+  }
+
+  /** It reads the partition from its start, and then stays at its end. */
+  catchUp(partition: number, onRead: (bytes: number) => void, options: FetchOptions = {}): SimProcess {
+    let offset = 0;
+    return this.#follow(partition, async (connection) => {
+      for (;;) {
+        const { errorCode, records } = await fetchRecords(connection, TOPIC, partition, offset, {
+          maxWaitMs: 500,
+          maxBytes: 1024 * 1024,
+          ...options,
+        });
+        if (errorCode !== 0) return;
+        onRead(records.reduce((sum, { value }) => sum + value!.length, 0));
+        offset = (records.at(-1)?.offset ?? offset - 1) + 1;
       }
     });
   }

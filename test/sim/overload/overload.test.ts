@@ -1,11 +1,13 @@
 // Slow: `npm test` leaves this file to CI.
 /** Brokers whose networks carry 1 MB/s. All times are virtual. */
 import { expect, test } from "bun:test";
+import type { FetchOptions } from "../../support/raw-client.ts";
 import { listEvents, TOPIC } from "../machines/failure-scripts.ts";
 import { LimitedCluster } from "./limited-cluster.ts";
 import { runOverloadSimulation } from "./overload-simulation.ts";
 
 const LIMIT = { bytesPerSecond: 1_000_000, queueMs: 50 };
+const NO_BALANCER = ["auto.leader.rebalance.enable=false"];
 /** Each byte leaves twice. */
 const BEST_BYTES_PER_MS = 500;
 
@@ -45,17 +47,39 @@ test.each(["s3", "peer", "mirror-express"] as const)(
   },
 );
 
-test("a cold reader goes on beside producers that fill the network, and takes little from them", () => {
-  const cluster = new LimitedCluster("s3");
+/** Floods for 40 s. Then consumers begin to read the partition from its start, each for a group of its own. */
+function catchUpBesideFlood(cluster: LimitedCluster, groupCount: number, options: FetchOptions = {}) {
   const { measure } = flood(cluster);
-  cluster.run(30_000);
+  cluster.run(20_000);
   const alone = measure(20_000);
-  let readBytes = 0;
-  cluster.loads.read(0, (bytes) => {
-    readBytes += bytes;
-  });
-  expect(measure(20_000)).toBeGreaterThan(0.9 * alone);
-  expect(readBytes).toBeGreaterThan(200_000);
+  const readBytes = Array.from({ length: groupCount }, () => 0);
+  for (const group of readBytes.keys()) {
+    const count = (bytes: number): void => {
+      readBytes[group]! += bytes;
+    };
+    cluster.loads.catchUp(0, count, options);
+  }
+  const beside = measure(40_000);
+  return { keptShare: beside / alone, gain: Math.min(...readBytes) / 40_000 / beside };
+}
+
+test.each(["s3", "peer"] as const)(
+  "with %s a group that is behind gains on producers that fill the network, and they keep half of their rate",
+  (kind) => {
+    const cluster = new LimitedCluster(kind, 1, NO_BALANCER);
+    const { keptShare, gain } = catchUpBesideFlood(cluster, 1);
+    expect(keptShare).toBeGreaterThan(0.5);
+    expect(gain).toBeGreaterThan(1.1);
+    cluster.loads.end();
+    cluster.run(25_000);
+    const logged = cluster.events.map(({ event }) => event).filter((event) => /^(overload|catch-up)\./.test(event));
+    expect(logged).toEqual(["overload.started", "catch-up.started", "catch-up.ended", "overload.ended"]);
+  },
+);
+
+test("two groups that are behind both gain, also if they ask for more bytes than their share has at once", () => {
+  const { gain } = catchUpBesideFlood(new LimitedCluster("s3", 1, NO_BALANCER), 2, { minBytes: 500_000 });
+  expect(gain).toBeGreaterThan(1.1);
 });
 
 test("a fast bucket that falls silent while the network is full is still left", () => {

@@ -56,6 +56,7 @@ export class SimTransfer {
   readonly #limits: NetworkLimits;
   readonly #isGivenUp: () => boolean;
   #isTrickling = false;
+  #direction: "out" | "in" = "out";
   #movedMs = 0;
 
   constructor(process: SimProcess, limits: NetworkLimits, isGivenUp: () => boolean) {
@@ -68,7 +69,7 @@ export class SimTransfer {
   readonly read = (): Movement => {
     const { nowMs } = this.#process.scheduler;
     if (this.#isTrickling) this.#movedMs = nowMs;
-    return { bytes: this.#movedMs, agoMs: nowMs - this.#movedMs };
+    return { bytes: this.#movedMs, agoMs: nowMs - this.#movedMs, isSending: this.#isTrickling && this.#direction === "out" };
   };
 
   /** On a network without a limit, `onArrived` is called at once. */
@@ -80,6 +81,7 @@ export class SimTransfer {
     }
     const piece = Math.min(bytes, PIECE_BYTES);
     const [from, to] = direction === "out" ? [process.host, "bucket"] : ["bucket", process.host];
+    this.#direction = direction;
     this.#isTrickling = piece > SMALL_PACKET_BYTES;
     process.post(this.#limits.carry(from, to, piece, process), "store.piece", () => {
       this.#isTrickling = false;

@@ -224,6 +224,7 @@ class End implements TransportConnection {
   /** Both of what this end has sent. */
   private lastLargeArrivalMs = 0;
   private movedMs = 0;
+  private arrivedBytes = 0;
   private readonly held: Uint8Array[] = [];
   private readonly onDeath = (): void => {
     this.reset();
@@ -270,7 +271,12 @@ class End implements TransportConnection {
     const isCut = this.isDeaf || this.network.waitOf(host, this.peer.process.host, scheduler.nowMs) > 0;
     const isTrickling = !isCut && (limits.has(host) || limits.has(this.peer.process.host)) && scheduler.nowMs < this.lastLargeArrivalMs;
     if (isTrickling) this.movedMs = scheduler.nowMs;
-    return { bytes: this.movedMs, agoMs: scheduler.nowMs - this.movedMs, isSending: this.wantsRoom || isTrickling };
+    // A fraction of a byte stands for those of the chunk that is arriving.
+    return {
+      bytes: this.arrivedBytes + this.movedMs / 1e6,
+      agoMs: scheduler.nowMs - this.movedMs,
+      isSending: this.wantsRoom || isTrickling,
+    };
   }
 
   pause(): void {
@@ -340,6 +346,7 @@ class End implements TransportConnection {
   private arrive(chunk: Uint8Array): void {
     if (this.isOver || this.wasTold) return;
     this.peer.movedMs = this.process.scheduler.nowMs;
+    this.peer.arrivedBytes += chunk.length;
     if (this.isPaused || this.events === undefined || this.held.length > 0) this.held.push(chunk);
     else this.take(chunk);
   }

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { Bandwidth, type Priority } from "../../../src/base/network/bandwidth.ts";
-import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
+import type { ObjectStore, StoreCallOptions } from "../../../src/objectstore/object-store.ts";
 import { ScheduledStore } from "../../../src/objectstore/scheduled-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
@@ -55,4 +55,20 @@ test("a request that is given up while it waits is never sent, and the others be
   expect(await given).toBe("enough");
   await clock.advance(15_200);
   expect([...open.keys()]).toEqual(["next"]);
+});
+
+test("an upload that is late because it was repeated leaves the window as it is", async () => {
+  const { clock, bandwidth, open } = makeStore();
+  const windowBytes = bandwidth.uploads.window.bytes;
+  const inner = {
+    put: (key: string, _bytes: Uint8Array, { progress }: StoreCallOptions) => {
+      for (const _attempt of [1, 2]) progress?.beginAttempt();
+      return new Promise<void>((resolve) => open.set(key, resolve));
+    },
+  } as unknown as ObjectStore;
+  const stored = new ScheduledStore(inner, bandwidth, "uploads").put("hung", LARGE);
+  await clock.advance(30_000);
+  open.get("hung")!();
+  await stored;
+  expect(bandwidth.uploads.window.bytes).toBe(windowBytes);
 });

@@ -3,7 +3,7 @@ import { Bandwidth } from "../../../src/base/network/bandwidth.ts";
 import { Admission, type AdmissionOptions } from "../../../src/storage/admission.ts";
 import type { Reservation } from "../../../src/storage/types.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import { NO_METRICS } from "../support/recording-telemetry.ts";
+import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 
 const LARGE = 1_000_000;
 
@@ -14,9 +14,19 @@ function makeAdmission() {
   const onDelivered = (given: typeof listener): void => {
     listener = given;
   };
-  const wal = { pendingBytes: 0, usedShare: 0, sides: { listed: { side: {} } }, onDelivered };
+  const side = { isSending: false, isSendingSince: () => side.isSending };
+  const wal = { pendingBytes: 0, usedShare: 0, sides: { listed: { side } }, onDelivered };
+  const logger = new RecordingLogger();
   const uploads = { backlogBytes: 0 };
-  const options = { wal, bandwidth, clock, metrics: NO_METRICS, getBacklogBytes: () => uploads.backlogBytes, isUploadAwaited: () => false };
+  const options = {
+    wal,
+    bandwidth,
+    clock,
+    logger,
+    metrics: NO_METRICS,
+    getBacklogBytes: () => uploads.backlogBytes,
+    isUploadAwaited: () => false,
+  };
   const admission = new Admission(options as unknown as AdmissionOptions);
   const admitted: string[] = [];
   const send = (name: string, bytes: number, sender: object = {}, signal?: AbortSignal) =>
@@ -31,7 +41,7 @@ function makeAdmission() {
     wal.pendingBytes = 0;
     listener(bytes, tookMs, isSideLast);
   };
-  return { clock, bandwidth, uploads, admission, admitted, send, deliver };
+  return { clock, bandwidth, wal, side, logger, uploads, admission, admitted, send, deliver };
 }
 
 test("large requests wait in their order, and a small sender passes them", async () => {
@@ -51,17 +61,58 @@ test("a sender of many small requests is not small", () => {
   expect(admitted.length).toBeWithin(2, 30);
 });
 
-test.each([
-  [true, "network"],
-  [false, "volume"],
-] as const)("waiting counts against the slower resource, and gives a throttle time", async (isSideLast, resource) => {
+test("a side whose bytes stay in the network makes it full, gives a throttle time, and is logged at its start and end", async () => {
+  const { clock, bandwidth, side, logger, admission, send, deliver } = makeAdmission();
+  for (const name of "abcdef") void send(name, LARGE);
+  side.isSending = true;
+  await deliver(1_000);
+  expect({ ...admission.waitedMs, isFull: bandwidth.isFull, throttleMs: admission.throttle(1_000), silentMs: admission.silentMs }).toEqual({
+    network: 950,
+    volume: 0,
+    isFull: true,
+    throttleMs: 2_000,
+    silentMs: 0,
+  });
+  side.isSending = false;
+  for (let count = 0; count < 6; count++) await deliver(10);
+  await clock.advance(20_000);
+  expect(logger.events.map(({ event }) => event)).toEqual(["overload.started", "overload.ended"]);
+  expect(clock.timerCount).toBe(0);
+});
+
+test("a server that responds late to bytes which it has received is no full network", async () => {
+  const { bandwidth, logger, admission, send, deliver } = makeAdmission();
+  for (let count = 0; count < 400; count++) void send("large", 100_000);
+  for (const tookMs of [700, 900, 600, 2_500, 800, 3_000, 1_500, 700]) await deliver(tookMs);
+  expect({ ...admission.waitedMs, wasFull: bandwidth.wasFull, throttleMs: admission.throttle(1_000), logged: logger.events }).toEqual({
+    network: 0,
+    volume: 0,
+    wasFull: false,
+    throttleMs: 0,
+    logged: [],
+  });
+});
+
+test("behind a proxy, the network is full if the time of a delivery follows its bytes", async () => {
+  const { bandwidth, wal, admission, send, deliver } = makeAdmission();
+  for (let count = 0; count < 400; count++) void send("large", 50_000);
+  for (let count = 0; count < 5; count++) await deliver(wal.pendingBytes / 1_000);
+  expect(bandwidth.isFull).toBe(true);
+  expect(admission.waitedMs.network).toBeGreaterThan(1_000);
+});
+
+test("a volume that stalls once is not full, and one that stays late is", async () => {
   const { bandwidth, admission, send, deliver } = makeAdmission();
   for (const name of "abcdef") void send(name, LARGE);
-  await deliver(1_000, isSideLast);
-  expect(bandwidth.isFull).toBe(false);
-  await deliver(1_000, isSideLast);
-  expect(admission.waitedMs).toEqual({ network: 0, volume: 0, [resource]: 1_000 });
-  expect([bandwidth.isFull, admission.throttle(1_000), admission.silentMs]).toEqual([isSideLast, 2_000, 0]);
+  await deliver(1_000, false);
+  expect(admission.throttle(1_000)).toBe(0);
+  await deliver(1_000, false);
+  expect({ ...admission.waitedMs, isFull: bandwidth.isFull, throttleMs: admission.throttle(1_000) }).toEqual({
+    network: 0,
+    volume: 1_000,
+    isFull: false,
+    throttleMs: 2_000,
+  });
 });
 
 test("waiting for an outage is no load, and may time out", async () => {
@@ -75,7 +126,7 @@ test("producers wait for uploads that are behind and still send, but not for one
   const { clock, bandwidth, uploads, admitted, send } = makeAdmission();
   const progress = bandwidth.watch("uploads", LARGE);
   const endMs = clock.monotonicMs() + 5_000;
-  progress.watch(() => ({ bytes: Math.min(clock.monotonicMs(), endMs), agoMs: Math.max(0, clock.monotonicMs() - endMs) }));
+  progress.watch(() => ({ bytes: Math.min(clock.monotonicMs(), endMs), agoMs: Math.max(0, clock.monotonicMs() - endMs), isSending: true }));
   bandwidth.uploads.begin({ bytes: LARGE, progress }, undefined);
   uploads.backlogBytes = bandwidth.uploads.window.bytes;
   await clock.advance(2_000);
@@ -83,6 +134,17 @@ test("producers wait for uploads that are behind and still send, but not for one
   await clock.advance(3_000);
   expect(admitted).toEqual([]);
   await clock.advance(4_100);
+  expect(admitted).toEqual(["a"]);
+});
+
+test("producers do not wait for an upload whose bytes the bucket has received", async () => {
+  const { clock, bandwidth, uploads, admitted, send } = makeAdmission();
+  const progress = bandwidth.watch("uploads", LARGE);
+  progress.watch(() => ({ bytes: LARGE, agoMs: clock.monotonicMs(), isSending: false }));
+  bandwidth.uploads.begin({ bytes: LARGE, progress }, undefined);
+  uploads.backlogBytes = bandwidth.uploads.window.bytes;
+  await clock.advance(1_500);
+  void send("a", LARGE);
   expect(admitted).toEqual(["a"]);
 });
 

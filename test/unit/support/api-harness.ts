@@ -4,7 +4,6 @@ import type { ApiHandler, ConnectionView, RequestContext } from "../../../src/ap
 import { createApiHandlers } from "../../../src/api/served-apis.ts";
 import type { ApiServices, Fencing } from "../../../src/api/services.ts";
 import { POISON_BYTE } from "../../../src/base/buffer-pool.ts";
-import { Bandwidth } from "../../../src/base/network/bandwidth.ts";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { readAuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import type { ShareOwnersPort } from "../../../src/coordinator/share-state-port.ts";
@@ -143,7 +142,6 @@ export class ApiHarnessOver<Held extends Storage> {
       admin: this.admin,
       authorizer:
         settingsOfAcls === undefined ? ALLOW_ALL : new AclAuthorizer({ settings: settingsOfAcls, metadata, logger, metrics: NO_METRICS }),
-      bandwidth: new Bandwidth(clock),
       quotas: new Quotas({ config, clock, metrics: NO_METRICS, metadata }),
       credentials: new CredentialStore({ metadata, random: new SeededRandom(9) }),
       tokens: new TokenStore({ metadata, clock, secretKey: config.get("delegation.token.secret.key") ?? "" }),

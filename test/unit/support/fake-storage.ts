@@ -161,7 +161,13 @@ export class FakeStream implements Stream {
 
 export class FakeStorage implements Storage {
   state: StorageState = { kind: "serving" };
-  readonly admission = { isBehind: false, silentMs: Number.POSITIVE_INFINITY, throttle: () => 0, waitedMs: { network: 0, volume: 0 } };
+  readonly admission: Storage["admission"] = {
+    catchUp: { findLimit: () => undefined, noteResponse: () => {} },
+    isBehind: false,
+    silentMs: Number.POSITIVE_INFINITY,
+    throttle: () => 0,
+    waitedMs: { network: 0, volume: 0 },
+  };
   readonly streams = new Map<string, FakeStream>();
   /** What a stream is opened with: as recovery or the object store would have it. */
   readonly stored = new Map<string, FakeBatch[]>();

@@ -19,5 +19,5 @@ export function noteSocket(note: Uint8Array, socket: object): void {
 export function readNotedSocket(note: Uint8Array): Movement | undefined {
   const view = new DataView(note.buffer, note.byteOffset);
   const movement = readTcpMovement(view.getInt32(0, true) || -1);
-  return movement && { bytes: movement.bytes - view.getFloat64(BYTES_AT, true), agoMs: movement.agoMs };
+  return movement && { ...movement, bytes: movement.bytes - view.getFloat64(BYTES_AT, true) };
 }

@@ -97,6 +97,10 @@ export class BucketSide implements WalSide {
     return this.#writer.silentMs;
   }
 
+  isSendingSince(ageMs: number): boolean {
+    return this.#writer.isSendingSince(ageMs);
+  }
+
   async begin(header: WalHeader): Promise<void> {
     const { number, place } = this.listing;
     const [key, bytes] = [sideHeaderKey(header.walId, number), encodeHeader(header, this.#options.crc32c)];

@@ -23,7 +23,7 @@ import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import type { Logger, Metrics } from "../../../telemetry/telemetry.ts";
 import { BucketMeters, type CopyReason, FailureReport } from "./bucket-report.ts";
 import { HedgeTimes } from "./hedge-times.ts";
-import { SIDE_SEALED } from "./wal-side.ts";
+import { SENDING_PAUSE_MS, SIDE_SEALED } from "./wal-side.ts";
 
 export interface BucketWriterOptions {
   /** The cluster's folder in the side's bucket. */
@@ -103,6 +103,12 @@ export class BucketWriter {
   /** As in `WalSide`. */
   get silentMs(): number {
     return this.#unsettled.values().next().value?.progress.silentMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** As in `WalSide`. */
+  isSendingSince(ageMs: number): boolean {
+    const isSending = (request: Progress): boolean => request.ageMs >= ageMs && request.isSending(SENDING_PAUSE_MS);
+    return this.#unsettled.values().some(({ open }) => open.values().some(isSending));
   }
 
   /** Resolves when the key has these bytes. Rejects with SIDE_SEALED when it has others, and with the reason of `close`. */

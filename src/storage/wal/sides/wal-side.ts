@@ -32,6 +32,9 @@ export interface SideCommit {
 /** The code of the Trouble with which a side rejects its owner for ever. */
 export const SIDE_SEALED = "wal-side-sealed";
 
+/** Bytes that have not moved for longer do not count as being sent. */
+export const SENDING_PAUSE_MS = 100;
+
 export interface WalSide {
   readonly listing: SideListing;
   /** For logs. */
@@ -40,6 +43,8 @@ export interface WalSide {
   readonly intervalMs?: number;
   /** For how long no byte of its oldest open write has moved. Infinity: none is open. Absent: it cannot tell. */
   readonly silentMs?: number;
+  /** The bytes of a write that began at least `ageMs` ago are still leaving this machine. Absent: it cannot tell. */
+  isSendingSince?(ageMs: number): boolean;
   /** Makes the side's header durable. `header.side` names the position of the first commit. It is called once, before any write. */
   begin(header: WalHeader): Promise<void>;
   /** For how long a commit with so many bytes should stay open, because the side would not send it earlier. 0: it is wanted now. */

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { DeliveryWindow } from "../../../../src/base/network/delivery-window.ts";
+import { DeliveryWindow, LEAST_WINDOW_BYTES } from "../../../../src/base/network/delivery-window.ts";
 
 const makeWindow = () => new DeliveryWindow({ queueMs: 400, firstBytes: 1_000_000 });
 
@@ -37,6 +37,30 @@ test("a destination that becomes slow for every request gets its rate back", () 
 
 test("a few late bytes leave the window as it is, and many shrink it at once", () => {
   const window = makeWindow();
-  expect([window.note(1_000, 5_000, 5_000), window.bytes]).toEqual([false, 1_000_000]);
-  expect([window.note(1_000_000, 2_000, 7_000), window.bytes]).toEqual([true, 200_000]);
+  window.note(1_000, 5_000, 5_000);
+  expect(window.bytes).toBe(1_000_000);
+  window.note(1_000_000, 2_000, 7_000);
+  expect(window.bytes).toBe(200_000);
+});
+
+test("one late delivery is a hiccup, and the window reopens at once after it", () => {
+  const window = makeWindow();
+  expect(window.note(1_000_000, 2_000, 2_000)).toBe("late");
+  window.note(200_000, 20, 2_020);
+  expect(window.bytes).toBe(1_600_000);
+});
+
+test("a third of the bytes that takes just as long shows a slow server, and the window returns", () => {
+  const window = makeWindow();
+  window.note(600_000, 1_200, 1_200);
+  expect(window.bytes).toBe(200_000);
+  expect(window.note(200_000, 1_100, 2_300)).toBe("quick");
+  expect(window.bytes).toBe(600_000);
+});
+
+test("the same deliveries are a queue if their bytes were seen in the network", () => {
+  const window = makeWindow();
+  window.note(600_000, 1_200, 1_200, true);
+  expect(window.note(200_000, 1_100, 2_300, true)).toBe("queued");
+  expect(window.bytes).toBe(LEAST_WINDOW_BYTES);
 });

@@ -1,0 +1,192 @@
+/**
+ * Divides a full network between producers and the consumers that are behind, so that those consumers gain on the producers. TCP would
+ * divide it by connections, and a WAL's side has 16 of them where a consumer has one.
+ *
+ * Each produced byte leaves twice, to the side and in an upload. So a network of 100 MB/s carries 50 MB/s of producers. Beside one group
+ * that is behind, producers get 29 MB/s and the group 42. If its consumers read more slowly, producers still get 25 MB/s.
+ *
+ * Nobody is limited unless both hold: the network was lately full, and the responses to those consumers queue in it. So a slow bucket
+ * never slows a consumer, and a consumer that does not read its socket never slows a producer.
+ */
+import type { Clock } from "../base/clock.ts";
+import type { Movement } from "../base/network/progress.ts";
+import { Pace } from "../base/rates/pace.ts";
+import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+
+/** The connection of a consumer. */
+export interface Reader {
+  readonly closed: AbortSignal;
+  /** Missing where a relay has the connection. */
+  readMovement?(): Movement | undefined;
+}
+
+interface Behind {
+  /** Any object for each partition in which the last response did not reach the end. */
+  partitions: readonly object[];
+  /** Of its socket, at the last look. */
+  movedBytes: number | undefined;
+  hasMoved: boolean;
+}
+
+const PERIOD_MS = 1_000;
+/** Rates are averages of about so many periods. */
+const AVERAGED_PERIODS = 3;
+/** A queue is noticed only now and then, so it counts for so long. */
+const QUEUE_LASTS_MS = 500;
+/** The limits are lifted so long after the last queue, which shows whether the network is still full. */
+const AFTER_QUEUE_MS = 10_000;
+/** Limits that return within this time continue the same entry of the log. */
+const LOG_END_AFTER_MS = 4_000;
+/** Responses queue if they were being sent at this share of a period's looks. Under the limits they leave sooner. */
+const SENDING_SHARE = { toBegin: 1 / 2, toGoOn: 1 / 4 };
+/** A socket whose bytes have not moved for so long waits for its consumer. */
+const SENDING_PAUSE_MS = 300;
+/** A group reads so many times as fast as producers write. */
+const GAIN = 1.45;
+/** Consumers get a little less than what the least rate of producers leaves, because the measured capacity is rough. */
+const READERS_MARGIN = 0.9;
+/** More groups than these share what these would get. */
+const MAX_GROUPS = 3;
+const LONGEST_PAUSE_MS = 2_000;
+
+const makePeriod = (sinceMs: number) => ({ sinceMs, producedBytes: 0, readBytes: 0, looks: 0, sendingLooks: 0, queueLooks: 0 });
+
+export class CatchUpShare {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #logger: Logger;
+  readonly #behind = new Map<Reader, Behind>();
+  readonly #known = new WeakSet<Reader>();
+  readonly #producers: Pace;
+  readonly #readers: Pace;
+  #period: ReturnType<typeof makePeriod> | undefined;
+  /** In bytes a millisecond. `capacity` is twice the rate of producers, and that of the consumers that are behind. */
+  #limits: { readonly capacity: number; readonly read: number; readonly groupCount: number; readonly readerCount: number } | undefined;
+
+  /** When the limits were last renewed. Undefined: the log has their end. */
+  #renewedMs: number | undefined;
+
+  constructor({ clock, logger, metrics }: { clock: Pick<Clock, "monotonicMs">; logger: Logger; metrics: Metrics }) {
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#producers = new Pace(clock, LONGEST_PAUSE_MS, () => {
+      if (this.#limits === undefined) return Number.POSITIVE_INFINITY;
+      const { capacity, read, groupCount } = this.#limits;
+      return Math.max(read / (GAIN * groupCount), capacity / (2 + 2 * groupCount));
+    });
+    this.#readers = new Pace(clock, LONGEST_PAUSE_MS, () => {
+      if (this.#limits === undefined) return Number.POSITIVE_INFINITY;
+      const { capacity, groupCount } = this.#limits;
+      return (READERS_MARGIN * capacity * groupCount) / (1 + groupCount);
+    });
+    const help = "1 while a full network is divided between producers and the consumers that are behind.";
+    metrics.observedGauge("weir_network_shared", help, () => Number(this.isInForce));
+  }
+
+  get isInForce(): boolean {
+    return this.#limits !== undefined;
+  }
+
+  /** Hot path. */
+  get mayProduce(): boolean {
+    return this.#producers.pauseMs === 0;
+  }
+
+  /** Hot path. */
+  noteProduced(bytes: number): void {
+    if (this.#period === undefined) return;
+    this.#period.producedBytes += bytes;
+    this.#producers.spend(bytes);
+  }
+
+  /** Undefined: nothing limits the next response to this consumer. */
+  findLimit(reader: Reader): { readonly pauseMs: number; readonly maxBytes: number } | undefined {
+    if (this.#limits === undefined || !this.#behind.has(reader)) return undefined;
+    return { pauseMs: this.#readers.pauseMs, maxBytes: Math.ceil(this.#readers.portionBytes / this.#limits.readerCount) };
+  }
+
+  /** Call it only for a response that is sent. `partitions`: as in `Behind`, or undefined if there are none. */
+  noteResponse(reader: Reader, bytes: number, partitions: readonly object[] | undefined): void {
+    const behind = this.#behind.get(reader);
+    if (behind !== undefined) this.#readers.spend(bytes);
+    if (partitions === undefined) this.#behind.delete(reader);
+    else if (behind !== undefined) behind.partitions = partitions;
+    else if (reader.readMovement !== undefined && !reader.closed.aborted) {
+      if (!this.#known.has(reader)) reader.closed.addEventListener("abort", () => this.#behind.delete(reader), { once: true });
+      this.#known.add(reader);
+      this.#behind.set(reader, { partitions, movedBytes: undefined, hasMoved: false });
+    }
+  }
+
+  /** Call it at short, even intervals, until the last queue of the WAL's side or of uploads lies 15 s back. */
+  look(sinceQueueMs: number): void {
+    if (sinceQueueMs >= AFTER_QUEUE_MS) {
+      if (this.#period !== undefined) for (const behind of this.#behind.values()) behind.movedBytes = undefined;
+      this.#period = undefined;
+      this.#lift();
+      return;
+    }
+    const nowMs = this.#clock.monotonicMs();
+    this.#period ??= makePeriod(nowMs);
+    const period = this.#period;
+    let isSending = false;
+    for (const [reader, behind] of this.#behind) {
+      const movement = reader.readMovement?.();
+      if (movement === undefined) continue;
+      const bytes = movement.bytes - (behind.movedBytes ?? movement.bytes);
+      period.readBytes += bytes;
+      behind.movedBytes = movement.bytes;
+      behind.hasMoved ||= bytes > 0;
+      isSending ||= movement.isSending === true && behind.hasMoved && movement.agoMs < SENDING_PAUSE_MS;
+    }
+    period.looks += 1;
+    period.sendingLooks += Number(isSending);
+    period.queueLooks += Number(sinceQueueMs < QUEUE_LASTS_MS);
+    if (nowMs - period.sinceMs < PERIOD_MS) return;
+    this.#judge(period, nowMs - period.sinceMs);
+    this.#period = makePeriod(nowMs);
+  }
+
+  #judge({ producedBytes, readBytes, looks, sendingLooks, queueLooks }: ReturnType<typeof makePeriod>, tookMs: number): void {
+    const counts = this.#takeCounts();
+    const former = this.#limits;
+    if (sendingLooks < looks * (former === undefined ? SENDING_SHARE.toBegin : SENDING_SHARE.toGoOn)) {
+      this.#lift();
+      return;
+    }
+    const [read, carried] = [readBytes / tookMs, (2 * producedBytes + readBytes) / tookMs];
+    const wasFull = 2 * queueLooks >= looks;
+    if (former === undefined && !wasFull) return;
+    const average = (before: number | undefined, now: number): number =>
+      before === undefined ? now : before + (now - before) / AVERAGED_PERIODS;
+    // What a network has carried while it was not full is only a lower bound of its capacity.
+    const capacity = average(former?.capacity, wasFull ? carried : Math.max(carried, former!.capacity));
+    this.#limits = { capacity, read: average(former?.read, read), ...counts };
+    const message = "the network is full and consumers are behind, so producers give way until those have caught up";
+    if (this.#renewedMs === undefined) this.#logger.info("catch-up.started", message, { consumers: counts.readerCount });
+    this.#renewedMs = this.#clock.monotonicMs();
+  }
+
+  /** The consumers of one group read different partitions. So the most consumers of one partition are the number of groups. */
+  #takeCounts(): { readonly groupCount: number; readonly readerCount: number } {
+    const byPartition = new Map<object, number>();
+    let [groupCount, readerCount] = [1, 0];
+    for (const behind of this.#behind.values()) {
+      if (!behind.hasMoved) continue;
+      behind.hasMoved = false;
+      readerCount += 1;
+      for (const partition of behind.partitions) {
+        const count = (byPartition.get(partition) ?? 0) + 1;
+        byPartition.set(partition, count);
+        groupCount = Math.max(groupCount, count);
+      }
+    }
+    return { groupCount: Math.min(groupCount, MAX_GROUPS), readerCount: Math.max(1, readerCount) };
+  }
+
+  #lift(): void {
+    this.#limits = undefined;
+    if (this.#renewedMs === undefined || this.#clock.monotonicMs() - this.#renewedMs < LOG_END_AFTER_MS) return;
+    this.#renewedMs = undefined;
+    this.#logger.info("catch-up.ended", "producers no longer give way to consumers that are behind");
+  }
+}
