@@ -33,6 +33,7 @@ test.each([
   ["gaps-df883b9", 9],
   ["release-fabe7f39", 1],
   ["release-22e5ba6a", 9],
+  ["release-a0c06d0e", 9],
 ])("broker 1 serves all topics of %s after a restore by node %d", async (fixture, nodeId) => {
   const objects = await readBucket(fixture);
   const operator = new Operator(startRegion());

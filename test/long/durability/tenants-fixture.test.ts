@@ -1,0 +1,80 @@
+/** The cluster that release 0.2.0 has left in `test/fixtures` opens with its tenants, and its backup is restored. */
+import { expect } from "bun:test";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { FixtureBrokers, toUrl } from "../../fixtures/release-a0c06d0e/brokers.ts";
+import expected from "../../fixtures/release-a0c06d0e/expected.json";
+import { waitForOffsets } from "../../support/lake/table-rig.ts";
+import { askUntil } from "../../support/local-brokers.ts";
+import { TemporaryFolder } from "../../support/temporary.ts";
+import { mustRunTool, testIf } from "../../support/tools.ts";
+import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process.ts";
+
+const test = (name: string, run: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, run, 240_000);
+
+async function unpack(): Promise<TemporaryFolder> {
+  const folder = new TemporaryFolder("upgraded");
+  await mustRunTool(["tar", "-xzf", join(import.meta.dir, "../../fixtures/release-a0c06d0e/cluster.tar.gz"), "-C", folder.path]);
+  return folder;
+}
+
+async function expectRulesApply(cluster: FixtureBrokers): Promise<void> {
+  await expect(cluster.runAs("shop.sam", "topic create shop.events --partitions 3")).rejects.toThrow("(policy-violation)");
+  await expect(cluster.runAs("shop.app", "produce shop.orders", "denied\n")).rejects.toThrow("authorization-failed)");
+  await expect(cluster.runAs("former.fay", "topic list")).rejects.toThrow("the tenant former is closed");
+  await expect(cluster.run("produce shop.sales", "no Avro\n")).rejects.toThrow("(invalid-record)");
+}
+
+async function countRows(cluster: FixtureBrokers, topic: string, endOffset: number): Promise<object> {
+  const { table } = await waitForOffsets(cluster.brokers[0]!, topic, [endOffset]);
+  return { rows: Number(table?.rows), errorRows: Number(table?.errorRows) };
+}
+
+test("the cluster of commit a0c06d0e opens completely, and goes on", async () => {
+  using folder = await unpack();
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  await cluster.start({ "upload.interval.ms": "200" });
+  expect(await cluster.ask()).toMatchObject(expected.beforeKill);
+  await expectRulesApply(cluster);
+
+  await cluster.run("tenant reopen former");
+  expect(await cluster.read("former.notes", "former.fay")).toMatchObject([{ value: "of a closed tenant" }]);
+  await cluster.run("topic undelete gone");
+  expect(await cluster.read("gone")).toMatchObject([{ value: "deleted 1" }, { value: "deleted 2" }]);
+
+  await cluster.run("produce linked", "linked 4\n", cluster.source);
+  await askUntil(
+    () => cluster.read("linked"),
+    ({ length }) => length === 4,
+  );
+  expect(await cluster.run("group describe readers")).toMatch(/linked +0 +2 +4 /);
+
+  await cluster.run("produce shop.sales --value-schema :.shop:sales-value", '{"item":"jam","cents":310}\n');
+  await cluster.run("produce plain", "\x06two\n");
+  expect(await countRows(cluster, "shop.sales", 3)).toEqual({ rows: 3, errorRows: 0 });
+  expect(await countRows(cluster, "plain", 2)).toEqual({ rows: 2, errorRows: 0 });
+
+  expect(await cluster.runOffline(`backup create ${toUrl("vault")}`)).toStartWith("point 3 ");
+  await cluster.runOffline("audit --scrub");
+});
+
+test("the cluster of commit a0c06d0e opens with only the remote side of its mirror", async () => {
+  using folder = await unpack();
+  rmSync(join(folder.path, "wal-2"));
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  await cluster.start();
+  expect(await cluster.read("shop.orders", "shop.app")).toMatchObject(expected.beforeKill.orders);
+});
+
+test("the backup of commit a0c06d0e is restored with its tenants, without the cluster's own objects", async () => {
+  using folder = await unpack();
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  for (const key of [...cluster.bucket.objects.keys()]) if (key.startsWith("cluster/")) cluster.bucket.objects.delete(key);
+  await cluster.runOffline(`restore --from ${toUrl("vault")} --accept-data-loss`, toUrl("restored"));
+  await cluster.startOn(toUrl("restored"));
+  // Tables are not in a backup, so a restore turns them off.
+  const configs = expected.inBackup.salesConfigs.configs.map((each) => (each.name === "weir.table" ? { ...each, value: "off" } : each));
+  expect(await cluster.ask()).toMatchObject({ ...expected.inBackup, salesConfigs: { configs } });
+  await expectRulesApply(cluster);
+  await cluster.runOffline("audit --scrub", toUrl("restored"));
+});
