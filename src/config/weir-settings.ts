@@ -245,7 +245,8 @@ export const WEIR_SETTINGS = [
     "size",
     null,
     "Memory ring: write buffer and tail cache. Default: an eighth of the memory limit, 32 MiB to 512 MiB, and at least 198 MiB from 1 GiB of memory on.",
-    { min: 16 * MEBIBYTE, max: 64 * 1024 * MEBIBYTE },
+    // The ring is one array. The runtime has no longer one, and uploads address it with 32 bits.
+    { min: 16 * MEBIBYTE, max: 4 * 1024 * MEBIBYTE },
   ),
   ours(
     "request.memory.bytes",
