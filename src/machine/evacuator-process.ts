@@ -6,6 +6,7 @@
  * Neighbours: `recovery/standby.ts` is the child's side, and `cluster/takeover/standby-manager.ts` says when a standby is needed.
  */
 import type { Subprocess } from "bun";
+import { type Backoff, longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import type { EvacuationOrder } from "./evacuation-order.ts";
 import { spawnOwnProgram } from "./own-program.ts";
@@ -56,14 +57,17 @@ interface Child {
 
 /** Each time costs three requests to the object store beside those for the slots. */
 const FOLLOW_EVERY_MS = 1_000;
-/** After one that stood by has ended by itself, or could not be started. */
-const RESTART_PAUSE_MS = 30_000;
+/** After a standby has ended by itself, or could not be started. */
+const RESTART: Backoff = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
+/** A failure that comes so long after the previous one counts as the first. */
+const STEADY_MS = 300_000;
 
 export class EvacuatorProcesses implements Evacuators {
   readonly #getInheritance: () => unknown;
   readonly #clock: Pick<Clock, "monotonicMs">;
   #standby: Child | undefined;
   #nextStepMs = 0;
+  #failures = { count: 0, lastMs: 0 };
 
   /** `getInheritance` returns the settings of this process, because the child belongs to the same cluster. */
   constructor(getInheritance: () => unknown, clock: Pick<Clock, "monotonicMs">) {
@@ -82,7 +86,14 @@ export class EvacuatorProcesses implements Evacuators {
     this.#standby ??= this.#tryStartStandby();
     const isTold = this.#tell({ kind: "follow", slot });
     if (this.#standby !== undefined) this.#standby.toldSlot = slot;
-    this.#nextStepMs = nowMs + (isTold ? FOLLOW_EVERY_MS : RESTART_PAUSE_MS);
+    this.#nextStepMs = nowMs + (isTold ? FOLLOW_EVERY_MS : this.#countFailure(nowMs));
+  }
+
+  /** Returns the pause before the next start. */
+  #countFailure(nowMs: number): number {
+    const { count, lastMs } = this.#failures;
+    this.#failures = { count: nowMs - lastMs < STEADY_MS ? count + 1 : 1, lastMs: nowMs };
+    return longestPauseMs(RESTART, this.#failures.count);
   }
 
   #dismiss(): void {
