@@ -47,6 +47,7 @@ export function wireConsole(
     let app: Promise<HttpHandler> | undefined;
     const answer = async (...[request, caller]: Parameters<HttpHandler>): Promise<Response> => {
       app ??= load().catch((error: unknown) => {
+        app = undefined;
         world.logger.error("request.failed", "the request handlers of an HTTP listener cannot be loaded", { error: stackOf(error) });
         throw error;
       });
