@@ -72,13 +72,14 @@ const OTHERS_SHARE = 0.4;
 const placeOf = ({ name, host, port }: ListenerConfig): string => `${name}://${formatHostAndPort(host, port)}`;
 
 export class Broker {
-  /** Resolves when this broker may release nothing more: it was replaced, or its WAL failed. */
+  /** Resolves when this broker may release nothing more: it was replaced, or its WAL or its uploads failed. */
   readonly whenFenced: Promise<Trouble>;
   readonly leaving: Cluster["leaving"];
   /** After a drain: the metadata log says that this broker has stopped. */
   isStopRecorded = false;
   private readonly parts: BrokerParts;
   private readonly fence = Promise.withResolvers<Trouble>();
+  private isFenced = false;
   private isDraining = false;
   private missingWalIds: readonly string[] = [];
 
@@ -92,6 +93,10 @@ export class Broker {
       this.fenceByWal(state.code === SIDE_SEALED ? takenOverTrouble("its WAL is sealed") : walFailed(state.reason));
     });
     parts.fencing?.whenDeviceTaken.then((trouble) => this.fenceByWal(trouble));
+    parts.owned.storage.whenUploadsFailed.then((reason) => {
+      // A drain ends by itself, and reports what stays in the WAL.
+      if (!this.isFenced && !this.isDraining) this.fenceByWal(uploadsFailed(reason));
+    });
   }
 
   /** Serves, and says so in one line; what recovery found is opened in the background. */
@@ -260,6 +265,7 @@ export class Broker {
   }
 
   private fenceOff(reason: Trouble): void {
+    this.isFenced = true;
     this.parts.server.abort();
     this.parts.services.fenceOff();
     void this.parts.peers.close();
@@ -274,6 +280,16 @@ function walFailed(reason: string | undefined): Trouble {
     code: "wal-failed",
     message: `the WAL has failed${reason === undefined ? "" : `: ${reason}`}; this broker acknowledges nothing more`,
     remedy: "restart the broker: it recovers from the device, or reports what is wrong with it",
+    retryable: false,
+    exitCode: 70,
+  });
+}
+
+function uploadsFailed(reason: string): Trouble {
+  return new Trouble({
+    code: "upload-failed",
+    message: `uploads have stopped: ${reason}; this broker acknowledges nothing more`,
+    remedy: "restart the broker with the same WAL: it uploads the records from there",
     retryable: false,
     exitCode: 70,
   });

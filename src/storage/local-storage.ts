@@ -96,6 +96,9 @@ const CHECKPOINT_ATTEMPTS = 4;
 export class LocalStorage implements Storage, MovableStorage {
   readonly hold = new AppendHold();
   readonly admission: Admission;
+  readonly #uploadsFailed = Promise.withResolvers<string>();
+  /** Resolves with the reason if uploads stop for good. Only a new start can continue them. */
+  readonly whenUploadsFailed = this.#uploadsFailed.promise;
   readonly #lasting: Omit<LocalStorageOptions, "damage" | "recovered" | "listStreams">;
   readonly #wal: Wal;
   readonly #ranges: CommittedRangesPort;
@@ -197,6 +200,7 @@ export class LocalStorage implements Storage, MovableStorage {
       onCommitted: this.#onCommitted,
       onFailed: (error) => {
         this.#uploadFailure = messageOf(error);
+        this.#uploadsFailed.resolve(this.#uploadFailure);
       },
     });
     wal.onReleased(this.#onWalReleased);

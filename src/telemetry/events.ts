@@ -336,7 +336,7 @@ export const EVENTS = {
   "objects.write-off-refused": "The metadata log rejected the record that abandons an uncommitted object.",
   "upload.waiting": "Segment objects cannot be written or committed now. The upload is retried.",
   "upload.resumed": "Segment objects are written and committed again.",
-  "upload.failed": "Uploads have stopped permanently. The line gives the reason.",
+  "upload.failed": "Uploads have stopped for a reason that a retry cannot fix. The broker exits, and its next start continues them.",
   "upload.range-gone": "Records were uploaded for a partition that was deleted or moved in the meantime. The rest of the object is used.",
   "wal.bucket-failing":
     "Objects of the WAL cannot be written to their bucket. The writes are retried. Logged once a minute, and as an error if an operator must act.",

@@ -1,12 +1,14 @@
 /**
  * Sends work from the event loop to the job thread, a background thread for uploads and merges. The thread starts with the first step, and
- * lives as long as the process. It is never terminated, because the addon may be working for it.
+ * lives as long as the process. It is never terminated, because the addon may be working for it. If the system starts no thread, that step
+ * rejects with the retryable Trouble "thread-not-started", and the next step tries again.
  *
  * Invariant: a step settles only by the thread's report. So a thread that hangs keeps its lent arrays, and its requests count as stalled.
  */
 
 import { assert } from "../../base/assert.ts";
 import type { JobKind, JobSteps, Jobs, RunningJob } from "../../base/jobs.ts";
+import { messageOf, Trouble } from "../../base/trouble.ts";
 import { closedJob } from "../../base/work/local-job.ts";
 import { noteWork } from "../../base/work/loop-work.ts";
 import { lendArrays, listAddresses, type Order, type Report, receiveError, resolveArrays, type StepOrder } from "./job-messages.ts";
@@ -82,7 +84,7 @@ export class JobThread implements Pick<Jobs, "start"> {
 
   #startThread(): Worker {
     const { entry, getSettings, onBug } = this.#options;
-    const thread = new Worker(entry, { name: "weir-jobs", smol: true });
+    const thread = startWorker(entry);
     thread.addEventListener("message", ({ data }) => this.#take(data as Report));
     thread.addEventListener("error", ({ error, message }) => onBug(error ?? new Error(message)));
     thread.addEventListener("close", () => onBug(new Error("the job thread has ended")));
@@ -103,5 +105,19 @@ export class JobThread implements Pick<Jobs, "start"> {
     step.signal?.removeEventListener("abort", step.onAbort);
     if (report.type === "done") step.resolve(resolveArrays(report.result, step.arrays));
     else step.reject(step.signal?.aborted === true ? step.signal.reason : receiveError(report.error));
+  }
+}
+
+function startWorker(entry: string): Worker {
+  try {
+    return new Worker(entry, { name: "weir-jobs", smol: true });
+  } catch (cause) {
+    throw new Trouble({
+      code: "thread-not-started",
+      message: `the thread for background jobs cannot be started: ${messageOf(cause)}`,
+      remedy: "check the limits of threads and memory, such as `ulimit -u`, TasksMax and pids.max",
+      retryable: true,
+      cause,
+    });
   }
 }

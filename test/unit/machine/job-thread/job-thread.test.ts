@@ -58,6 +58,21 @@ test("a Trouble arrives as one", async () => {
   expect(error.cause.message).toBe("below");
 });
 
+test("a thread that the system refuses to start fails one step with a retryable Trouble, and the next step starts it", async () => {
+  const { thread, job } = open();
+  const fill = () => job.step("fill", { into: new Uint8Array(4), value: 5 });
+  {
+    using _refusal = spyOn(globalThis, "Worker").mockImplementation((() => {
+      throw new TypeError("Failed to spawn worker thread");
+    }) as never);
+    const error = await fill().catch((thrown) => thrown);
+    expect(error).toBeInstanceOf(Trouble);
+    expect(error).toMatchObject({ code: "thread-not-started", retryable: true });
+  }
+  expect(thread.openSteps).toBe(0);
+  expect((await fill()).own).toEqual(Uint8Array.of(5));
+});
+
 test("an instance of a class is refused before it is sent", async () => {
   await expect(shared.job.step("fill", { into: new Map() as never, value: 0 })).rejects.toThrow("plain data");
   expect(shared.thread.openSteps).toBe(0);
