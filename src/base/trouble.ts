@@ -12,6 +12,8 @@ export interface TroubleOptions {
   readonly remedy?: string;
   /** Process exit code when this ends a command: 1 failure, 2 bad usage or configuration, 70 fenced. */
   readonly exitCode?: 1 | 2 | 70;
+  /** As in `mayBeLate`. */
+  readonly mayBeLate?: boolean;
   readonly cause?: unknown;
 }
 
@@ -21,6 +23,7 @@ export class Trouble extends Error {
   readonly retryable: boolean;
   readonly remedy: string | undefined;
   readonly exitCode: 1 | 2 | 70;
+  readonly mayBeLate: boolean;
 
   constructor(options: TroubleOptions) {
     super(options.message, options.cause === undefined ? undefined : { cause: options.cause });
@@ -28,6 +31,7 @@ export class Trouble extends Error {
     this.retryable = options.retryable;
     this.remedy = options.remedy;
     this.exitCode = options.exitCode ?? 1;
+    this.mayBeLate = options.mayBeLate ?? false;
   }
 }
 
@@ -58,6 +62,14 @@ export function nonRetryable(code: string, message: string, remedy?: string): Tr
 /** The command or the configuration is wrong, and would be at each repetition: exit code 2. */
 export function mistake(code: string, message: string, remedy?: string): Trouble {
   return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false, exitCode: 2 });
+}
+
+/**
+ * Marks a mistake that looks the same as something that is only late, such as a volume or a mounted secret after a boot. `weir start`
+ * then ends with exit code 1, after which a supervisor starts it again. Other commands keep the trouble's own exit code.
+ */
+export function mayBeLate({ code, message, remedy, retryable, exitCode, cause }: Trouble): Trouble {
+  return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable, exitCode, cause, mayBeLate: true });
 }
 
 /** A command line or a client setting that is wrong. */

@@ -7,7 +7,7 @@ import { readThreadCpuMs } from "../base/system/boot-clock.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
-import { stackOf } from "../base/trouble.ts";
+import { stackOf, Trouble } from "../base/trouble.ts";
 import { listenToWork } from "../base/work/loop-work.ts";
 import { beginLife } from "../broker/life/life.ts";
 import { readDeviceOwners } from "../broker/search/wal-search.ts";
@@ -42,6 +42,17 @@ const SIGNALS_ARRIVE_MS = 100;
 
 /** Resolves with the exit code; rejects with a Trouble when the broker cannot start. */
 export async function runStart(options: StartOptions): Promise<number> {
+  try {
+    return await runBrokers(options);
+  } catch (error) {
+    if (!(error instanceof Trouble) || !error.mayBeLate) throw error;
+    // After exit code 2 no supervisor would try again.
+    writeLine(2, renderTrouble(error));
+    return 1;
+  }
+}
+
+async function runBrokers(options: StartOptions): Promise<number> {
   const isChild = options.parentId !== undefined;
   if (isChild && !dieWithParent(options.parentId)) return 1;
   const { config, inheritance, warnings } =

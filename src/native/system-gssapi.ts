@@ -11,7 +11,7 @@ import { access, constants } from "node:fs/promises";
 import { isIP } from "node:net";
 import type { Clock } from "../base/clock.ts";
 import type { Gssapi, GssContext, ServiceKey, TicketSource } from "../base/gssapi.ts";
-import { codeOf, messageOf, Trouble } from "../base/trouble.ts";
+import { codeOf, mayBeLate, messageOf, Trouble } from "../base/trouble.ts";
 import { CallLine } from "./call-line.ts";
 import { loadRawAddon } from "./load-addon.ts";
 import { createMemoryFile } from "./load-library.ts";
@@ -84,7 +84,7 @@ export class SystemGssapi implements Gssapi {
     if (path !== undefined && !this.#isConfigured) {
       // The library would pass over a missing file.
       await access(path, constants.R_OK).catch((error: unknown) => {
-        throw unavailable(`${path} cannot be read: ${codeOf(error)}`, "correct -Djava.security.krb5.conf, or remove it");
+        throw mayBeLate(unavailable(`${path} cannot be read: ${codeOf(error)}`, "correct -Djava.security.krb5.conf, or remove it"));
       });
       addon.setKerberosConfig(path);
       this.#isConfigured = true;

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { assert } from "../base/assert.ts";
 import type { Random } from "../base/random.ts";
-import { mistake, type Trouble } from "../base/trouble.ts";
+import { mayBeLate, mistake, type Trouble } from "../base/trouble.ts";
 import type { ImageUser } from "../config/security/image-variables.ts";
 import { decodeSecret, describeFileError } from "../config/sources/config-files.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
@@ -92,10 +92,8 @@ function readPassword(file: string, user: string): string {
   try {
     password = decodeSecret(readFileSync(file));
   } catch (error) {
-    throw refuse(
-      `the password cannot be read from the password-file of ${user}: ${describeFileError(error)}`,
-      "name a file that this user can read",
-    );
+    const reason = `the password cannot be read from the password-file of ${user}: ${describeFileError(error)}`;
+    throw mayBeLate(refuse(reason, "name a file that this user can read"));
   }
   if (password === "") throw refuse(`${file} is empty`, "write the password into it");
   return password;

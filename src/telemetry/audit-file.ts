@@ -3,7 +3,7 @@
  * (logrotate). Brokers of one machine may share it. What cannot be written is not lost: it goes to the ordinary log.
  */
 import { appendFileSync } from "node:fs";
-import { messageOf, mistake } from "../base/trouble.ts";
+import { mayBeLate, messageOf, mistake } from "../base/trouble.ts";
 
 /** Others than its owner and group learn nothing. */
 const MODE = 0o640;
@@ -23,7 +23,7 @@ export function openAuditFile({ path, writeElsewhere, onFailure }: AuditFileOpti
     append("");
   } catch (error) {
     const remedy = "name a file in a folder that the broker may write to, or leave audit.log empty for the ordinary log";
-    throw mistake("config-bad-value", `audit.log=${path} cannot be written: ${messageOf(error)}`, remedy);
+    throw mayBeLate(mistake("config-bad-value", `audit.log=${path} cannot be written: ${messageOf(error)}`, remedy));
   }
   let hasFailed = false;
   return (line) => {

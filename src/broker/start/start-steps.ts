@@ -1,6 +1,6 @@
 /** The details of steps 1 to 5 of `wire-up.ts`: what a start checks in the WAL and the bucket, and why it refuses. */
 
-import { mistake } from "../../base/trouble.ts";
+import { keepTrouble, mayBeLate, mistake } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../../controller/open-cluster-metadata.ts";
@@ -83,7 +83,11 @@ export async function openCluster({ config, world, store, header, found }: Clust
     sweepIntervalMs: config.getNumber("sweep.interval.ms"),
     ...(claimedBy === undefined ? {} : { walClusterId: claimedBy.clusterId }),
   };
-  const cluster = await openClusterMetadata(options);
+  const cluster = await openClusterMetadata(options).catch((error: unknown) => {
+    const trouble = keepTrouble(error);
+    // A folder is empty until its file system is mounted.
+    throw trouble.code === "cluster-missing" && config.objectStore.keptIn === "directory" ? mayBeLate(trouble) : trouble;
+  });
   refuseOtherNode(cluster.nodeId, config, header);
   refuseBucketBehind(cluster, header, store);
   await checkAskedId(config, world, cluster, header);

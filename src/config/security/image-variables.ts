@@ -6,6 +6,7 @@
 
 import { basename, join } from "node:path";
 import type { Environment } from "../../base/system/process-environment.ts";
+import { mayBeLate } from "../../base/trouble.ts";
 import { SETTINGS } from "../settings.ts";
 import { type ConfigFiles, decodeSecret, describeFileError, exists } from "../sources/config-files.ts";
 import { readEnvironment, sourceOfVariable } from "../sources/environment.ts";
@@ -265,7 +266,7 @@ export class ImageVariables {
       value = decodeSecret(this.#files.read(path));
     } catch (error) {
       const remedy = `set it to the name of a file${directory === undefined ? "" : ` in ${directory}`} that this user may read`;
-      throw ignoredSecurity(`the file that ${variable} names cannot be read: ${describeFileError(error)}`, remedy);
+      throw mayBeLate(ignoredSecurity(`the file that ${variable} names cannot be read: ${describeFileError(error)}`, remedy));
     }
     return this.#providers.resolve(variable, { value, source: sourceOfVariable(variable), isIndirect: true });
   }

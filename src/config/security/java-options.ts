@@ -5,7 +5,7 @@
 
 import type { Environment } from "../../base/system/process-environment.ts";
 import { decodeTextFile } from "../../base/text/text-file.ts";
-import { mistake, type Trouble } from "../../base/trouble.ts";
+import { mayBeLate, mistake, type Trouble } from "../../base/trouble.ts";
 import { type ConfigFiles, describeFileError } from "../sources/config-files.ts";
 import type { SetValue } from "../values.ts";
 import { type JaasEntry, parseJaasFile } from "./jaas-syntax.ts";
@@ -57,7 +57,8 @@ export class JaasFile {
     try {
       text = decodeTextFile(files.read(this.#path));
     } catch (error) {
-      throw this.#fail(`cannot be read: ${describeFileError(error)}`, `name a file that this user may read, or remove -D${JAAS_PROPERTY}`);
+      const remedy = `name a file that this user may read, or remove -D${JAAS_PROPERTY}`;
+      throw mayBeLate(this.#fail(`cannot be read: ${describeFileError(error)}`, remedy));
     }
     const parsed = parseJaasFile(text);
     if ("mistake" in parsed) {

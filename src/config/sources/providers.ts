@@ -8,7 +8,7 @@
 import { join, sep } from "node:path";
 import type { Environment } from "../../base/system/process-environment.ts";
 import { decodeTextFile } from "../../base/text/text-file.ts";
-import { mistake, Trouble } from "../../base/trouble.ts";
+import { mayBeLate, mistake, Trouble } from "../../base/trouble.ts";
 import { type SetValue, splitList } from "../values.ts";
 import { type ConfigFiles, decodeSecret, describeFileError } from "./config-files.ts";
 import { parseProperties } from "./properties.ts";
@@ -109,7 +109,8 @@ export class ConfigProviders {
       // A message can name one element of a list. A remedy lists the right elements, which must stay.
       const message = hide(error.message, [...secrets, ...secrets.flatMap((secret) => secret.split(/[,;]/))]);
       const remedy = error.remedy === undefined ? {} : { remedy: hide(error.remedy, secrets) };
-      throw new Trouble({ code: error.code, message, ...remedy, retryable: error.retryable, exitCode: error.exitCode });
+      const { code, retryable, exitCode } = error;
+      throw new Trouble({ code, message, ...remedy, retryable, exitCode, mayBeLate: error.mayBeLate });
     }
   }
 
@@ -168,7 +169,7 @@ export class ConfigProviders {
       try {
         return step(place);
       } catch (error) {
-        throw fail(`cannot read ${place}: ${describeFileError(error)}`, "check that it exists and that this user may read it");
+        throw mayBeLate(fail(`cannot read ${place}: ${describeFileError(error)}`, "check that it exists and that this user may read it"));
       }
     };
     const roots = splitList(allowed.value ?? "").map((root) => attempt(root, files.getRealPath));

@@ -1,5 +1,5 @@
 /** Finds the folders of clusters below a prefix that has no `weir.cluster`. An expiry rule deletes that object first, because it is the oldest. */
-import { mistake } from "../../base/trouble.ts";
+import { mayBeLate, mistake } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { BACKUP_KEY, RESTORE_KEY } from "./keys.ts";
 
@@ -34,7 +34,9 @@ function skipFolder(key: string, ids: ReadonlySet<string>): string {
 
 function refuseOtherUse({ description }: ObjectStore, key: string): void {
   if (key === RESTORE_KEY)
-    throw mistake("restore-unfinished", `${description} has an unfinished restore`, "wait for `weir restore --from`, or repeat it");
+    throw mayBeLate(
+      mistake("restore-unfinished", `${description} has an unfinished restore`, "wait for `weir restore --from`, or repeat it"),
+    );
   if (key === BACKUP_KEY)
     throw mistake("store-is-backup", `${description} is a backup`, "restore it to an empty object.store with `weir restore --from`");
 }

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { getCACertificates } from "node:tls";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { decodeTextFile } from "../../base/text/text-file.ts";
-import { messageOf, Trouble } from "../../base/trouble.ts";
+import { codeOf, messageOf, Trouble } from "../../base/trouble.ts";
 import type { S3Access } from "./s3-access.ts";
 
 export const UNTRUSTED_STORE_REMEDY =
@@ -29,6 +29,7 @@ export function readAwsAuthorities(path = readProcessEnvironment().AWS_CA_BUNDLE
       remedy: "name a PEM file with the certificates of the authorities that this user may read, or remove the variable",
       retryable: false,
       exitCode: 2,
+      mayBeLate: ["ENOENT", "EACCES"].includes(codeOf(error) ?? ""),
       cause: error,
     });
   }

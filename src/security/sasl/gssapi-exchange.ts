@@ -11,11 +11,11 @@
  */
 import type { Gssapi, GssContext, GssStep, ServiceKey } from "../../base/gssapi.ts";
 import { tryDecodeUtf8 } from "../../base/text/text-file.ts";
-import { escapeControls, keepTrouble, mistake } from "../../base/trouble.ts";
+import { escapeControls, keepTrouble, mayBeLate, mistake } from "../../base/trouble.ts";
 import { type KerberosConfig, NAME_RULES } from "../../config/security/kerberos-settings.ts";
 import { type KerberosNames, parseKerberosRules } from "../kerberos-names.ts";
 import { NO_MESSAGE, type SaslExchange, type SaslStep } from "./exchange.ts";
-import { explainRefusal, type KerberosCause, NO_KEY_VERSION, WRONG_KEY } from "./kerberos-causes.ts";
+import { explainRefusal, type KerberosCause, NO_KEY_VERSION, NO_KEYTAB_REASON, WRONG_KEY } from "./kerberos-causes.ts";
 import { tryClearKeyVersion } from "./key-version.ts";
 
 export const NO_SECURITY_LAYER = 1;
@@ -40,7 +40,7 @@ export async function openKerberosService(gssapi: Gssapi, listener: string, conf
   // A broker never asks the KDC, so it works without krb5.conf.
   const realm = (await gssapi.findDefaultRealm()) || (principal.split("@")[1] ?? "");
   const toName = parseKerberosRules(nameRules, realm);
-  const refuse = (problem: string, remedy: string): Error =>
+  const refuse = (problem: string, remedy: string): Trouble =>
     mistake(
       "kerberos-bad-keytab",
       `listener ${listener} cannot be ${principal} with ${keytab ?? "the default keytab"}: ${problem}`,
@@ -53,9 +53,9 @@ export async function openKerberosService(gssapi: Gssapi, listener: string, conf
     const trouble = keepTrouble(error);
     if (trouble.code !== "kerberos-failed") throw trouble;
     const { reason, remedy } = explainRefusal(trouble);
-    throw reason.startsWith("the keytab")
-      ? refuse(`${reason} (${trouble.message})`, remedy)
-      : refuse(trouble.message, "check keyTab and principal");
+    if (!reason.startsWith("the keytab")) throw refuse(trouble.message, "check keyTab and principal");
+    const refusal = refuse(`${reason} (${trouble.message})`, remedy);
+    throw reason === NO_KEYTAB_REASON ? mayBeLate(refusal) : refusal;
   }
   return { gssapi, key: config, realm, toName };
 }

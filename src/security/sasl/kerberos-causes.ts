@@ -20,13 +20,15 @@ const CLOCKS = "synchronize the clocks of clients, brokers and the KDC";
 const UNREADABLE_KEYTAB =
   /^(Key table file|Keytab \S+ is nonexistent|Permission denied|No such file|Is a directory|Unsupported key table|Bad format in keytab)/;
 
+export const NO_KEYTAB_REASON = "the keytab cannot be read";
+
 const OF_SERVER: Causes = [
   [
     /^[\w -]+ \(filename: /,
     "the replay cache cannot be written",
     "check that the broker's user may create and write the file of KRB5RCACHENAME",
   ],
-  [UNREADABLE_KEYTAB, "the keytab cannot be read", "check that keyTab names a keytab, and that the broker's user may read it"],
+  [UNREADABLE_KEYTAB, NO_KEYTAB_REASON, "check that keyTab names a keytab, and that the broker's user may read it"],
   [/^No key table entry/, "the keytab has no key of the broker's principal", "compare principal with the output of klist -k KEYTAB"],
   [
     /^(Cannot find key for .*\(request ticket server|Server principal .* does not match|Cannot decrypt ticket for (\S+) using keytab key for (?!\2( |$)))/s,

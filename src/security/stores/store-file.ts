@@ -4,7 +4,7 @@
  */
 
 import { decodeTextFile } from "../../base/text/text-file.ts";
-import { messageOf } from "../../base/trouble.ts";
+import { mayBeLate, messageOf } from "../../base/trouble.ts";
 import { Asn1 } from "./asn1.ts";
 import { readJks } from "./jks.ts";
 import { badCertificate, type KeyStore, UnsupportedEncryption } from "./key-store.ts";
@@ -44,7 +44,8 @@ export function readStoreFile(path: string, { ofFile, ofText }: SettingNames, re
   try {
     bytes = Buffer.from(readFile(path));
   } catch (error) {
-    throw badCertificate(`${name} cannot be read: ${messageOf(error)}`, "check the path and whether this user may read the file", error);
+    const remedy = "check the path and whether this user may read the file";
+    throw mayBeLate(badCertificate(`${name} cannot be read: ${messageOf(error)}`, remedy, error));
   }
   const magic = bytes.toString("hex", 0, 4);
   if (magic === "feedfeed") return { name, format: "JKS", bytes };

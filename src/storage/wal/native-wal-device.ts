@@ -125,12 +125,13 @@ export class NativeWalDevice implements WalDevice {
   }
 }
 
-type Verdict = Pick<TroubleOptions, "code" | "retryable" | "exitCode"> & { readonly remedy: string };
+type Verdict = Pick<TroubleOptions, "code" | "retryable" | "exitCode" | "mayBeLate"> & { readonly remedy: string };
 
 const missing: Verdict = {
   code: "wal-device-missing",
   retryable: false,
   exitCode: 2,
+  mayBeLate: true,
   remedy: "check the path in `wal`, and that the volume is attached",
 };
 const unsuitable: Verdict = {
@@ -182,7 +183,8 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   ENXIO: missing,
   ENODEV: missing,
   NOT_A_DEVICE: unsuitable,
-  TOO_SMALL: unsuitable,
+  // A loop device or a network block device has no bytes until it is attached.
+  TOO_SMALL: { ...unsuitable, mayBeLate: true },
   EISDIR: unsuitable,
   AIO_REFUSED: noAio,
   EACCES: denied,

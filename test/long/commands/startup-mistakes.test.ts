@@ -148,7 +148,7 @@ describe("the WAL device", () => {
     );
 
   mistakeTest("is not there", (folder) =>
-    expectMistake({ settings: { wal: "block:/dev/weir-none" }, exitCode: 2, says: ["wal=block:/dev/weir-none", "check the path"] }, folder),
+    expectMistake({ settings: { wal: "block:/dev/weir-none" }, exitCode: 1, says: ["wal=block:/dev/weir-none", "check the path"] }, folder),
   );
 
   deviceTest("is not formatted, or is no device", async (folder) => {
@@ -218,7 +218,7 @@ describe("the WAL device", () => {
     );
     mkdirSync(join(folder, "empty-store", ".tmp"), { recursive: true });
     const noCluster = { wal, "object.store": `file:${join(folder, "empty-store")}` };
-    await expectMistake({ settings: noCluster, exitCode: 2, says: ["empty-store", "object.store", "cluster-missing"] }, folder);
+    await expectMistake({ settings: noCluster, exitCode: 1, says: ["empty-store", "object.store", "cluster-missing"] }, folder);
     expect(digest(device.path)).toBe(before);
   });
 });

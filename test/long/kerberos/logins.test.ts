@@ -245,15 +245,15 @@ testKerberos("a skewed clock and an expired ticket are refused, and a keytab giv
 
 testKerberos("an unusable keytab and a missing library stop the start, and the doctor names them", async () => {
   const noLibrary = { LD_LIBRARY_PATH: join(write("libgssapi_krb5.so.2", ""), "..") };
-  const cases: readonly (readonly [Variation, string])[] = [
-    [{ keytab: join(kdc.folder, "missing") }, "the keytab cannot be read"],
-    [{ keytab: aliceKeytab }, "the keytab has no key of the broker's principal"],
-    [{ environment: noLibrary }, "libgssapi-krb5-2"],
-    [{ environment: { KAFKA_OPTS: `-Djava.security.krb5.conf=${join(kdc.folder, "missing")}` } }, "cannot be read: ENOENT"],
+  const cases: readonly (readonly [Variation, cause: string, exitCode: number])[] = [
+    [{ keytab: join(kdc.folder, "missing") }, "the keytab cannot be read", 1],
+    [{ keytab: aliceKeytab }, "the keytab has no key of the broker's principal", 2],
+    [{ environment: noLibrary }, "libgssapi-krb5-2", 2],
+    [{ environment: { KAFKA_OPTS: `-Djava.security.krb5.conf=${join(kdc.folder, "missing")}` } }, "cannot be read: ENOENT", 1],
   ];
-  for (const [variation, cause] of cases) {
+  for (const [variation, cause, exitCode] of cases) {
     const broker = stack.adopt(WeirProcess.spawn(describeBroker(variation)), (each) => each.kill());
-    expect([await broker.waitExit(), broker.log()]).toEqual([2, expect.stringContaining(cause)]);
+    expect([await broker.waitExit(), broker.log()]).toEqual([exitCode, expect.stringContaining(cause)]);
   }
   const askDoctor = async (variation: Variation): Promise<unknown> => {
     const { settings, environment, folder } = describeBroker(variation);

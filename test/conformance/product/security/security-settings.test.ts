@@ -132,7 +132,8 @@ describe("a mistake ends the command with its cause, and without the secret", ()
       });
       expect(stdout + stderr).not.toContain("s3cret");
       expect(stderr).toContain(cause);
-      expect(exitCode).toBe(2);
+      // A password file may be a secret that is mounted late.
+      expect(exitCode).toBe(cause.startsWith("password-file") ? 1 : 2);
     });
   }
 });
