@@ -246,7 +246,8 @@ export function drawHiccups(cluster: OrdinaryCluster, random: SeededRandom, kind
     const kind = random.pick(kinds);
     const part = kind.split(".")[0]!;
     if (hiccups.has(part)) continue;
-    const hosts = random.chance(50) ? cluster.hosts : [random.pick(cluster.hosts)];
+    const busiest = cluster.brokers.tryFindOwner(cluster.ledgers[0]!)!;
+    const hosts = random.pick([cluster.hosts, cluster.hosts, [busiest], [random.pick(cluster.hosts)]]);
     const forMs = random.chance(50) ? drawBetween(random, 1_000, 60_000) : 1_000 + random.nextInt(59_000);
     const hiccup = DRAWS[kind]!({ cluster, random, hosts, forMs });
     if (hiccup === undefined) continue;

@@ -6,7 +6,7 @@ import type { HostAndPort } from "../workloads/sim-routes.ts";
 import { KAFKA_PORT } from "../world/broker-launcher.ts";
 import type { NetworkLimit } from "../world/network-limits.ts";
 import type { SimProcess } from "../world/process.ts";
-import { type SimHost, WAL_KINDS, type WalKindName } from "../world/sim-hosts.ts";
+import { hasDevice, type SimHost, WAL_KINDS, type WalKindName } from "../world/sim-hosts.ts";
 import type { Client, Site } from "./client.ts";
 import { Consumer, GroupMember, type Reading } from "./consumers.ts";
 import { Ledger, TOPIC } from "./ledger.ts";
@@ -27,9 +27,12 @@ const TUNINGS: readonly Offering[] = [
 export const COPIES = 6;
 /** Six copies of 160 kB/s, and 240 kB/s for all else, are 30 % of the slower one. */
 const NETWORK_RATES = [4_000_000, 12_000_000];
-/** At 160 kB/s and with the padding of commits, the larger ring holds 30 to 45 s, and the smaller 11 to 17 s. */
+/**
+ * At 160 kB/s and with the padding of commits, the larger ring holds 30 to 45 s, and the smaller 11 to 17 s. A WAL without a device has
+ * two thirds of the ring, and 7 s fill less than 30 % of that.
+ */
 const MEMORIES = [
-  { ringBytes: 8 * MEBIBYTE, uploadIntervalMs: 10_000, lags: { memory: 20_000, device: 35_000, bucket: 55_000 } },
+  { ringBytes: 8 * MEBIBYTE, uploadIntervalMs: 7_000, lags: { memory: 20_000, device: 35_000, bucket: 55_000 } },
   { ringBytes: 3 * MEBIBYTE, uploadIntervalMs: 30_000, lags: { memory: 4_000, device: 20_000, bucket: 55_000 } },
 ] as const;
 export const LONGEST_LAG_MS = 55_000;
@@ -52,7 +55,7 @@ export function drawDay(seed: number, random: SeededRandom): Day {
     hasZoneBuckets: wal.endsWith("express") || (relay !== "none" && random.chance(50)),
     relay,
     network: random.chance(50) ? { bytesPerSecond: random.pick(NETWORK_RATES), queueMs: random.pick([20, 50]) } : undefined,
-    memory: random.pick(MEMORIES),
+    memory: hasDevice(wal) ? random.pick(MEMORIES) : MEMORIES[0],
     tuning: random.pick(TUNINGS),
   };
 }
