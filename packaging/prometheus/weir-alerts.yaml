@@ -319,7 +319,7 @@ groups:
         expr: weir_broker_saturated == 1
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the broker could not keep up within the last hour"
+          summary: "{{ $labels.instance }}: the broker cannot keep up, so its capacity is lowered"
           runbook: docs/alerts.md#broker-saturated
 
       - alert: WeirBrokerSlow

@@ -131,7 +131,8 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     getWarnings() {
       const difference = access?.difference;
       const ofAccess = difference === undefined ? [] : [`the brokers of the cluster differ in how they authorize clients: ${difference}`];
-      return [...(leaving.status?.isReady === true ? [leaving.status.text] : []), ...ofAccess, ...fitness.describe().warnings];
+      const ofLeaving = leaving.status?.isReady === true ? [leaving.status.text] : [];
+      return [...ofLeaving, ...ofAccess, ...fitness.describe().warnings, ...(balance?.getWarnings() ?? [])];
     },
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {

@@ -431,7 +431,8 @@ export const EVENTS = {
     "The network is full, and consumers are behind. Producers get about half of their rate, so that the lag of those consumers shrinks.",
   "catch-up.ended": "The consumers have caught up, or the network has room again. Producers no longer give way.",
   "broker.saturated":
-    "This broker cannot keep up. The line names the resource: network, volume, event-loop or wal-room. For an hour, the load that it managed counts as its capacity, so it sheds load and autoscalers add brokers.",
+    "This broker cannot keep up. The line names the resource: network, volume, event-loop or wal-room. The load that it managed counts as its capacity, so it sheds load and autoscalers add brokers.",
+  "broker.unsaturated": "This broker keeps up again, and its whole capacity counts.",
   "balance.wanted": "A broker has joined the cluster, or has come back. It takes its share of the partitions from the others.",
   "balance.taken": "The broker has its share of the partitions. The line says how many it requested.",
   "share.wanted": "The older name of `balance.wanted`. The broker writes both lines.",

@@ -1,7 +1,7 @@
 /** The loop of the broker that plans partition moves. It collects all brokers' load, cordons a slow one, and calls the balancer. */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { readMarkEnd } from "../../metadata/balance/marks.ts";
 import { allows } from "../../metadata/cluster-format.ts";
@@ -20,7 +20,7 @@ import { SLOW_MARK_MS, SlowBrokers } from "./slow-brokers.ts";
 import { Survey, type Surveyed, type SurveyOptions } from "./survey.ts";
 
 export interface PlannerOptions extends SurveyOptions {
-  readonly metadata: Pick<BrokerMetadata, "image" | "mark">;
+  readonly metadata: Pick<BrokerMetadata, "image" | "mark" | "unmark">;
   readonly peers: Pick<PeerNetwork, "getState">;
   readonly brokers: Pick<AnyBroker, "ask" | "handle">;
   readonly load: Pick<ClusterLoad, "stats" | "note">;
@@ -97,6 +97,7 @@ export class Planner {
     if (survey === undefined) return;
     this.#options.balancer.look(survey.list());
     await this.#markSlow(survey.list());
+    await this.#unmarkRecovered(survey.list()).catch(ignoreTrouble);
   }
 
   async #surveyIfPlanner(): Promise<Survey | undefined> {
@@ -107,6 +108,14 @@ export class Planner {
     await this.#survey?.run();
     if (this.#survey !== undefined) load.note(this.#survey.stats);
     return this.#survey;
+  }
+
+  async #unmarkRecovered(surveyed: readonly Surveyed[]): Promise<void> {
+    const { metadata, clock } = this.#options;
+    const found = surveyed.find(({ nodeId, marks }) => marks.includes("slow") && this.#slow.hasRecovered(nodeId, clock.monotonicMs()));
+    if (found === undefined) return;
+    await metadata.unmark(metadata.image.getBroker(found.nodeId)!, "slow", MARK_WITHIN_MS);
+    this.#slow.noteUnmarked(found.nodeId, clock.monotonicMs());
   }
 
   async #markSlow(surveyed: readonly Surveyed[]): Promise<void> {
@@ -121,7 +130,8 @@ export class Planner {
     const { nodeId, commitP99Ms, medianMs } = slow;
     try {
       if ((await metadata.mark(image.getBroker(nodeId)!, "slow", MARK_WITHIN_MS, clock.wallMs() + SLOW_MARK_MS)) !== undefined) return;
-      const message = `the WAL of broker ${nodeId} is slow; for 30 minutes it receives no partitions, and its capacity counts half`;
+      this.#slow.noteMarked(clock.monotonicMs());
+      const message = `the WAL of broker ${nodeId} is slow; it receives no partitions, and its capacity counts half`;
       logger.warn("balance.slow-broker", message, { peer: nodeId, commitP99Ms, medianMs });
     } catch (error) {
       // The next survey finds it again.

@@ -1,6 +1,9 @@
 /**
  * Finds the broker whose WAL is slow: for 60 s its p99 of commits is above 20 ms, and three times the median of its kind. If many are slow
  * together, the cause is shared, and moves would only add load.
+ *
+ * Its mark ends when it has not been slow for 10 s. If it is marked again within an hour, its load is the likely cause, and the mark stays
+ * for all of SLOW_MARK_MS.
  */
 import type { Health } from "../load/load-report.ts";
 
@@ -9,6 +12,8 @@ const LEAST_OF_KIND = 3;
 /** The load of a slow broker may make the next one slow. */
 const BETWEEN_MARKS_MS = 600_000;
 export const SLOW_MARK_MS = 1_800_000;
+const RECOVERED_MS = 10_000;
+const RELAPSE_WITHIN_MS = 3_600_000;
 
 export interface SlowBroker {
   readonly nodeId: number;
@@ -25,6 +30,11 @@ export function isStoreTroubled(healths: readonly Health[]): boolean {
 
 export class SlowBrokers {
   #sinceMs = new Map<number, number>();
+  /** By node id: when the broker was last slow or had no report. */
+  #doubtedMs = new Map<number, number>();
+  /** By node id: when this planner last ended its mark. */
+  readonly #unmarkedMs = new Map<number, number>();
+  #markedMs = Number.NEGATIVE_INFINITY;
 
   /**
    * Call it with each survey. Returns the slow brokers, the slowest first, if one may be marked. `sinceLastMarkMs` is read from the marks
@@ -34,9 +44,25 @@ export class SlowBrokers {
     const found = listSlow(healths);
     const slow = isStoreTroubled([...healths.values()]) || found.length > healths.size / 3 ? [] : found;
     this.#sinceMs = new Map(slow.map(({ nodeId }) => [nodeId, this.#sinceMs.get(nodeId) ?? nowMs]));
-    if (sinceLastMarkMs < BETWEEN_MARKS_MS) return [];
+    const isSlow = (nodeId: number): boolean => found.some((each) => each.nodeId === nodeId);
+    this.#doubtedMs = new Map(healths.keys().map((nodeId) => [nodeId, isSlow(nodeId) ? nowMs : (this.#doubtedMs.get(nodeId) ?? nowMs)]));
+    for (const [nodeId, atMs] of this.#unmarkedMs) if (nowMs - atMs >= RELAPSE_WITHIN_MS) this.#unmarkedMs.delete(nodeId);
+    if (Math.min(sinceLastMarkMs, nowMs - this.#markedMs) < BETWEEN_MARKS_MS) return [];
     const lasting = slow.filter(({ nodeId }) => nowMs - this.#sinceMs.get(nodeId)! >= SLOW.forMs);
     return lasting.sort((left, right) => right.commitP99Ms - left.commitP99Ms);
+  }
+
+  /** For a broker with the mark, as of the last `observe`. */
+  hasRecovered(nodeId: number, nowMs: number): boolean {
+    return nowMs - (this.#doubtedMs.get(nodeId) ?? nowMs) >= RECOVERED_MS && !this.#unmarkedMs.has(nodeId);
+  }
+
+  noteMarked(nowMs: number): void {
+    this.#markedMs = nowMs;
+  }
+
+  noteUnmarked(nodeId: number, nowMs: number): void {
+    this.#unmarkedMs.set(nodeId, nowMs);
   }
 }
 

@@ -84,11 +84,10 @@ export class Survey {
     const isComplete = surveyed.length > 0 && !listServing<BrokerState>(image).some(isMissing);
     // One broker with a bad network must not multiply the cluster.
     const isShared = 2 * surveyed.filter(({ measuredShare }) => measuredShare !== undefined).length >= surveyed.length;
-    const scaled = (isShared ? surveyed : this.#listReported()).map(({ zone, work, divisibleWork, relayedWork = 0, capacity, marks }) => ({
-      zone,
+    const scaled = (isShared ? surveyed : this.#listReported()).map(({ work, divisibleWork, relayedWork = 0, marks, ...rest }) => ({
+      ...rest,
       work: work.short + relayedWork,
       divisibleWork: divisibleWork + relayedWork,
-      capacity,
       isMarked: marks.length > 0,
     }));
     return {

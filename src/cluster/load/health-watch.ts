@@ -1,6 +1,6 @@
 /**
  * Finds out that this broker can do less than `broker.capacity` says. It is saturated if, in 20 of 30 s, its event loop was busy, or producers
- * waited for the network, the volume or room in the WAL. For an hour its capacity is then the work that it did in that time.
+ * waited for the network, the volume or room in the WAL. Its capacity is then the work that it did in that time (`lowered-capacity.ts`).
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Bandwidth } from "../../base/network/bandwidth.ts";
@@ -11,6 +11,7 @@ import type { Wal } from "../../storage/wal/wal.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { CommitTimes } from "./commit-times.ts";
 import { type Health, IDLE_WORK } from "./load-report.ts";
+import { LoweredCapacity, STRAINS, type Strain } from "./lowered-capacity.ts";
 
 export interface HealthWatchOptions {
   /** `broker.capacity` */
@@ -32,20 +33,12 @@ const COLD_MS = 60_000;
 const BUSY_SHARE = 0.9;
 const WINDOW_SAMPLES = 15;
 const STRAINED_SAMPLES = 10;
-const LOWERED_MS = 3_600_000;
 /** A busy event loop or a full WAL may have a cause other than the work. */
 const LOWEST_SHARE = 0.25;
 const WAITING_SHARE = 0.5;
 
-const STRAINS = {
-  "event-loop": "its event loop is 90 % busy",
-  "wal-room": "appends wait for free space in its WAL",
-  network: "producers wait for its network, or for the remote replica of its WAL",
-  volume: "producers wait for the volume of its WAL",
-} as const;
-
 interface Sample {
-  readonly strain: keyof typeof STRAINS | undefined;
+  readonly strain: Strain | undefined;
   readonly work: number;
 }
 
@@ -55,7 +48,7 @@ export class HealthWatch {
   readonly #warmFromMs: number;
   #samples: Sample[] = [];
   #last: { readonly atMs: number; readonly busyMs: number } & Readonly<Record<Resource, number>>;
-  #lowered: { readonly capacity: number; readonly cause: string; readonly isMeasured: boolean; readonly untilMs: number } | undefined;
+  readonly #lowered: LoweredCapacity;
   #hasBeenFull = false;
   #waitsForRoom = false;
   #commitP99Ms: number | undefined;
@@ -63,6 +56,7 @@ export class HealthWatch {
   constructor(options: HealthWatchOptions) {
     const { wal, clock, processor } = options;
     this.#options = options;
+    this.#lowered = new LoweredCapacity(options.statedCapacity, options.logger);
     this.#last = { atMs: clock.monotonicMs(), busyMs: processor.readBusyMs(), ...options.admission.waitedMs };
     this.#warmFromMs = this.#last.atMs + COLD_MS;
     wal.onCommitTime((tookMs) => this.#commitTimes.note(tookMs));
@@ -72,16 +66,21 @@ export class HealthWatch {
   }
 
   get health(): Health {
-    const { statedCapacity, getWalKind, isUploadFailing } = this.#options;
+    const { clock, getWalKind, isUploadFailing } = this.#options;
     return {
-      capacity: this.#lowered?.capacity ?? statedCapacity,
-      isSaturated: this.#lowered !== undefined,
-      measuredShare: this.#lowered?.isMeasured ? this.#lowered.capacity / statedCapacity : undefined,
+      ...this.#lowered.getHealth(clock.monotonicMs()),
       walKind: getWalKind(),
       commitP99Ms: this.#commitP99Ms,
       waitsForRoom: this.#waitsForRoom,
       isUploadFailing: isUploadFailing(),
     };
+  }
+
+  /** For /readyz and `weir cluster`. */
+  get warning(): string | undefined {
+    const { limit } = this.#lowered;
+    if (limit === undefined) return undefined;
+    return `this broker has been saturated (${STRAINS[limit.cause]}), so its capacity counts as ${(limit.capacity / 1e6).toFixed(1)} MB/s`;
   }
 
   /** Call it every 2 s with the short average of the broker's work. */
@@ -97,35 +96,26 @@ export class HealthWatch {
     const isWarm = now.atMs >= this.#warmFromMs;
     // A broker with a busy network is not slower than the others. It has more to do.
     this.#commitP99Ms = isWarm && !bandwidth.isCongested ? commitP99Ms : undefined;
-    if (!isWarm && (isBusy || awaited === undefined)) return;
     const strain = isBusy ? "event-loop" : (awaited ?? (this.#waitsForRoom ? "wal-room" : undefined));
+    if (!isWarm && strain !== undefined && strain !== awaited) return;
     if (isUploadFailing() || isStoreTroubled()) this.#samples = [];
     else this.#samples = [...this.#samples.slice(1 - WINDOW_SAMPLES), { strain, work }];
     const strained = this.#samples.filter((sample) => sample.strain !== undefined);
     if (strained.length >= STRAINED_SAMPLES) this.#lower(strained, now.atMs);
-    else if (strain === undefined) this.#recover(work, now.atMs);
+    else if (strain === undefined) this.#lowered.noteCalm(work, now.atMs);
+    else this.#lowered.noteStrain(now.atMs);
   }
 
   #lower(strained: readonly Sample[], nowMs: number): void {
-    const { statedCapacity, logger } = this.#options;
+    const { statedCapacity } = this.#options;
     const cause = strained.at(-1)!.strain!;
     const isMeasured = cause === "network" || cause === "volume";
     // The average of the work lags behind a limit that has just shrunk.
     const counted = isMeasured ? strained.slice(-2) : strained;
     const work = counted.reduce((sum, sample) => sum + sample.work, 0) / counted.length;
-    const lowest = isMeasured ? 10 * IDLE_WORK : Math.min(statedCapacity * LOWEST_SHARE, this.#lowered?.capacity ?? statedCapacity);
+    const lowest = isMeasured ? 10 * IDLE_WORK : Math.min(statedCapacity * LOWEST_SHARE, this.#lowered.limit?.capacity ?? statedCapacity);
     const capacity = Math.round(Math.min(statedCapacity, Math.max(work, lowest)));
-    const message = `this broker is saturated: ${STRAINS[cause]}; for an hour, balancer and autoscalers count with a lower capacity`;
-    if (this.#lowered?.cause !== cause)
-      logger.warn("broker.saturated", message, { cause, work: Math.round(work), capacity, statedCapacity });
-    this.#lowered = { capacity, cause, isMeasured: isMeasured || this.#lowered?.isMeasured === true, untilMs: nowMs + LOWERED_MS };
+    this.#lowered.lower({ cause, work, capacity, isMeasured }, nowMs);
     this.#samples = [];
-  }
-
-  /** What the broker does without strain is not beyond its capacity. */
-  #recover(work: number, nowMs: number): void {
-    if (this.#lowered === undefined) return;
-    const capacity = Math.max(this.#lowered.capacity, work);
-    this.#lowered = nowMs >= this.#lowered.untilMs || capacity >= this.#options.statedCapacity ? undefined : { ...this.#lowered, capacity };
   }
 }

@@ -50,7 +50,7 @@ export class LoadReporter {
     metrics.observedGauge("weir_broker_relayed_work_bytes_per_second", relayedHelp, () => this.#relayedWork);
     metrics.observedGauge("weir_broker_capacity_bytes_per_second", "broker.capacity, or less while this broker is saturated.", getCapacity);
     metrics.observedGauge("weir_broker_use", "Load of this broker divided by its capacity.", () => this.#work / getCapacity());
-    const help = "1 for an hour after this broker's event loop, network, volume or WAL could not keep up.";
+    const help = "1 while this broker's capacity is lowered, because its event loop, network, volume or WAL could not keep up.";
     metrics.observedGauge("weir_broker_saturated", help, () => Number(watch.health.isSaturated));
   }
 

@@ -8,6 +8,9 @@ export interface ScaledBroker {
   readonly divisibleWork: number;
   readonly capacity: number;
   readonly isMarked: boolean;
+  /** Both as in `Health`. */
+  readonly isSaturated?: boolean | undefined;
+  readonly isLimitDisproved?: boolean | undefined;
 }
 
 type Scaled = NonNullable<ClusterStats["scaling"]>;
@@ -27,13 +30,15 @@ export class Scaling {
   /** `brokers` is not empty. */
   update(brokers: readonly ScaledBroker[], nowMs: number): Scaled {
     const windows = new Map<string | undefined, Window>();
+    const isLowered = brokers.some(({ isSaturated }) => isSaturated);
     const statsOf = (zone: string | undefined, members: readonly ScaledBroker[]): ScalingStats => {
       const inherited = zone === undefined ? this.#inherited?.cluster : this.#inherited?.zones.get(zone);
       const window =
         this.#windows.get(zone) ??
         new Window(this.#windowMs, inherited?.brokersWanted ?? members.length, nowMs - (inherited?.wantedAgoMs ?? 0));
       windows.set(zone, window);
-      return { use: findUse(members), ...window.add(findWanted(members), nowMs) };
+      if (brokers.some(({ isLimitDisproved }) => isLimitDisproved)) window.forgetLowered();
+      return { use: findUse(members), ...window.add(findWanted(members), isLowered, nowMs) };
     };
     const zones = new Map<string, ScalingStats>();
     for (const [zone, members] of Map.groupBy(brokers, ({ zone }) => zone)) if (zone !== undefined) zones.set(zone, statsOf(zone, members));
@@ -62,6 +67,8 @@ class Window {
   readonly #lengthMs: number;
   /** By number: when it last counted. */
   readonly #seenMs = new Map<number, number>();
+  /** The same for numbers that rest on the lower capacity of a saturated broker. */
+  readonly #loweredSeenMs = new Map<number, number>();
   #previous: number;
 
   constructor(lengthMs: number, first: number, firstMs: number) {
@@ -70,11 +77,17 @@ class Window {
     this.#seenMs.set(first, firstMs);
   }
 
-  add(wanted: number, nowMs: number): Omit<ScalingStats, "use"> {
-    this.#seenMs.set(Math.min(wanted, this.#previous), nowMs);
+  forgetLowered(): void {
+    this.#loweredSeenMs.clear();
+  }
+
+  add(wanted: number, isLowered: boolean, nowMs: number): Omit<ScalingStats, "use"> {
+    (isLowered ? this.#loweredSeenMs : this.#seenMs).set(Math.min(wanted, this.#previous), nowMs);
     this.#previous = wanted;
-    for (const [number, seenMs] of this.#seenMs) if (nowMs - seenMs > this.#lengthMs) this.#seenMs.delete(number);
-    const brokersWanted = Math.max(...this.#seenMs.keys());
-    return { brokersWanted, wantedAgoMs: Math.round(nowMs - this.#seenMs.get(brokersWanted)!) };
+    const both = [this.#seenMs, this.#loweredSeenMs];
+    for (const seen of both) for (const [number, seenMs] of seen) if (nowMs - seenMs > this.#lengthMs) seen.delete(number);
+    const brokersWanted = Math.max(...this.#seenMs.keys(), ...this.#loweredSeenMs.keys());
+    const wantedMs = Math.max(...both.map((seen) => seen.get(brokersWanted) ?? Number.NEGATIVE_INFINITY));
+    return { brokersWanted, wantedAgoMs: Math.round(nowMs - wantedMs) };
   }
 }

@@ -245,14 +245,14 @@ test("nothing is planned while a broker is leaving", async () => {
   expect(await cluster.listRules()).toContain("moving");
 });
 
-test("a broker with a slow WAL sheds load, and gets it back after 30 minutes", async () => {
+test("a broker with a slow WAL sheds load, and gets it back when it is quick again", async () => {
   const cluster = await startEven();
   cluster.get(2).commitMs = 80;
   expect(await cluster.passUntil(() => cluster.moved.length > 0, 120)).toBeGreaterThan(60);
-  cluster.get(2).commitMs = 2;
   await cluster.pass(60);
   expect(cluster.listCounts()).toEqual([24, 12, 24]);
-  await cluster.pass(1_800);
+  cluster.get(2).commitMs = 2;
+  await cluster.pass(60);
   expect(cluster.listCounts()).toEqual([20, 20, 20]);
 });
 
@@ -294,17 +294,65 @@ test("9: one broker is marked slow in 10 minutes, and only among three of its ki
   expect(await listSlow(two)).toEqual([]);
 });
 
-test.each(["busyShare", "isWalFull"] as const)("a broker that is saturated by %s counts with what it did, for an hour", async (cause) => {
+test.each(["busyShare", "isWalFull"] as const)(
+  "a broker that is saturated by %s counts with what it did, until that ends",
+  async (cause) => {
+    const cluster = await startEven({ settings: { "broker.capacity": 100 * MB } });
+    Object.assign(cluster.get(2), { [cause]: 1 });
+    await cluster.passUntil(() => cluster.moved.length > 0, 45);
+    Object.assign(cluster.get(2), { [cause]: 0 });
+    await cluster.pass(16);
+    expect(await cluster.get(2).read("weir_broker_capacity_bytes_per_second")).toBeWithin(38 * MB, 42 * MB);
+    expect(cluster.listCounts()).toEqual([25, 10, 25]);
+    expect(cluster.get(2).balance!.getWarnings()).toEqual([expect.stringContaining("has been saturated")]);
+    await cluster.pass(6);
+    expect(await cluster.get(2).read("weir_broker_saturated")).toBe(0);
+    expect(cluster.get(2).logger.names()).toEqual(expect.arrayContaining(["broker.saturated", "broker.unsaturated"]));
+  },
+);
+
+test.each(["isNetworkFull", "busyShare"] as const)("each time that %s passes, no further broker is wanted 20 s later", async (cause) => {
   const cluster = await startEven({ settings: { "broker.capacity": 100 * MB } });
-  Object.assign(cluster.get(2), { [cause]: 1 });
-  await cluster.passUntil(() => cluster.moved.length > 0, 45);
-  Object.assign(cluster.get(2), { [cause]: 0 });
-  await cluster.pass(60);
-  expect(await cluster.get(2).read("weir_broker_capacity_bytes_per_second")).toBeWithin(38 * MB, 42 * MB);
-  expect(cluster.listCounts()).toEqual([25, 10, 25]);
-  expect(cluster.get(2).logger.names()).toContain("broker.saturated");
-  await cluster.pass(3_600);
-  expect(await cluster.get(2).read("weir_broker_saturated")).toBe(0);
+  const readWanted = () => cluster.get(1).read("weir_cluster_brokers_wanted");
+  const before = (await readWanted())!;
+  for (let round = 0; round < 3; round++) {
+    for (const broker of cluster.brokers.values()) Object.assign(broker, { [cause]: 1 });
+    await cluster.pass(60);
+    expect(await readWanted()).toBeGreaterThan(before);
+    for (const broker of cluster.brokers.values()) Object.assign(broker, { [cause]: 0 });
+    await cluster.pass(20);
+    expect(await readWanted()).toBe(before);
+    await cluster.pass(60);
+  }
+});
+
+test("a real limit that moves relieve is tried again ever less often", async () => {
+  const cluster = await startEven({ settings: { "broker.capacity": 10_000 * MB } });
+  for (let seconds = 0; seconds < 1_200; seconds += 2) {
+    cluster.get(2).isNetworkFull = cluster.listCounts()[1]! >= 19;
+    await cluster.pass(2);
+  }
+  const saturations = cluster
+    .get(2)
+    .logger.names()
+    .filter((name) => name === "broker.saturated");
+  expect(saturations.length).toBeWithin(2, 5);
+});
+
+test("the mark of a slow broker ends with its slowness, and stays if it is marked again", async () => {
+  const cluster = await startEven();
+  const isMarked = async (): Promise<boolean> => (await cluster.explain()).brokers[1]!.marks.includes("slow");
+  const slowDown = async (seconds: number) => {
+    cluster.get(2).commitMs = 200;
+    await cluster.pass(seconds);
+    const whileSlow = await isMarked();
+    cluster.get(2).commitMs = 2;
+    await cluster.pass(26);
+    return { whileSlow, afterwards: await isMarked() };
+  };
+  expect(await slowDown(70)).toEqual({ whileSlow: true, afterwards: false });
+  expect(await slowDown(500)).toEqual({ whileSlow: false, afterwards: false });
+  expect(await slowDown(100)).toEqual({ whileSlow: true, afterwards: true });
 });
 
 test("when all networks are full, more brokers are wanted within a minute, and nothing is moved or marked", async () => {
@@ -315,6 +363,7 @@ test("when all networks are full, more brokers are wanted within a minute, and n
   }
   await cluster.pass(30);
   expect(await cluster.get(1).read("weir_cluster_brokers_wanted")).toBeGreaterThanOrEqual(5);
+  expect(cluster.get(1).balance!.getWarnings()).toContainEqual(expect.stringContaining("network of this broker is full"));
   await cluster.pass(120);
   expect([cluster.moved, (await cluster.explain()).brokers.flatMap(({ marks }) => marks)]).toEqual([[], []]);
 });
@@ -324,7 +373,7 @@ test("one full network sheds a part of its load, although the others state a far
   cluster.get(2).isNetworkFull = true;
   await cluster.passUntil(() => cluster.moved.length > 0, 60);
   cluster.get(2).isNetworkFull = false;
-  await cluster.pass(180);
+  await cluster.pass(30);
   expect(cluster.listCounts()[1]).toBeWithin(14, 19);
 });
 
