@@ -9,6 +9,7 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { raceCreates } from "../../objectstore/race-probe.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { isAnswering } from "../../peer/peer-network.ts";
 import { BucketSide } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE, type SideListing, type WalSide } from "../../storage/wal/sides/wal-side.ts";
 import type { RegisteredParts } from "../parts.ts";
@@ -37,7 +38,7 @@ export function chooseFirstSide(config: Config): SideListing | undefined {
   return walRemote && { number: 1, place: { kind: "bucket", store } };
 }
 
-export async function wireSides({ config, world, metadata, work }: RegisteredParts, lease: Lease | undefined): Promise<Sides> {
+export async function wireSides({ config, world, metadata, peers, work }: RegisteredParts, lease: Lease | undefined): Promise<Sides> {
   const first = chooseFirstSide(config);
   const stores = new Map<string, ObjectStore>();
   if (first?.place.kind === "bucket") {
@@ -49,8 +50,12 @@ export async function wireSides({ config, world, metadata, work }: RegisteredPar
     assert(store !== undefined, "a side is in a bucket that this broker was not configured with");
     return new ScopedStore(store, metadata.image.clusterId);
   };
-  const hasOthers = (): boolean => metadata.image.brokers().some((broker) => broker.nodeId !== config.nodeId && isRunning(broker));
-  const mayBeTakenOver = (): boolean => lease !== undefined && lease.unreadMs > DOUBT_AFTER_MS && hasOthers();
+  const missesPeer = (): boolean =>
+    metadata.image
+      .brokers()
+      .some((other) => other.nodeId !== config.nodeId && isRunning(other) && !isAnswering(peers.getState(other.nodeId)));
+  // A late log alone is a slow bucket. Brokers that hear this one wait for longer than its lease lasts.
+  const mayBeTakenOver = (): boolean => lease !== undefined && lease.unreadMs > DOUBT_AFTER_MS && missesPeer();
   const makeSide = (listing: SideListing): WalSide => {
     assert(listing.place.kind === "bucket", "a peer side is made by its own factory");
     return new BucketSide({

@@ -1,12 +1,14 @@
 /**
  * Chooses the bucket for the WAL's remote replica, with `wal=mirror:DEVICE,s3:` and with `express:`. A bucket other than the cluster's may
- * be used from its first successful probe on, and after a failure when it has worked for 30 s. A bucket that may be used is not probed.
+ * be used from its first successful probe on. After a failure it needs a short pause (`failure-series.ts`), and a probe that is quick again.
+ * A bucket that may be used is not probed.
  */
 import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { CLUSTER_STORE, type SidePlace, trySideStore } from "../../storage/wal/sides/wal-side.ts";
+import { FailureSeries } from "./failure-series.ts";
 import type { SidePreference } from "./side-preference.ts";
 
 export interface WantedBucket {
@@ -32,17 +34,17 @@ export interface BucketPreferenceOptions {
 interface Candidate extends WantedBucket {
   /** Why it is not used. */
   obstacle: string | undefined;
-  /** Since when every probe has succeeded. Undefined: the last one has failed. */
-  workingSinceMs: number | undefined;
+  readonly failures: FailureSeries;
+  /** The time of its quickest probe. */
+  quickestMs: number;
   probing?: PeriodicTask;
 }
 
-const PROBE_EVERY_MS = 2_000;
-/** A probe is four requests in sequence. */
-const PROBE_WITHIN_MS = 4_000;
-const RETURN_AFTER_MS = 30_000;
+const PROBE_EVERY_MS = 1_000;
+/** A probe is four requests in sequence. A bucket that has once needed 40 ms for it gets 1 s, and one that has needed 600 ms gets 1.8 s. */
+const PROBE_WITHIN = { leastMs: 1_000, mostMs: 4_000, timesQuickest: 3 };
 const UNASKED = "has not responded yet";
-const RECOVERING = `has failed, and is used again when it has worked for ${RETURN_AFTER_MS / 1000} s`;
+const RECOVERING = "has failed, and is tried again within seconds";
 
 export class BucketPreference implements SidePreference {
   readonly #options: BucketPreferenceOptions;
@@ -53,7 +55,8 @@ export class BucketPreference implements SidePreference {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
     this.#candidates = options.buckets.map((bucket) => {
-      const candidate: Candidate = { ...bucket, obstacle: bucket.store === CLUSTER_STORE ? undefined : UNASKED, workingSinceMs: -Infinity };
+      const obstacle = bucket.store === CLUSTER_STORE ? undefined : UNASKED;
+      const candidate: Candidate = { ...bucket, obstacle, failures: new FailureSeries(), quickestMs: Number.POSITIVE_INFINITY };
       candidate.probing = this.#tasks.nowAndEvery(
         () => (candidate.obstacle === undefined ? undefined : PROBE_EVERY_MS),
         (signal) => this.#probe(candidate, signal),
@@ -67,8 +70,11 @@ export class BucketPreference implements SidePreference {
   }
 
   /** The first answer of a better bucket is awaited, because a side that works is never moved. */
-  choose(): SidePlace | string {
-    const best = this.#candidates.find(({ obstacle }) => obstacle === undefined || obstacle === UNASKED);
+  choose(isUrgent = false): SidePlace | string {
+    const nowMs = this.#options.clock.monotonicMs();
+    const best = this.#candidates.find(
+      ({ obstacle, failures }) => (obstacle === undefined || obstacle === UNASKED) && !failures.isPaused(nowMs, isUrgent),
+    );
     if (best !== undefined) return best.obstacle === undefined ? { kind: "bucket", store: best.store } : describeObstacle(best);
     return this.#candidates.map(describeObstacle).join("; ") || (this.#options.whyNone ?? "no bucket is configured");
   }
@@ -79,7 +85,7 @@ export class BucketPreference implements SidePreference {
     const candidate = this.#find(place);
     if (candidate === undefined) return;
     candidate.obstacle = RECOVERING;
-    candidate.workingSinceMs = undefined;
+    candidate.failures.noteFailure(this.#options.clock.monotonicMs());
     candidate.probing?.wake();
   }
 
@@ -96,20 +102,21 @@ export class BucketPreference implements SidePreference {
   }
 
   async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {
-    if (candidate.obstacle === undefined) return;
     const { clock, probe, findObstacle } = this.#options;
+    if (candidate.obstacle === undefined || candidate.failures.isPaused(clock.monotonicMs())) return;
     const obstacle = findObstacle && (await findObstacle(candidate.store));
     if (obstacle !== undefined) candidate.obstacle = obstacle;
     if (obstacle !== undefined || closing.aborted) return;
-    const timeout = new CallTimeout(clock, PROBE_WITHIN_MS, closing);
+    const { leastMs, mostMs, timesQuickest } = PROBE_WITHIN;
+    const beganMs = clock.monotonicMs();
+    const timeout = new CallTimeout(clock, Math.min(mostMs, Math.max(leastMs, Math.ceil(timesQuickest * candidate.quickestMs))), closing);
     try {
       await probe(candidate.store, timeout.signal);
-      candidate.workingSinceMs ??= clock.monotonicMs();
-      candidate.obstacle = clock.monotonicMs() - candidate.workingSinceMs < RETURN_AFTER_MS ? RECOVERING : undefined;
+      candidate.quickestMs = Math.min(candidate.quickestMs, clock.monotonicMs() - beganMs);
+      candidate.obstacle = undefined;
     } catch (error) {
       if (!(error instanceof Trouble) && !timeout.signal.aborted) throw error;
       candidate.obstacle = `fails: ${messageOf(error)}`;
-      candidate.workingSinceMs = undefined;
     } finally {
       timeout.dispose();
     }
@@ -117,5 +124,5 @@ export class BucketPreference implements SidePreference {
 }
 
 function describeObstacle({ name, obstacle }: Candidate): string {
-  return `${name} ${obstacle}`;
+  return `${name} ${obstacle ?? RECOVERING}`;
 }

@@ -3,7 +3,6 @@
  * another machine, with the fewest replicas. A broker without `broker.rack` is in a zone that consists of its machine.
  */
 import { assert } from "../../base/assert.ts";
-import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
@@ -13,6 +12,7 @@ import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { isAnswering, type PeerNetwork, SILENCE_MS } from "../../peer/peer-network.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 import { REGION_COUNT } from "../../storage/wal/wal-format.ts";
+import { FailureSeries } from "./failure-series.ts";
 import type { SidePreference } from "./side-preference.ts";
 
 export interface PeerPreferenceOptions {
@@ -22,17 +22,13 @@ export interface PeerPreferenceOptions {
   readonly clock: Clock;
 }
 
-const AVOID_LOST_MS = 60_000;
-/** A broker may decline only because it has just started, or is about to free a region. */
-const AVOID_DECLINED = { firstPauseMs: 500, maxPauseMs: 60_000 };
 /** When a zone is lost, its brokers have been silent for slightly different times. None of them may replace the first one. */
 const CANDIDATE_SILENCE_MS = 400;
 
 interface Avoidance {
   /** The next process of that broker is not avoided. */
   readonly brokerEpoch: number;
-  readonly untilMs: number;
-  readonly declineCount: number;
+  readonly failures: FailureSeries;
 }
 
 export class PeerPreference implements SidePreference {
@@ -48,14 +44,14 @@ export class PeerPreference implements SidePreference {
     return place.kind === "peer";
   }
 
-  choose(): SidePlace | string {
+  choose(isUrgent = false): SidePlace | string {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
     const own = image.getBroker(nodeId);
     const elsewhere = listServing<BrokerState>(image).filter((other) => own !== undefined && areApart(image, own, other));
     if (elsewhere.length === 0) return "no broker serves on another machine and with another broker.rack";
     const ranked = elsewhere
-      .filter((broker) => this.#isAvailable(broker))
+      .filter((broker) => this.#isAvailable(broker, isUrgent))
       .map((broker) => ({ broker, replicaCount: listHeldBy(image.remoteWals(), broker.nodeId).length }))
       .filter(({ replicaCount }) => replicaCount < REGION_COUNT - 1)
       .sort(
@@ -86,11 +82,11 @@ export class PeerPreference implements SidePreference {
   }
 
   noteLost(place: SidePlace): void {
-    this.#avoid(holderOf(place), () => AVOID_LOST_MS);
+    this.#avoid(holderOf(place));
   }
 
   noteDeclined(place: SidePlace): void {
-    this.#avoid(holderOf(place), (declineCount) => longestPauseMs(AVOID_DECLINED, declineCount));
+    this.#avoid(holderOf(place));
   }
 
   close(): void {}
@@ -103,10 +99,10 @@ export class PeerPreference implements SidePreference {
     return peers.isNetworkBusy() || senders.some(({ nodeId }) => peers.getState(nodeId)?.isBusy === true);
   }
 
-  #isAvailable({ nodeId, brokerEpoch, walId }: BrokerState): boolean {
+  #isAvailable({ nodeId, brokerEpoch, walId }: BrokerState, isUrgent: boolean): boolean {
     const { metadata, peers, clock } = this.#options;
     const avoidance = this.#avoided.get(nodeId);
-    if (avoidance?.brokerEpoch === brokerEpoch && clock.monotonicMs() < avoidance.untilMs) return false;
+    if (avoidance?.brokerEpoch === brokerEpoch && avoidance.failures.isPaused(clock.monotonicMs(), isUrgent)) return false;
     // A device-only WAL has no regions.
     if (!isInUse(metadata.image.getRemoteWal(walId)) || metadata.image.getSuspicion(nodeId) !== undefined) return false;
     if (hasMark(metadata.image, { nodeId, brokerEpoch }, "unwritable")) return false;
@@ -114,14 +110,14 @@ export class PeerPreference implements SidePreference {
     return state?.isConnected === true && state.isDraining !== true && state.silentMs < CANDIDATE_SILENCE_MS;
   }
 
-  #avoid(nodeId: number, getPauseMs: (declineCount: number) => number): void {
+  #avoid(nodeId: number): void {
     const { metadata, clock } = this.#options;
     for (const [id, { brokerEpoch }] of this.#avoided)
       if (metadata.image.getBroker(id)?.brokerEpoch !== brokerEpoch) this.#avoided.delete(id);
     const broker = metadata.image.getBroker(nodeId);
     if (broker === undefined) return;
-    const declineCount = (this.#avoided.get(nodeId)?.declineCount ?? 0) + 1;
-    this.#avoided.set(nodeId, { brokerEpoch: broker.brokerEpoch, untilMs: clock.monotonicMs() + getPauseMs(declineCount), declineCount });
+    const { failures } = this.#avoided.getOrInsert(nodeId, { brokerEpoch: broker.brokerEpoch, failures: new FailureSeries() });
+    failures.noteFailure(clock.monotonicMs());
   }
 }
 

@@ -124,7 +124,8 @@ export class SideManager {
     const isAskedToMove = this.#askedToMove.has(side);
     if (!this.#isDegraded && !isAskedToMove) return;
     if (side.listing.place.kind === "peer" && this.#options.isYielding()) return;
-    const choice = preference.choose();
+    // If the cluster's bucket has the fault, nothing could stand in, so a place that has just failed may be tried again.
+    const choice = preference.choose(this.#fault !== undefined && !isFallback(side.listing.place));
     const place = typeof choice === "string" ? FALLBACK : choice;
     // A second side in the cluster's bucket would stall as the first one does.
     if (isFallback(place) && isFallback(side.listing.place) && failure === undefined) return;
@@ -133,12 +134,17 @@ export class SideManager {
     this.#change(place, reason).catch(onBug);
   }
 
-  /** Gives up a new side that stalls, unless nothing better could follow it. */
+  /** Gives up a new side that stalls, unless nothing better could follow it. Also gives up a fallback that is no longer needed. */
   #watchChange({ to, step }: ChangeStatus, stallMs: number): void {
     const { sides, preference } = this.#options;
+    if (isFallback(to.side.listing.place) && !this.#isDegraded && !this.#askedToMove.has(sides.listed.side)) {
+      const message = `${sides.listed.side.description} responds again`;
+      sides.abandonChange(new Trouble({ code: "side-recovered", message, retryable: true }));
+      return;
+    }
     const isAwaited = this.#fault !== undefined || step !== "copying";
     if (stallMs < (isAwaited ? STALL_LIMIT_MS : UNHURRIED_STALL_LIMIT_MS)) return;
-    if (this.#fault !== undefined && isFallback(to.side.listing.place) && typeof preference.choose() === "string") return;
+    if (this.#fault !== undefined && isFallback(to.side.listing.place) && typeof preference.choose(true) === "string") return;
     sides.abandonChange(
       new Trouble({
         code: "side-stalled",

@@ -4,8 +4,8 @@ import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 export interface SidePreference {
   /** False for the place that only stands in, which is the cluster's bucket. */
   isPreferred(place: SidePlace): boolean;
-  /** A preferred place that can take a new side now, or the reason why there is none. */
-  choose(): SidePlace | string;
+  /** A preferred place that can take a new side now, or the reason why there is none. `isUrgent`: acknowledgements wait for it. */
+  choose(isUrgent?: boolean): SidePlace | string;
   /** Why the side at a preferred place should be left, although none of its writes may have failed. */
   findFault(place: SidePlace, sinceAnswerMs: number): string | undefined;
   /** The listed side at a preferred place has failed or stalled. */

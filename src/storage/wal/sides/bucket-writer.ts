@@ -4,7 +4,7 @@
  *
  * | Answer                            | What follows                                                                                   |
  * |-----------------------------------|------------------------------------------------------------------------------------------------|
- * | none within the usual p95         | a hedge (`hedge-times.ts`), for at most one object in ten, and not within 10 s of a 503        |
+ * | none within the usual p95         | a hedge (`hedge-times.ts`), for at most one object in ten, and not within 2 s of a 503         |
  * | no byte moves for 1 s, 2 s, ...   | another request, because the connection may be dead                                            |
  * | 412                               | the key is read: the same bytes are a success, other bytes are a fence, and a 404 is a failure |
  * | 409, 503, unknown, any other      | another request after a pause of at most 1 s                                                   |
@@ -69,7 +69,7 @@ const TIMED_BYTES = 4 * 1024 * 1024;
 const OBJECTS_PER_HEDGE = 10;
 /** What a calm time saves up for a burst of slow requests. */
 const MAX_SAVED_HEDGES = 5;
-const NO_HEDGE_AFTER_503_MS = 10_000;
+const NO_HEDGE_AFTER_503_MS = 2_000;
 const SILENCE = { firstMs: 1_000, maxMs: 15_000 };
 /** A slow bucket takes long for every request, and more of them would make that worse. */
 const SILENCE_IN_USUAL_TIMES = 3;

@@ -2,6 +2,7 @@
  * Decides when a slow PUT of the WAL is sent a second time (hedged): after the p95 of recent objects of a similar size.
  *
  * An object that was hedged counts with the time until its first success. That is still above the p95, so hedges do not move it.
+ * A run of objects above the longest time counts once. Otherwise a slow second of the bucket would delay the hedges of the next 200 objects.
  */
 
 /** Also the time until enough objects are known. */
@@ -18,6 +19,7 @@ export class HedgeTimes {
     count: 0,
     hedgeMs: LONGEST_MS,
   }));
+  #wasSlow = false;
 
   /** Whole milliseconds, and more than the p95, so that a store with a constant latency gets no hedges. */
   getMs(bytes: number): number {
@@ -25,6 +27,9 @@ export class HedgeTimes {
   }
 
   note(bytes: number, tookMs: number): void {
+    const isInSlowRun = this.#wasSlow && tookMs > LONGEST_MS;
+    this.#wasSlow = tookMs > LONGEST_MS;
+    if (isInSlowRun) return;
     const known = this.#getClass(bytes);
     known.recentMs[known.count % RECENT_OBJECTS] = tookMs;
     known.count += 1;

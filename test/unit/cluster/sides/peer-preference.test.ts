@@ -63,17 +63,21 @@ test("a holder that has restarted is not avoided for what its former process did
   expect(holderOf(preference)).toBe(2);
 });
 
-test("a broker that keeps declining is asked less and less often", async () => {
+test("a broker that keeps failing is asked every 3 s for a minute, then less and less often, and that is forgotten when it has worked", async () => {
   const clock = new ManualClock();
   const preference = prefer(new Zones("ab"), 1, clock);
-  const pausesMs: number[] = [];
-  while (pausesMs.length < 9) {
+  const measurePause = async (): Promise<number> => {
     const declinedMs = clock.monotonicMs();
     preference.noteDeclined(peer(2));
     while (holderOf(preference) === undefined) await clock.advance(500);
-    pausesMs.push(clock.monotonicMs() - declinedMs);
-  }
-  expect(pausesMs).toEqual([500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000]);
+    return clock.monotonicMs() - declinedMs;
+  };
+  const pausesMs: number[] = [];
+  while (pausesMs.length < 90) pausesMs.push(await measurePause());
+  expect(pausesMs.slice(0, 21)).toEqual([500, 1_000, 2_000, ...Array(18).fill(3_000)]);
+  expect(pausesMs.at(-1)).toBe(60_000);
+  await clock.advance(10_000);
+  expect(await measurePause()).toBe(500);
 });
 
 test.each([

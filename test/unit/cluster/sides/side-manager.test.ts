@@ -67,8 +67,9 @@ describe("a mirror with peer:", () => {
       expect(text).toContain(line);
   });
 
-  test("a holder that is silent for 1 s is replaced, by the bucket if there is no other, and is avoided for 60 s", async () => {
-    const { stage, manager, metrics, pass } = await keepWithPeers("ab");
+  test("a holder that is silent for 1 s is replaced, by the bucket if there is no other, until it works again", async () => {
+    const { stage, manager, metrics, world, pass } = await keepWithPeers("ab");
+    world.prepare = (side) => (side.listing.place.kind === "peer" ? side.fail() : undefined);
     stage.listed.isPrompt = false;
     await stage.append();
     expect(await pass(950)).toEqual(peer(2));
@@ -76,8 +77,21 @@ describe("a mirror with peer:", () => {
     expect(await pass(59_000)).toEqual(BUCKET);
     expect(manager.warning).toContain("the cluster's bucket");
     expect(await metrics.render()).toContain("weir_wal_mirror_degraded 1");
-    expect([await pass(1_100), manager.warning]).toEqual([peer(2), undefined]);
+    world.prepare = () => {};
+    expect([await pass(3_100), manager.warning]).toEqual([peer(2), undefined]);
     expect(stage.logger.names().filter((name) => name.includes("mirror"))).toEqual(["wal.mirror-degraded", "wal.mirror-restored"]);
+  });
+
+  test("a holder that responds again is kept while the bucket that should stand in is still being filled", async () => {
+    const { stage, world, made, pass } = await keepWithPeers("ab");
+    world.prepare = (side) => Object.assign(side, { isPrompt: false });
+    stage.listed.isPrompt = false;
+    await stage.append();
+    await pass(1_100);
+    stage.listed.resume();
+    await pass(100);
+    made.at(-1)!.resume();
+    expect({ place: await pass(100), isDiscarded: made.at(-1)!.isDiscarded }).toEqual({ place: peer(2), isDiscarded: true });
   });
 
   test("an idle owner leaves a holder that does not answer pings", async () => {
@@ -170,29 +184,29 @@ describe("a mirror with peer:", () => {
 });
 
 describe("a mirror with another bucket", () => {
-  async function keepWithBucket(bucket: { isUp: boolean; probeCount: number }) {
-    const probe = async (): Promise<void> => {
+  async function keepWithBucket(bucket: { isUp: boolean; probeCount: number; probeMs?: number }) {
+    const probe = async (clock: MirrorStage["clock"], signal: AbortSignal): Promise<void> => {
       bucket.probeCount += 1;
+      if (bucket.probeMs !== undefined) await clock.sleep(bucket.probeMs, signal);
       if (!bucket.isUp) throw troubleOf("store-unavailable");
     };
-    return keep(
-      ({ clock }) => new BucketPreference({ buckets: [{ store: "s3://other", name: "the configured bucket" }], probe, clock, onBug }),
-    );
+    const buckets = [{ store: "s3://other", name: "the configured bucket" }];
+    return keep(({ clock }) => new BucketPreference({ buckets, probe: (_store, signal) => probe(clock, signal), clock, onBug }));
   }
 
-  test("the cluster's bucket stands in after 1 s, until the other one has worked for 30 s without a break", async () => {
-    const bucket = { isUp: true, probeCount: 0 };
+  test("the cluster's bucket stands in after 1 s, until the other one is quick again", async () => {
+    const bucket = { isUp: true, probeCount: 0, probeMs: 40 };
     const { stage, pass } = await keepWithBucket(bucket);
     expect([await pass(5_000), bucket.probeCount]).toEqual([OTHER, 1]);
     stage.listed.isPrompt = false;
     await stage.append();
     expect([await pass(1_050), stage.isAllReleased]).toEqual([BUCKET, true]);
-    await pass(20_000);
     bucket.isUp = false;
-    await pass(2_000);
-    bucket.isUp = true;
-    expect(await pass(29_000)).toEqual(BUCKET);
-    expect(await pass(4_000)).toEqual(OTHER);
+    expect(await pass(20_000)).toEqual(BUCKET);
+    Object.assign(bucket, { isUp: true, probeMs: 1_200 });
+    expect(await pass(40_000)).toEqual(BUCKET);
+    bucket.probeMs = 40;
+    expect(await pass(2_200)).toEqual(OTHER);
   });
 
   test("a broker that starts while that bucket is down acknowledges, and says why it is degraded", async () => {
@@ -234,7 +248,7 @@ describe("a WAL with express:", () => {
     await pass(4_000);
     expect(manager.warning).toMatch(/zone b fails.*zone c fails/);
     down.delete("s3://c");
-    expect(await pass(33_000)).toEqual(C);
+    expect(await pass(2_000)).toEqual(C);
     down.clear();
     expect([await pass(35_000), manager.warning]).toEqual([C, undefined]);
   });

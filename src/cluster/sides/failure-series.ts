@@ -1,0 +1,28 @@
+/**
+ * Decides for how long a place that has failed is not used for a WAL replica. The pause doubles from 0.5 s with each failure of a series,
+ * but only up to 3 s during the first minute. A hiccup of that length thus leaves the WAL in the slow cluster's bucket for 3 s at most.
+ * Later the limit is a twentieth of the series' age, up to 60 s.
+ */
+import { longestPauseMs } from "../../base/backoff.ts";
+
+const PAUSE = { firstPauseMs: 500, maxPauseMs: 60_000 };
+const LIMIT = { leastMs: 3_000, ageShare: 1 / 20 };
+/** A failure so long after the end of the last pause begins a new series. */
+const SERIES_GAP_MS = 10_000;
+
+export class FailureSeries {
+  #count = 0;
+  #beganMs = 0;
+  #untilMs = Number.NEGATIVE_INFINITY;
+
+  /** `isUrgent`: acknowledgements wait. Places that fail in turn would then keep them waiting, so each is tried only once in a series. */
+  isPaused(nowMs: number, isUrgent = false): boolean {
+    return nowMs < this.#untilMs + (isUrgent ? SERIES_GAP_MS : 0);
+  }
+
+  noteFailure(nowMs: number): void {
+    if (nowMs - this.#untilMs >= SERIES_GAP_MS) [this.#count, this.#beganMs] = [0, nowMs];
+    const limitMs = Math.max(LIMIT.leastMs, (nowMs - this.#beganMs) * LIMIT.ageShare);
+    this.#untilMs = nowMs + Math.min(limitMs, longestPauseMs(PAUSE, ++this.#count));
+  }
+}
