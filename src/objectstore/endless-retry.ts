@@ -10,7 +10,7 @@ import { Trouble } from "../base/trouble.ts";
 import type { EventName } from "../telemetry/events.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
-const BACKOFF: Backoff = { firstPauseMs: 50, maxPauseMs: 5_000, shares: [0.5, 1] };
+const BACKOFF: Backoff = { firstPauseMs: 50, maxPauseMs: 2_000, shares: [0.5, 1] };
 
 /** Names of the log events: "upload.waiting" and "upload.resumed", ... */
 export interface RetryEvents {

@@ -1,9 +1,10 @@
 /** What is repeated and what is not; faults that are the same for the same seed; metering; the probe against stores that lie. */
 import { describe, expect, test } from "bun:test";
+import { Progress } from "../../../src/base/network/progress.ts";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { MeteredStore } from "../../../src/objectstore/metered-store.ts";
-import type { PutResult, TailOptions } from "../../../src/objectstore/object-store.ts";
+import type { PutResult, StoreCallOptions, TailOptions } from "../../../src/objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../../src/objectstore/probe-store.ts";
 import { RetryingStore } from "../../../src/objectstore/retrying-store.ts";
 import { storeTrouble } from "../../../src/objectstore/troubles.ts";
@@ -185,4 +186,19 @@ test("the size that a caller knows reaches the body with each attempt to read a 
   const store = new RetryingStore(new MeteredStore(body, clock, NO_METRICS), clock, new SeededRandom(1));
   expect(await drive(clock, store.getTail("a", 4, { objectBytes: 9 }))).toEqual({ bytes: new Uint8Array(4), sizeBytes: 9 });
   expect(seen).toEqual([9, 9]);
+});
+
+test("a read that hangs is sent again after 4 s, unless the store has been slow", async () => {
+  const clock = new ManualClock();
+  const deadlinesMs: (number | undefined)[] = [];
+  let takesMs = 10;
+  class TimedStore extends MemoryStore {
+    override async get(_key: string, _range?: unknown, options?: StoreCallOptions): Promise<undefined> {
+      deadlinesMs.push(options?.deadlineMs);
+      await clock.sleep(takesMs);
+    }
+  }
+  const store = new RetryingStore(new TimedStore(clock), clock, new SeededRandom(1));
+  for (takesMs of [10, 3_000, 3_000]) await drive(clock, store.get("a", undefined, { progress: new Progress(clock) }));
+  expect({ afterQuick: deadlinesMs[1], afterSlow: deadlinesMs[2] }).toEqual({ afterQuick: 4_000, afterSlow: 15_000 });
 });
