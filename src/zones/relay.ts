@@ -144,6 +144,10 @@ export class Relay {
   }
 
   /** Ends all lanes at once. */
+  getWarnings(): readonly string[] {
+    return this.writer.getWarnings();
+  }
+
   close(): void {
     this.#tasks.close();
     this.channels.close();

@@ -43,6 +43,11 @@ export class ParcelBucket {
     return this.#isFailing;
   }
 
+  /** It is failing, and has been needed lately. Without records to relay, it is not probed. */
+  get isAvoided(): boolean {
+    return this.#isFailing && this.#options.clock.monotonicMs() - this.#sentMs < 3 * PROBE_EVERY_MS;
+  }
+
   get isProbeDue(): boolean {
     return this.#isFailing && this.#options.clock.monotonicMs() - this.#sentMs > PROBE_EVERY_MS;
   }

@@ -74,6 +74,17 @@ export class ParcelWriter {
         step: "write",
       }),
     };
+    const help = "1 while relay objects (parcels) avoid this bucket, because it fails or is slow.";
+    metrics.observedGauge("weir_parcel_bucket_avoided", help, () => Number(this.#cluster.isAvoided), { bucket: "cluster" });
+    metrics.observedGauge("weir_parcel_bucket_avoided", help, () => Number(this.#zone?.isAvoided === true), { bucket: "zone" });
+  }
+
+  /** For /readyz and `weir cluster`. */
+  getWarnings(): readonly string[] {
+    if (this.#getBucket().isAvoided) return ["relayed records cross zones over the network, because the object store fails or is slow"];
+    return this.#zone?.isAvoided === true
+      ? ["records are relayed through the cluster's bucket, because the zone bucket fails or is slow"]
+      : [];
   }
 
   get hasZoneBucket(): boolean {
