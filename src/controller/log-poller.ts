@@ -42,7 +42,8 @@ const SHARED_POLL_MS = 250;
 const SHARED_POLLS_PER_FLOOR = 16;
 /** A poll without an answer for so long does not hold up the next one: its connection may be dead. */
 const SLOW_POLL_MS = 1_000;
-const MAX_OPEN_POLLS = 3;
+/** If a request takes 3 s, a poll that finds a slot takes 6 s. The next ones must begin meanwhile, or the lease of 10 s would end. */
+const MAX_OPEN_POLLS = 8;
 const CATCH_UP_LIMIT_MS = 2_000;
 const READ_ON_LIMIT_MS = 1_500;
 /** Fewer slots than this are cheaper to read at the next start than a snapshot is to write at close. */
@@ -148,6 +149,7 @@ export class LogPoller {
     const { log } = this.#deps;
     if (this.#openPolls.length >= MAX_OPEN_POLLS) return;
     const poll = { waiting: this.#nextPoll };
+    const isStoreSlow = this.#openPolls.length > 0;
     this.#nextPoll = undefined;
     this.#openPolls.push(poll);
     this.#schedule(SLOW_POLL_MS);
@@ -157,13 +159,24 @@ export class LogPoller {
     if (isFloorDue) this.#pollsSinceFloor = 0;
     const isRead = await this.#follow(async () => {
       if (isFloorDue) await log.pollFloor();
-      if (!isFloorDue || this.#isShared || this.#hasRemoteSide) await this.#readAndReport(() => log.pollSlot());
+      if (!isFloorDue || this.#isShared || this.#hasRemoteSide) await this.#readAndReport(() => this.#pollSlot(isStoreSlow));
     });
     this.#hasPollFailed = !isRead;
     const index = this.#openPolls.indexOf(poll);
     for (const { waiting } of isRead ? this.#openPolls.slice(0, index + 1) : [poll]) waiting?.resolve(isRead);
+    // An older poll leaves the timer alone, so that slow polls stay evenly spaced.
+    const isNextDue = index === this.#openPolls.length - 1 || this.#openPolls.length >= MAX_OPEN_POLLS;
     this.#openPolls.splice(index, 1);
-    this.#schedule();
+    if (isNextDue) this.#schedule();
+  }
+
+  #pollSlot(isStoreSlow: boolean): Promise<void> {
+    const { log, nodeId, brokerEpoch, clock, onPolled } = this.#deps;
+    if (!isStoreSlow) return log.pollSlot();
+    const beganMs = clock.monotonicMs();
+    return log.pollSlowStore((preview) => {
+      if (!this.#isOver && preview.getBroker(nodeId)?.brokerEpoch === brokerEpoch) onPolled(beganMs);
+    });
   }
 
   async #readAndReport(read: () => Promise<void>): Promise<void> {

@@ -60,6 +60,7 @@ export interface LogMark {
 const EVERYTHING: ReadonlySet<string> = new Set(["*"]);
 const MAX_READ_WINDOW = 32;
 const FIRST_READ_WINDOW = 4;
+const SLOW_POLL_WINDOW = 3;
 /** Larger slots are read from the object store by everybody. */
 const MAX_COPY_BYTES = 262_144;
 
@@ -166,6 +167,14 @@ export class MetadataLog {
     if (next !== undefined) await this.#readFrom(slot);
   }
 
+  /**
+   * As `pollSlot`, for a slow object store. It asks for the slots themselves, which saves a round trip. An own proposal can delay the last
+   * slot for several more. So `onEnd` receives a preview of that slot before it is applied.
+   */
+  pollSlowStore(onEnd: (preview: ImageDraft) => void): Promise<void> {
+    return this.#readToEnd(SLOW_POLL_WINDOW, onEnd);
+  }
+
   /** One request: has the floor passed us by, so that the next slot will never be seen? If so, reads on. */
   async pollFloor(): Promise<void> {
     if ((await this.#floor.read()) > this.#image.slot + 1) await this.readToEnd(FIRST_READ_WINDOW);
@@ -206,11 +215,13 @@ export class MetadataLog {
     await this.snapshots.prune();
   }
 
-  async #readToEnd(firstWindow: number): Promise<void> {
+  async #readToEnd(firstWindow: number, onEnd?: (preview: ImageDraft) => void): Promise<void> {
     for (let window = firstWindow, failures = 0; ; window = Math.min(MAX_READ_WINDOW, window * 2)) {
       const first = this.#image.slot + 1;
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
       const found = await Promise.all(keys.map((key) => this.#store.get(key)));
+      // A poll that has nothing to apply leaves the floor to `pollFloor`.
+      if (onEnd !== undefined && found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) return;
       // Read after the slots: what they held was live at this moment, or it is not applied.
       const floor = await this.#floor.read();
       if (floor > first) {
@@ -222,6 +233,7 @@ export class MetadataLog {
       const count = found.includes(undefined) ? found.indexOf(undefined) : window;
       if (first + count - 1 > this.#image.slot) {
         try {
+          if (count < window && first + count - 1 === this.#image.slot + 1) onEnd?.(this.#makeDraft(found[count - 1]!, keys[count - 1]!));
           await this.#inTurn(async () => {
             // A proposal, a copy or another read may have brought some of them meanwhile.
             for (let index = this.#image.slot + 1 - first; index < count; index++) this.#applyBatch(found[index]!, keys[index]!);
@@ -258,6 +270,10 @@ export class MetadataLog {
   }
 
   #applyBatch(bytes: Uint8Array, key: string): void {
+    this.#adopt(this.#makeDraft(bytes, key), bytes);
+  }
+
+  #makeDraft(bytes: Uint8Array, key: string): ImageDraft {
     noteWork("the metadata log");
     const batch = decodeLogBatch(bytes, key, this.#deps.crc32c);
     const draft = new ImageDraft(this.#image);
@@ -266,7 +282,7 @@ export class MetadataLog {
     }
     for (const record of batch.records) draft.apply(record);
     this.#verify(batch, draft, key);
-    this.#adopt(draft, bytes);
+    return draft;
   }
 
   #verify(batch: LogBatch, draft: ImageDraft, key: string): void {
