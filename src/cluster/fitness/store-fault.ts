@@ -3,8 +3,8 @@
  * the end of that cordon.
  *
  * 1. Work is stalled, or a probe has failed. The broker asks others to try the same, every 2 s.
- * 2. Another broker has been able each time for `aloneMs`, and a fresh probe of this one fails. The fault is then its own, and it is marked.
- * 3. The mark ends when probes have succeeded at both ends of a hold without a stall. The hold doubles with each relapse.
+ * 2. Another broker has been able each time for `aloneMs`, and the last two probes of this one fail. The fault is then its own, and it is marked.
+ * 3. The mark ends when probes have succeeded at both ends of a hold without a stall. The hold is 5 s, then 60 s, and doubles with each relapse.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -43,14 +43,16 @@ const EXCUSED_MS = 70_000;
  */
 const GRACE_MS = 7_500;
 const PROBE_WHILE_MARKED_MS = 5_000;
-const HOLD = { firstPauseMs: 30_000, maxPauseMs: 1_800_000 };
-const RELAPSE_WITHIN_MS = 3_600_000;
+const FIRST_HOLD_MS = 5_000;
+const RELAPSE_HOLD = { firstPauseMs: 60_000, maxPauseMs: 1_800_000 };
+const RELAPSE_WITHIN_MS = 600_000;
 const UNMARK_WITHIN_MS = 5_000;
 
 export class StoreFault {
   readonly #options: StoreFaultOptions;
   /** The failure of the last probe. */
   #failure: ProbeFailure | undefined;
+  #failuresInARow = 0;
   #probeDueMs: number | undefined;
   /** While other brokers can do what this one cannot. */
   #alone: { readonly sinceMs: number; ableId: number; isProven: boolean; ableMs: number; hasMissed: boolean } | undefined;
@@ -89,8 +91,8 @@ export class StoreFault {
 
   /** Until the mark can end. Undefined: the work does not go well yet. */
   get holdLeftMs(): number | undefined {
-    const endMs = this.#soundSinceMs === undefined ? undefined : this.#soundSinceMs + longestPauseMs(HOLD, Math.max(1, this.#count));
-    return endMs === undefined ? undefined : Math.max(0, endMs - this.#options.clock.monotonicMs());
+    const holdMs = this.#count <= 1 ? FIRST_HOLD_MS : longestPauseMs(RELAPSE_HOLD, this.#count - 1);
+    return this.#soundSinceMs === undefined ? undefined : Math.max(0, this.#soundSinceMs + holdMs - this.#options.clock.monotonicMs());
   }
 
   /** For a broker that may have no work of its own that could stall. */
@@ -121,6 +123,7 @@ export class StoreFault {
   async #probe(): Promise<void> {
     const { probe, makeCheck, clock } = this.#options;
     this.#failure = await probe(makeCheck());
+    this.#failuresInARow = this.#failure === undefined ? 0 : this.#failuresInARow + 1;
     this.#probeDueMs = this.#failure === undefined ? undefined : clock.monotonicMs() + (this.isMarked ? PROBE_WHILE_MARKED_MS : 0);
   }
 
@@ -137,9 +140,9 @@ export class StoreFault {
     [alone.ableId, alone.ableMs, alone.hasMissed] = [ableId, clock.monotonicMs(), false];
     if (!alone.isProven) {
       const forMs = clock.monotonicMs() - alone.sinceMs;
-      if (forMs < aloneMs) return;
-      await this.#probe();
-      alone.isProven = this.#failure !== undefined || (forMs >= EXCUSED_MS && this.isTroubled);
+      // After a failure, each step begins with a probe.
+      if (this.#failure === undefined) await this.#probe();
+      alone.isProven = (forMs >= aloneMs && this.#failuresInARow >= 2) || (forMs >= EXCUSED_MS && this.isTroubled);
       if (alone.isProven && !this.isMarked) onFound(ableId);
     }
     if (!alone.isProven || (this.isMarked && !needsSlot())) return;

@@ -26,7 +26,7 @@ import { hasFitReceiver } from "./receivers.ts";
 import type { StallWatch } from "./stall-watch.ts";
 import { type Check, StoreChecks } from "./store-checks.ts";
 import { StoreFault } from "./store-fault.ts";
-import type { StoreProbe } from "./store-probe.ts";
+import { PROBE_MS, type StoreProbe } from "./store-probe.ts";
 import { type StoreRequest, WORKS, type Work } from "./store-work.ts";
 
 export interface StoreFitnessOptions {
@@ -82,7 +82,7 @@ export class StoreFitness {
       ...{ ...options, checks, mark: "unwritable", aloneMs: ALONE_MS.writes, count: this.#quarantine?.count ?? 0 },
       isStalled: () => WRITES.some((work) => stalls.find(work) !== undefined),
       makeCheck: () => this.#makeWriteCheck(),
-      probe: ({ side, bytes }) => probe.write(side, bytes),
+      probe: ({ side, bytes }) => probe.write(side, bytes, PROBE_MS.own),
       needsOthers: () => this.#shouldYield,
       needsSlot: () => stalls.find("log") !== undefined || this.#quarantine === undefined,
       getFirstAskedId: () => tryHolderId(this.#side),
@@ -92,7 +92,7 @@ export class StoreFitness {
       ...{ ...options, checks, mark: "unreadable", aloneMs: ALONE_MS.reads, count: 0 },
       isStalled: () => stalls.find("reads") !== undefined,
       makeCheck: () => this.#makeReadCheck(),
-      probe: () => probe.read(this.#read),
+      probe: () => probe.read(this.#read, PROBE_MS.own),
       needsOthers: () => false,
       needsSlot: () => false,
       getFirstAskedId: () => undefined,

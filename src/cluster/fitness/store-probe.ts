@@ -24,12 +24,13 @@ export interface ProbeFailure {
 }
 
 const MAX_BYTES = 8 * 1024 * 1024;
-const WITHIN_MS = 2_000;
+/** A bucket that takes 1 to 4 s is slow. A broker then blames neither itself nor another one. */
+export const PROBE_MS = { own: 4_000, forOther: 1_000 };
 const SLOWEST_BYTES_PER_MS = 1_000;
 
 /** For how long another broker waits for the result of a probe. */
 export function getProbeLimitMs(bytes: number): number {
-  return Math.ceil(WITHIN_MS + limitSize(bytes) / SLOWEST_BYTES_PER_MS);
+  return Math.ceil(2 * PROBE_MS.forOther + limitSize(bytes) / SLOWEST_BYTES_PER_MS);
 }
 
 export class StoreProbe {
@@ -40,10 +41,10 @@ export class StoreProbe {
   }
 
   /** All that a broker and its takeover must write. `side`: the bucket of its WAL, if that is in one. Undefined: all have succeeded. */
-  async write(side: string | undefined, bytes: number): Promise<ProbeFailure | undefined> {
+  async write(side: string | undefined, bytes: number, withinMs = PROBE_MS.forOther): Promise<ProbeFailure | undefined> {
     const { nodeId } = this.#options;
     const create = (work: Work, place: string | undefined, key: string, length: number) =>
-      this.#try(work, place, length, (store, options) => createAndDelete(store, key, length, options));
+      this.#try(work, place, length, withinMs, (store, options) => createAndDelete(store, key, length, options));
     const failures = await Promise.all([
       side === undefined ? undefined : create("wal", side, probeKey("wal", nodeId), bytes),
       create("uploads", undefined, probeKey("data", nodeId), bytes),
@@ -53,19 +54,20 @@ export class StoreProbe {
   }
 
   /** An object that is gone is an answer too. */
-  read({ key, bytes }: StoreRequest): Promise<ProbeFailure | undefined> {
-    return this.#try("reads", undefined, bytes, (store, options) => store.getTail(key, limitSize(bytes), options));
+  read({ key, bytes }: StoreRequest, withinMs = PROBE_MS.forOther): Promise<ProbeFailure | undefined> {
+    return this.#try("reads", undefined, bytes, withinMs, (store, options) => store.getTail(key, limitSize(bytes), options));
   }
 
   async #try(
     work: Work,
     place: string | undefined,
     bytes: number,
+    withinMs: number,
     call: (store: ObjectStore, options: StoreCallOptions) => Promise<unknown>,
   ): Promise<ProbeFailure | undefined> {
     const { getFolder, bandwidth, clock } = this.#options;
     const progress = bandwidth.watch("metadata", limitSize(bytes));
-    const timeout = new CallTimeout(clock, WITHIN_MS, undefined, () => noAnswer(WITHIN_MS), progress);
+    const timeout = new CallTimeout(clock, withinMs, undefined, () => noAnswer(withinMs), progress);
     try {
       await call(await getFolder(place), { signal: timeout.signal, priority: "metadata", progress });
       return undefined;

@@ -13,7 +13,7 @@ export interface FailureDetectorOptions {
 
 export type Contact =
   | "answering"
-  /** It answers, and says that it cannot reach the bucket, or that it alone cannot write there. */
+  /** It answers, and says that it cannot reach the bucket or most brokers, or that it alone cannot write to the bucket. */
   | "cut-off"
   /** It has owed the answer to a ping for 1 s, or its connection has ended and the next one is not made yet. */
   | "silent"

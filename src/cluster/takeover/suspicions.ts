@@ -48,6 +48,9 @@ interface Watched {
   readonly walId: string;
   readonly zone: string;
   readonly seenAtMs: number;
+  /** When the suspect last answered pings, and when it last did so without saying that it is cut off. Both begin as `seenAtMs`. */
+  heardMs: number;
+  wellMs: number;
   /** Decided when it is first seen, so that brokers that are lost together do not delay each other. */
   readonly isProtected: boolean;
 }
@@ -91,6 +94,7 @@ export class Suspicions {
   /** The reports of the last check. */
   #reports: readonly PeerReport[] = [];
   #withheldSlot = 0;
+  #isWithholding = false;
 
   constructor(options: SuspicionsOptions) {
     const { metrics } = options;
@@ -104,6 +108,11 @@ export class Suspicions {
     });
   }
 
+  /** This broker is cut off from most brokers, and lets its suspicion stay open. Its pings must say so. */
+  get isWithholding(): boolean {
+    return this.#isWithholding;
+  }
+
   /** Called at each check, after the observer clock's tick. */
   update(reports: readonly PeerReport[]): void {
     const { metadata, nodeId } = this.#options;
@@ -111,6 +120,8 @@ export class Suspicions {
     if (!allows(image, "sides")) return;
     this.#followLog();
     this.#reports = reports;
+    for (const report of reports) this.#noteContact(report);
+    this.#isWithholding = false;
     const own = image.getBroker(nodeId);
     if (own === undefined || !isServing(own)) return;
     this.#answer(own, reports);
@@ -123,12 +134,13 @@ export class Suspicions {
     const { metadata, observer, waitMs } = this.#options;
     const watched = this.#watched.get(report.broker.nodeId);
     if (watched === undefined) return undefined;
-    // A suspect that answers pings lives, and can only be short of the bucket.
+    // A suspect that answers pings lives. Its time runs only while it says that it is cut off, because its answer may wait for a slow bucket.
     const isLong = report.heardSlot === undefined || isHeard(report) || watched.isProtected || this.#isSplit(watched.suspicion);
     const { slot } = watched.suspicion;
     const openMs = observer.nowMs - watched.seenAtMs;
     const leftMs = Math.max(
-      Math.max(waitMs, isLong ? LONG_WAIT_MS : 0, report.isBusy ? BUSY_WAIT_MS : 0) - openMs,
+      Math.max(waitMs, isLong ? LONG_WAIT_MS : 0, report.isBusy ? BUSY_WAIT_MS : 0) -
+        (observer.nowMs - (isHeard(report) ? watched.wellMs : watched.heardMs)),
       LONG_WAIT_MS - observer.sinceOutageMs,
     );
     return { slot, leftMs, isInherited: slot < metadata.brokerEpoch && openMs >= waitMs };
@@ -137,6 +149,13 @@ export class Suspicions {
   /** Brokers that live but cannot reach each other compete for each slot, so an answer may lose several. */
   #isSplit({ reachedCount }: Suspicion): boolean {
     return !isMajority(reachedCount, this.#reports) && [...this.#doubts.values()].some(({ hasSpoken }) => hasSpoken);
+  }
+
+  #noteContact(report: PeerReport): void {
+    const watched = this.#watched.get(report.broker.nodeId);
+    if (watched === undefined || !isHeard(report)) return;
+    watched.heardMs = this.#options.observer.nowMs;
+    if (report.contact === "answering") watched.wellMs = watched.heardMs;
   }
 
   #noteSpoken(nodeId: number): void {
@@ -157,7 +176,8 @@ export class Suspicions {
       if (suspicion.senderNodeId !== broker.nodeId) this.#noteSpoken(suspicion.senderNodeId);
       const zone = getZone(image, broker);
       const isProtected = this.#cascade.protects(image, zone);
-      this.#watched.set(broker.nodeId, { suspicion, walId: broker.walId, zone, seenAtMs: observer.nowMs, isProtected });
+      const times = { seenAtMs: observer.nowMs, heardMs: observer.nowMs, wellMs: observer.nowMs };
+      this.#watched.set(broker.nodeId, { suspicion, walId: broker.walId, zone, ...times, isProtected });
     }
   }
 
@@ -192,6 +212,7 @@ export class Suspicions {
       const message = `broker ${peer} reaches most brokers and this one does not, so this broker lets its partitions fail over`;
       if (this.#withheldSlot !== slot) logger.warn("suspicion.accepted", message, { peer, reached: countReached(reports) });
       this.#withheldSlot = slot;
+      this.#isWithholding = true;
       return;
     }
     this.#send(own.nodeId, async () => {

@@ -128,7 +128,7 @@ export class Takeover {
     this.#takeoverTasks = new TakeoverTasks({ ...options, observer: this.#observer, suspicions: this.#suspicions });
     this.#standby = new StandbyManager(options);
     this.#metrics = new TakeoverMetrics(options.metrics);
-    peers.reportCutOff(() => this.#observer.isCutOff || options.isYielding());
+    peers.reportCutOff(() => this.#observer.isCutOff || this.#suspicions.isWithholding || options.isYielding());
     peers.handle(TAKEOVER, async (_from, news) => {
       this.#leftUntilMs.set(news.nodeId, clock.monotonicMs() + TAKEOVER_NEWS_MS);
     });

@@ -159,7 +159,7 @@ test(
 );
 
 test(
-  "a broker whose writes work again before its takeover stays, and loses its mark 30 s later",
+  "a broker whose writes work again before its takeover stays, and loses its mark within 20 s, or after 60 s the second time",
   () => {
     const cluster = start("s3");
     const producer = new SteadyProducer(cluster, TOPIC);
@@ -170,13 +170,14 @@ test(
       cluster.run(4_000);
       end();
       const endedMs = cluster.scheduler.nowMs;
-      cluster.run(12_000);
-      expect([problemsOf(victim), producer.listUnserved()]).toEqual(["", []]);
-      expect(victim.current!.broker!.getWarnings().join()).toContain("receives no partitions for");
+      const isHeld = (): boolean => victim.current!.broker!.getWarnings().join().includes("receives no partitions for");
+      cluster.runUntil("its hold has begun", isHeld, 12_000);
+      expect(problemsOf(victim)).toBe("");
       cluster.runUntil("the mark has ended", () => marksOf(cluster, victim).length === 0);
+      expect(producer.listUnserved()).toEqual([]);
       return cluster.scheduler.nowMs - endedMs;
     };
-    expect(measureHold()).toBeWithin(30_000, 45_000);
+    expect(measureHold()).toBeWithin(5_000, 20_000);
     expect(measureHold()).toBeWithin(60_000, 75_000);
     expect(countTakeovers(cluster)).toBe(0);
   },
