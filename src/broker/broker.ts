@@ -140,7 +140,7 @@ export class Broker {
 
   /** What /readyz reports without making the broker unready. */
   getWarnings(): readonly string[] {
-    return this.parts.services.getWarnings();
+    return [...this.parts.owned.storage.admission.getWarnings(), ...this.parts.services.getWarnings()];
   }
 
   /** Why clients are not served well now. Empty if they are. */

@@ -53,7 +53,6 @@ export interface Balance {
 const CORE_CAPACITY = 250_000_000;
 /** With more, the event loop is the limit. A cold read costs it the most for its work (docs/performance.md#throughput-and-cpu-time). */
 const USABLE_CORES = 2;
-const NETWORK_FULL = "the network of this broker is full, so it slows its clients down, and the balancer gives it no partitions";
 
 export function wireBalance({ config, world, metadata, peers, owned, traffic, server, moves, admin, getDoubt }: BalanceInputs): Balance {
   const { clock, logger, metrics, processor, onBug } = world;
@@ -91,7 +90,7 @@ export function wireBalance({ config, world, metadata, peers, owned, traffic, se
     meter,
     load,
     planner,
-    getWarnings: () => [world.bandwidth.wasFull ? NETWORK_FULL : undefined, watch.warning].filter((text) => text !== undefined),
+    getWarnings: () => (watch.warning === undefined ? [] : [watch.warning]),
     start() {
       tasks.every(SURVEY_EVERY_MS, () => reporter.sample());
       tasks.every(SURVEY_EVERY_MS, () => marks.removeExpired());

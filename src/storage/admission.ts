@@ -78,6 +78,13 @@ export class Admission {
     return this.#line.size > 0 || 4 * wal.pendingBytes >= bandwidth.wal.bytes || this.#bottleneck.areUploadsBehind;
   }
 
+  /** For /readyz and `weir cluster`. */
+  getWarnings(): readonly string[] {
+    if (this.catchUp.isInForce) return ["the network of this broker is full, so producers give way to consumers that are behind"];
+    if (this.#options.bandwidth.wasFull) return ["the network of this broker is full, so producers may wait, and background work yields"];
+    return this.#bottleneck.resource === "volume" ? ["the volume of this broker's WAL is at its limit, so producers may wait"] : [];
+  }
+
   /** Hot path. */
   tryAdmit(sender: object, bytes: number): boolean {
     this.#keepLooking();

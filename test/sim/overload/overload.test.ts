@@ -37,6 +37,7 @@ test.each(["s3", "peer", "mirror-express"] as const)(
     expect(measure(30_000)).toBeGreaterThan(0.8 * BEST_BYTES_PER_MS);
     expect(Math.max(...timesMs.splice(0).slice(5))).toBeLessThan(2_000);
     expect(listEvents(cluster, "broker.saturated").map(({ fields }) => fields.cause)).toEqual(["network"]);
+    expect(cluster.hosts.flatMap((host) => host.current!.broker!.getWarnings()).join()).toContain("the network of this broker is full");
     for (const producer of producers) producer.kill("the load ends");
     cluster.run(10_000);
     timesMs.length = 0;

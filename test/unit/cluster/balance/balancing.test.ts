@@ -363,7 +363,6 @@ test("when all networks are full, more brokers are wanted within a minute, and n
   }
   await cluster.pass(30);
   expect(await cluster.get(1).read("weir_cluster_brokers_wanted")).toBeGreaterThanOrEqual(5);
-  expect(cluster.get(1).balance!.getWarnings()).toContainEqual(expect.stringContaining("network of this broker is full"));
   await cluster.pass(120);
   expect([cluster.moved, (await cluster.explain()).brokers.flatMap(({ marks }) => marks)]).toEqual([[], []]);
 });
