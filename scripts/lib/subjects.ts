@@ -49,12 +49,12 @@ export const EVENT_SUBJECTS: Subjects = {
   Failover:
     "peer. suspicion. takeover. recovery. partitions. broker.fenced broker.lease- broker.unconfirmed broker.woken broker.cannot- broker.yields",
   Balancing:
-    "balance. share.wanted share.taken partition.handed- partition.move- partition.pin- partition.reassign- broker.marked broker.unmarked broker.saturated broker.unreachable broker.misses- broker.clients-",
+    "balance. share.wanted share.taken partition.handed- partition.move- partition.pin- partition.reassign- broker.marked broker.unmarked broker.saturated broker.unsaturated broker.unreachable broker.misses- broker.clients-",
   "Write-ahead log": "wal.",
   "Object store and uploads": "store. upload. objects. work. cluster.",
   Metadata: "metadata. controller. pages.",
   "Topics and partitions": "topic. partition. records. retention. merge. compaction.",
-  "Connections and requests": "server. connection. request. fetch. list-offsets.",
+  "Connections and requests": "server. overload. catch-up. connection. request. fetch. list-offsets.",
   "Settings, quotas and features": "config. quota. feature.",
   Groups: "group. coordinator.",
   "Share groups": "share. group.share-",
