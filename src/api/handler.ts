@@ -66,8 +66,11 @@ export interface RequestContext {
   readonly arrival?: Arrival | undefined;
   /** A relay has forwarded the request. `mayOvertake`: see `relay/forwarded-produce.ts`. */
   readonly relayed?: { readonly mayOvertake: boolean };
-  /** For a part of a ShareFetch: it aborts when another part has news, so this one should wait no longer. */
-  readonly hurry?: AbortSignal;
+  /**
+   * Aborts when the request should wait for records no longer. For a Fetch, a FindCoordinator is queued behind it or the connection has closed.
+   * For a part of a ShareFetch, another part has news.
+   */
+  readonly hurry?: AbortSignal | undefined;
 }
 
 /**

@@ -172,9 +172,9 @@ export class Dispatcher {
     }
   }
 
-  contextOf(request: RoutedRequest, connection: ConnectionView): RequestContext {
+  contextOf(request: RoutedRequest, connection: ConnectionView, hurry: AbortSignal | undefined): RequestContext {
     const { handler, apiVersion, correlationId, clientId, frame, arrival } = request;
-    return { apiName: handler.api.name, apiVersion, correlationId, clientId, requestBytes: frame.length, connection, arrival };
+    return { apiName: handler.api.name, apiVersion, correlationId, clientId, requestBytes: frame.length, connection, arrival, hurry };
   }
 
   /** The whole frame of the answer. Undefined: none is sent. */

@@ -3,9 +3,14 @@
  * the previous one is admitted. Responses are sent in request order.
  *
  * Invariant: at most one serial request runs, and then nothing else does.
+ *
+ * A Fetch does not wait for records while a FindCoordinator is queued behind it. librdkafka sends both on one connection. After a failed commit it
+ * looks for the coordinator, and queues the commit again after 100 ms. If the coordinator's address arrives later, for example after a long poll of
+ * 500 ms, the client fails that commit itself and starts over. It sends no heartbeat in this loop, which can outlast its session.
  */
 import type { ConnectionView } from "../api/handler.ts";
 import { type FetchRequest, fetchApi } from "../protocol/messages/fetch.ts";
+import { findCoordinatorApi } from "../protocol/messages/find-coordinator.ts";
 import type { Output } from "../protocol/writer.ts";
 import type { Dispatcher, Rejection, RoutedRequest } from "./dispatcher.ts";
 import type { MemoryLease } from "./memory-gate.ts";
@@ -43,6 +48,8 @@ export class RequestLine {
   #isAdmissionPending = false;
   #isClosed = false;
   #isAdvancing = false;
+  /** Ends the wait of a Fetch. The connection's fetches share it until it is aborted. */
+  #hurry: AbortController | undefined;
 
   constructor(dispatcher: Dispatcher, view: ConnectionView, events: RequestLineEvents) {
     this.#dispatcher = dispatcher;
@@ -68,18 +75,32 @@ export class RequestLine {
   /** The lease is given back when the request is done. */
   add(request: RoutedRequest | Rejection, lease: MemoryLease): void {
     this.#turns.push({ request, lease, state: "waiting", output: undefined });
+    if (isFindCoordinator(request)) this.#endLongPoll();
     this.#advance();
   }
 
   /** The connection is gone: nothing begins or is sent any more; what runs gives its memory back when it ends. */
   close(): void {
     this.#isClosed = true;
+    this.#endLongPoll();
     for (const turn of this.#turns) {
       if (turn.state === "waiting") turn.lease.release();
       else if (turn.state === "answered") for (const piece of turn.output?.pieces ?? []) releasePiece(piece);
     }
     this.#turns.length = 0;
     this.#nextToBegin = 0;
+  }
+
+  #endLongPoll(): void {
+    this.#hurry?.abort();
+    this.#hurry = undefined;
+  }
+
+  /** For a Fetch that begins now. */
+  #getHurry(): AbortSignal {
+    if (this.#turns.some(({ request }) => isFindCoordinator(request))) return AbortSignal.abort();
+    this.#hurry ??= new AbortController();
+    return this.#hurry.signal;
   }
 
   #advance(): void {
@@ -127,8 +148,9 @@ export class RequestLine {
 
   #begin(turn: Turn, request: RoutedRequest, message: unknown): void {
     const { handler } = request;
-    if (handler.api.key === fetchApi.key) this.#view.rack = (message as FetchRequest).rackId;
-    const context = this.#dispatcher.contextOf(request, this.#view);
+    const isFetch = handler.api.key === fetchApi.key;
+    if (isFetch) this.#view.rack = (message as FetchRequest).rackId;
+    const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getHurry() : undefined);
     try {
       if (handler.kind === "serial") {
         this.#isSerialRunning = true;
@@ -185,4 +207,8 @@ export class RequestLine {
     turn.state = "answered";
     if (!this.#isClosed) this.#events.failed(request, error);
   }
+}
+
+function isFindCoordinator(request: RoutedRequest | Rejection): boolean {
+  return request.kind === "routed" && request.handler.api.key === findCoordinatorApi.key;
 }

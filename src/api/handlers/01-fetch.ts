@@ -5,6 +5,8 @@
  * min and max bytes with the first batch whole (KIP-74); a partition that cannot be read answers KAFKA_STORAGE_ERROR alone. Only durable records are
  * visible; read_committed sees up to the last stable offset, with the aborted transactions among what it gets (KIP-98).
  *
+ * Unlike in Kafka, a FindCoordinator on the same connection ends the long poll (`server/request-line.ts`).
+ *
  * Stored batches without records are left out (`fetch-gaps.ts`). In the coordinators' topics an offset below the log start is in range.
  *
  * zstd batches go to every version, as from Kafka 4.4: a client that cannot read a codec says so itself (case U2).
@@ -112,7 +114,7 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       maxBytes,
       maxWaitMs: request.maxWaitMs,
       signal: closed,
-      hurry: closed,
+      hurry: context.hurry ?? closed,
       findReplica: this.#chooseReplicas(request, context),
     };
     if (share !== undefined && share.pauseMs > 0) await this.services.waiters.wait([], 1, Math.ceil(share.pauseMs), closed, false);

@@ -94,7 +94,7 @@ export class RelayedFetch {
   async #wait(
     owners: readonly OwnerFetch[],
     local: Promise<FetchRead> | undefined,
-    { maxWaitMs, signal }: FetchWaitOptions,
+    { maxWaitMs, signal, hurry }: FetchWaitOptions,
   ): Promise<number> {
     const { clock, waiters } = this.#services;
     const deadlineMs = clock.monotonicMs() + maxWaitMs;
@@ -109,7 +109,7 @@ export class RelayedFetch {
     const step = (): void => {
       if (isOver) return;
       const nowMs = clock.monotonicMs();
-      const hasNews = ofOwn === "news" || owners.some((owner) => owner.hasNews) || waiters.isDraining;
+      const hasNews = ofOwn === "news" || owners.some((owner) => owner.hasNews) || waiters.isDraining || hurry.aborted;
       const leftMs = Math.max(0, deadlineMs - nowMs);
       for (const owner of owners) owner.advance(leftMs, step);
       if (owners.some((owner) => owner.isAwaited)) return;
@@ -122,9 +122,11 @@ export class RelayedFetch {
     });
     const timers = [clock.schedule(Math.max(0, maxWaitMs), step), clock.schedule(Math.max(0, maxWaitMs) + LATE_MS, giveUp)];
     signal.addEventListener("abort", giveUp);
+    hurry.addEventListener("abort", step);
     step();
     const endedMs = await promise;
     signal.removeEventListener("abort", giveUp);
+    hurry.removeEventListener("abort", step);
     for (const timer of timers) timer.cancel();
     return endedMs;
   }
