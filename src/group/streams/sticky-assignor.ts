@@ -109,19 +109,33 @@ function assignActive(tasks: readonly Task[], threads: readonly Thread[]): void 
     placed.add(task);
   };
 
-  // A member with too many tasks keeps some of each subtopology. It gives up first what a member with too few has the state of,
+  // A member with too many tasks keeps a like share of each subtopology. It gives up first what a member with too few has the state of,
   // and then the tasks of other zones.
   const needy = new Set(threads.filter(({ member }) => member.previous.active.size < share).map(({ process }) => process));
   const isWanted = ({ id, warm }: Task): number =>
     Number(warm.some(({ member, process }) => needy.has(process) && !member.previous.active.has(id)));
   const foreign = new Set(tasks.filter(isInOtherZone));
   const isForeign = (task: Task): number => Number(foreign.has(task));
-  for (const task of tasks.toSorted((a, b) => isWanted(a) - isWanted(b) || isForeign(a) - isForeign(b) || a.partition - b.partition)) {
+  const shares = listShares(tasks);
+  const byShare = (a: Task, b: Task): number => shares.get(a)! - shares.get(b)! || a.partition - b.partition;
+  for (const task of tasks.toSorted((a, b) => isWanted(a) - isWanted(b) || isForeign(a) - isForeign(b) || byShare(a, b))) {
     const [owner] = task.warm;
     if (owner?.member.previous.active.has(task.id) === true && hasRoom(owner)) give(task, owner);
   }
   for (const task of tasks) if (!placed.has(task)) give(task, findWarm(task, hasRoom));
   for (const task of tasks) if (!placed.has(task)) give(task, findLeastLoaded(threads, hasRoom));
+}
+
+/**
+ * For each task, the share of its subtopology that its last thread holds if it keeps the task, which counts half. For example, a thread has
+ * 2 of 4 tasks with state (1/8, 3/8) and 3 of 6 without (1/12, 3/12, 5/12). If it may keep three, it gives up one of each kind.
+ */
+function listShares(tasks: readonly Task[]): ReadonlyMap<Task, number> {
+  const shares = new Map<Task, number>();
+  for (const ofSubtopology of Map.groupBy(tasks, (task) => task.subtopologyId).values())
+    for (const ofThread of Map.groupBy(ofSubtopology, (task) => task.warm[0]).values())
+      for (const [index, task] of ofThread.entries()) shares.set(task, (index + 0.5) / ofSubtopology.length);
+  return shares;
 }
 
 /** Than the thread that had it. */

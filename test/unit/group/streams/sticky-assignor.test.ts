@@ -82,6 +82,17 @@ test("each subtopology is spread over the members, also when a second member com
   expect(activeOf(assignSticky([member("a", ["0_0", "0_1", "1_0", "1_1"]), member("b")], parts, 0))).toEqual(spread);
 });
 
+test("a second instance receives half of the tasks with state, if each instance has two threads", () => {
+  const parts = [{ ...stateful(6), isStateful: false }, stateful(4, "1")];
+  const first = assignSticky([member("a1"), member("a2")], parts, 1);
+  const members = ["a1", "a2", "b1", "b2"].map((id) => ({ ...member(id), previous: first.get(id) ?? NO_TASKS }));
+  const counts = [...assignSticky(members, parts, 1)].map(([id, { active }]) => [
+    id,
+    [...active].filter((task) => task.startsWith("1_")).length,
+  ]);
+  expect(Object.fromEntries(counts)).toEqual({ a1: 1, a2: 1, b1: 1, b2: 1 });
+});
+
 test("with fewer tasks than threads, each process receives one", () => {
   const targets = assignSticky(
     ["a1", "a2", "b1", "b2"].map((id) => member(id)),
