@@ -2,15 +2,17 @@
  * Members leave or are killed while their coordinator moves in a rolling restart of three brokers. Needs Kafka's jars and the Python clients.
  *
  *   bun test/chaos/group-moves.ts [--rounds 20] [--session-ms 45000] [--heartbeat-ms 5000] [--override KEY=VALUE]...
+ *     [--server weir|kafka] [--client java|librdkafka] [--record-ms 100]
  *
  * There is a group for each client, protocol and ending, with one member that stays. In each round a second member joins each group. Then the
  * coordinator's broker is stopped, and those members end up to 1.5 s later. Brokers are restarted until every group has gone on, which
  * means that the member that stays has read the other one's partition. `--heartbeat-ms` is for the consumer protocol. Classic members use 1 s.
+ * Each partition gets a record every `--record-ms`, and members commit after each poll.
  *
  * Times are printed, and are never a finding. The exit code is 1 if a group does not go on, or a member that stays is expelled.
- * The logs of the brokers stay in `build/chaos/group-moves/`.
+ * The logs of the brokers, and the debug logs of librdkafka's members that stay, are kept in `build/chaos/group-moves/`.
  */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { createWriteStream, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../src/protocol/messages/find-coordinator.ts";
@@ -20,7 +22,7 @@ import { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw, produceValues, readMetadata } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { repositoryRoot } from "../support/tools.ts";
-import { type Cluster, startCluster } from "./cluster/brokers.ts";
+import { type Cluster, parseServerKind, type ServerKind, startCluster } from "./cluster/brokers.ts";
 import { waitUntil } from "./cluster/stage.ts";
 
 const NAMES = ["java", "java consumer", "confluent-kafka", "confluent-kafka consumer"];
@@ -29,12 +31,21 @@ const ENDINGS = ["leave", "kill"] as const;
 const LOGS = join(repositoryRoot, "build", "chaos", "group-moves");
 const TOPIC = "orders";
 const PARTITIONS = 2;
+const BROKERS = 3;
 /** The rounds take turns with these times between the broker's SIGTERM and the end of the members. */
 const DELAYS_MS = [0, 100, 20, 400, 50, 200, 10, 800, 30, 1_500];
 /** Beyond the session. */
 const PATIENCE_MS = 90_000;
 
+/** A log line about an expired member. Kafka words it differently for each protocol. */
+const EXPIRY =
+  /group\.member-expired.* member=(\S+)|Member (\S+) (?:in group \S+ has failed|fenced from the group because the member session expired)/;
+
 export interface GroupMovesOptions {
+  readonly server: ServerKind;
+  /** Undefined runs the members of both clients. */
+  readonly client?: string | undefined;
+  readonly recordMs: number;
   readonly rounds: number;
   readonly sessionMs: number;
   readonly heartbeatMs: number;
@@ -105,8 +116,7 @@ function listPorts({ bootstrap }: Cluster): readonly number[] {
   return bootstrap.split(",").map((address) => Number(address.split(":")[1]));
 }
 
-/** Ten records a second for each partition. */
-async function produce(cluster: Cluster, signal: AbortSignal): Promise<void> {
+async function produce(cluster: Cluster, recordMs: number, signal: AbortSignal): Promise<void> {
   const ports = listPorts(cluster);
   for (let turn = 0; !signal.aborted; turn++) {
     try {
@@ -118,12 +128,20 @@ async function produce(cluster: Cluster, signal: AbortSignal): Promise<void> {
     } catch {
       // A broker restarts.
     }
-    await Bun.sleep(100);
+    await Bun.sleep(recordMs);
   }
 }
 
+/** Kafka loses its majority if the next broker stops before the last one has caught up. */
+async function isInSync(port: number): Promise<boolean> {
+  using connection = await KafkaConnection.open(port);
+  const { topics } = await readMetadata(connection, [TOPIC, "__consumer_offsets"]);
+  return topics.every(({ partitions }) => partitions.length > 0 && partitions.every(({ isrNodes }) => isrNodes.length === BROKERS));
+}
+
 /** Returns the number of restarts. */
-async function runRound(cluster: Cluster, groups: readonly Group[], delayMs: number, sessionMs: number): Promise<number> {
+async function runRound(cluster: Cluster, groups: readonly Group[], delayMs: number, options: GroupMovesOptions): Promise<number> {
+  const { server, sessionMs } = options;
   const { brokers } = cluster;
   using connection = await KafkaConnection.open(listPorts(cluster)[0]!);
   const { nodeId } = await connection.request(findCoordinatorApi, 3, newFindCoordinatorRequest({ key: groups[0]!.id }));
@@ -140,8 +158,10 @@ async function runRound(cluster: Cluster, groups: readonly Group[], delayMs: num
       ended = Promise.all(groups.map((group) => group.endVisit()));
     }
     const exitCode = await broker.waitExit();
-    if (exitCode !== 0) throw new Error(`broker ${broker.nodeId} ended with ${exitCode}`);
+    // A JVM that ends on SIGTERM has the exit code 143.
+    if (exitCode !== (server === "kafka" ? 143 : 0)) throw new Error(`broker ${broker.nodeId} ended with ${exitCode}`);
     await broker.start();
+    if (server === "kafka") await waitUntil("all replicas are in sync", () => isInSync(listPorts(cluster)[broker.nodeId - 1]!));
     // An operator's script waits for the broker's readiness, and asks about once a second.
     await Bun.sleep(1_000);
   }
@@ -149,30 +169,35 @@ async function runRound(cluster: Cluster, groups: readonly Group[], delayMs: num
   return count;
 }
 
-export async function runGroupMoves({ rounds, sessionMs, heartbeatMs, settings, say }: GroupMovesOptions): Promise<readonly GroupResult[]> {
-  for (const kind of KINDS) await kind.prepare();
+export async function runGroupMoves(options: GroupMovesOptions): Promise<readonly GroupResult[]> {
+  const { server, client, recordMs, rounds, sessionMs, heartbeatMs, settings, say } = options;
+  const kinds = KINDS.filter((kind) => client === undefined || kind.client === client);
+  if (kinds.length === 0) throw new Error(`no client "${client}"; there is java and librdkafka`);
+  for (const kind of kinds) await kind.prepare();
+  mkdirSync(LOGS, { recursive: true });
   using folder = new TemporaryFolder("group-moves");
   // With one partition, all groups move at the same moment.
   const all = { ...groupSettings(sessionMs, heartbeatMs), "offsets.topic.num.partitions": "1", ...settings };
-  const cluster = await startCluster("weir", { folder: folder.path, brokers: 3, settings: all, store: "file" });
+  const cluster = await startCluster(server, { folder: folder.path, brokers: BROKERS, settings: all, store: "file" });
   const processes: MemberProcess[] = [];
   const stop = new AbortController();
   try {
     using connection = await KafkaConnection.open(listPorts(cluster)[0]!);
-    await createTopicRaw(connection, TOPIC, { partitions: PARTITIONS });
-    void produce(cluster, stop.signal);
+    await createTopicRaw(connection, TOPIC, { partitions: PARTITIONS, replicationFactor: server === "kafka" ? BROKERS : 1 });
+    void produce(cluster, recordMs, stop.signal);
     const reading = new Set<Group>();
-    const groups = KINDS.flatMap((kind) => {
+    const groups = kinds.flatMap((kind) => {
       const own = ENDINGS.map((_, number) => new Group(kind, number));
       const args = [cluster.bootstrap, TOPIC, toGroupPrefix(kind), "-", `${sessionMs}`, "groups=each"];
-      // While librdkafka retries a commit after a move, it can close its own connection again and again, and no heartbeat gets through.
-      if (kind.name.startsWith("confluent-kafka")) args.push("commit=never");
+      if (kind.client === "librdkafka") args.push("debug=cgrp,broker,protocol");
       const sink: ConstructorParameters<typeof MemberProcess>[3] = ({ kind, number, partition, atUs }) => {
         if (kind !== "R") return;
         reading.add(own[number]!);
         own[number]!.noteRead(partition, atUs / 1000);
       };
-      processes.push(new MemberProcess(kind, kind.name, args, sink, { members: own.length, first: 0 }));
+      const staying = new MemberProcess(kind, kind.name, args, sink, { members: own.length, first: 0 });
+      staying.child.stderr?.pipe(createWriteStream(join(LOGS, `${toGroupPrefix(kind)}.log`)));
+      processes.push(staying);
       return own;
     });
     await waitUntil("every group reads", async () => reading.size === groups.length);
@@ -184,20 +209,19 @@ export async function runGroupMoves({ rounds, sessionMs, heartbeatMs, settings, 
         return true;
       });
       const delayMs = DELAYS_MS[round % DELAYS_MS.length]!;
-      const restarts = await runRound(cluster, groups, delayMs, sessionMs);
+      const restarts = await runRound(cluster, groups, delayMs, options);
       say(`round ${round + 1}, delay ${delayMs} ms, ${restarts} restarts: ${groups.map(({ waitsMs }) => waitsMs[round]).join(" ")}`);
     }
-    const lines = cluster.brokers.flatMap((broker) => broker.log().split("\n")).filter((line) => line.includes("group.member-expired"));
+    const lines = cluster.brokers.flatMap((broker) => broker.log().split("\n")).filter((line) => EXPIRY.test(line));
     return groups.map(({ id, title, waitsMs }) => {
       // An expiry that a frozen partition could not store is logged only by the former coordinator.
-      const members = lines.filter((line) => line.includes(`=${id} `)).map((line) => /member=(\S+)/.exec(line)?.[1]);
+      const members = lines.filter((line) => new RegExp(`[= ]${id}[ \\]]`).test(line)).map((line) => EXPIRY.exec(line)?.slice(1).join(""));
       return { title, waitsMs, expiredCount: new Set(members).size };
     });
   } catch (error) {
     for (const { name, stderr } of processes.filter(({ isRunning }) => isRunning)) say(`${name}: ${stderr.slice(-600)}`);
     throw error;
   } finally {
-    mkdirSync(LOGS, { recursive: true });
     for (const broker of cluster.brokers) writeFileSync(join(LOGS, `broker-${broker.nodeId}.log`), broker.log());
     stop.abort();
     await Promise.all(processes.map((each) => each.kill()));
@@ -217,11 +241,24 @@ function formatTable(results: readonly GroupResult[]): string {
 async function main(): Promise<number> {
   const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
   const override = { type: "string", multiple: true, default: [] as string[] } as const;
-  const { values } = parseArgs({ options: { rounds: text("20"), "session-ms": text("45000"), "heartbeat-ms": text("5000"), override } });
+  const { values } = parseArgs({
+    options: {
+      server: text("weir"),
+      client: { type: "string" },
+      "record-ms": text("100"),
+      rounds: text("20"),
+      "session-ms": text("45000"),
+      "heartbeat-ms": text("5000"),
+      override,
+    },
+  });
   const whyNot = whyNoGroupMoves();
   if (whyNot !== undefined) throw new Error(whyNot);
   const rounds = Number(values.rounds);
   const results = await runGroupMoves({
+    server: parseServerKind(values.server),
+    client: values.client,
+    recordMs: Number(values["record-ms"]),
     rounds,
     sessionMs: Number(values["session-ms"]),
     heartbeatMs: Number(values["heartbeat-ms"]),

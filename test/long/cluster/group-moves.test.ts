@@ -10,7 +10,15 @@ const whyNot = hasWeir ? whyNoGroupMoves() : weirMissing;
 testIf(whyNot === undefined, whyNot ?? "")(
   "groups of librdkafka and Java go on during a rolling restart after a member has left or was killed",
   async () => {
-    const results = await runGroupMoves({ rounds: ROUNDS, sessionMs: 15_000, heartbeatMs: 1_000, settings: {}, say: console.log });
+    const results = await runGroupMoves({
+      server: "weir",
+      recordMs: 100,
+      rounds: ROUNDS,
+      sessionMs: 15_000,
+      heartbeatMs: 1_000,
+      settings: {},
+      say: console.log,
+    });
     expect(results.map(({ waitsMs }) => waitsMs.length)).toEqual(Array(8).fill(ROUNDS));
     // One member ends in each round. A further expiry is that of a living member.
     expect(results.filter(({ expiredCount }) => expiredCount > ROUNDS)).toEqual([]);

@@ -1,4 +1,4 @@
-"""Members of a group, in Python: group_member.py confluent|kafka-python and the arguments of GroupMember.java. confluent also takes commit=never."""
+"""Members of a group, in Python: group_member.py confluent|kafka-python and the arguments of GroupMember.java. confluent also takes debug=CONTEXTS."""
 
 import signal
 import sys
@@ -55,6 +55,7 @@ def run_confluent(topic, number, settings):
         }
     )
     static = {} if settings["instance"] is None else {"group.instance.id": settings["instance"]}
+    debug = {"debug": settings["debug"], "client.id": settings["group"]} if "debug" in settings else {}
     consumer = Consumer({
         "bootstrap.servers": settings["bootstrap"],
         "group.id": settings["group"],
@@ -62,6 +63,7 @@ def run_confluent(topic, number, settings):
         "auto.offset.reset": "earliest",
         **by_protocol,
         **static,
+        **debug,
     })
     repeats = RebalanceRepeats()
     consumer.subscribe([topic], on_assign=repeats.on_rebalance, on_revoke=repeats.on_rebalance)
@@ -81,8 +83,6 @@ def run_confluent(topic, number, settings):
             continue
         write(lines_of("R", number, records))
         time.sleep(int(settings.get("work", 5)) / 1000)
-        if settings.get("commit") == "never":
-            continue
         try:
             committed = consumer.commit(asynchronous=False)
             write(lines_of("C", number, [(each.partition, each.offset) for each in committed if each.error is None]))
