@@ -20,8 +20,7 @@ testIf(hasWeir && hasStreams, hasWeir ? noStreams : weirMissing)(
 testIf(hasWeir && hasStreams, hasWeir ? noStreams : weirMissing)(
   "in a streams group it counts each input once while its coordinator and an instance are killed, and standbys take over",
   async () => {
-    // Two strikes, because one does not always end with a promotion that Kafka Streams reports.
-    const { findings, summary } = await runStreamsGroup({ records: 5000, strikes: 2, instances: 2, groups: 50, seed: 1 });
+    const { findings, summary } = await runStreamsGroup({ records: 5000, strikes: 1, instances: 2, groups: 50, seed: 1 });
     console.log(summary);
     expect(findings).toEqual([]);
   },

@@ -6,7 +6,8 @@
  *
  * Each strike waits until the group is stable with all its standbys. Then a slice of the inputs flows, and in its middle a broker and an instance
  * end together. The broker is killed, and every second one is the group's coordinator. The instance is killed, or at every third strike closed.
- * Both stay down until the slice is counted, so the other brokers and the standbys must take over.
+ * That instance has an active task with state, and the last quarter of the slice is written only after its end. Both stay down until the slice is
+ * counted, so the other brokers and the standbys must take over.
  */
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
 import { newStreamsGroupDescribeRequest, streamsGroupDescribeApi } from "../../../../src/protocol/messages/streams-group-describe.ts";
@@ -29,6 +30,7 @@ import {
 const GROUP = "count";
 /** A slice is written in steps, so that transactions are open when the strike comes. */
 const STEPS = 40;
+const STEPS_AFTER_STRIKE = 10;
 const STEP_MS = 50;
 
 const BROKER_SETTINGS = {
@@ -48,6 +50,8 @@ class StreamsGroupRun extends StreamsRun {
   protected readonly protocol = "streams";
   private readonly cluster: Cluster;
   private coordinatorId = -1;
+  /** The instances that have an active task with state. One instance can have them all, because tasks stay with their state. */
+  private statefulInstances = new Set<number>();
   private coordinatorKills = 0;
   private promotions = 0;
   private located = 0;
@@ -87,17 +91,18 @@ class StreamsGroupRun extends StreamsRun {
       for (const broker of this.cluster.brokers) if (broker.hasExited) await broker.start();
       if (!(await this.until(async () => this.located > 0 && (await this.hasAllStandbys()), stuckMs))) throw this.stuck();
       const start = strike * slice;
-      const writing = this.write(producer, start, slice);
+      const writing = this.write(producer, start, slice, 1, STEPS - STEPS_AFTER_STRIKE);
       await this.untilOutputs(start + Math.floor((slice * (1 + this.random())) / 8));
       await this.strike(strike);
       await writing;
+      await this.write(producer, start, slice, STEPS - STEPS_AFTER_STRIKE + 1, STEPS);
       await this.untilOutputs(start + slice);
     }
     if (this.promotions === 0) this.findings.push("no standby task was promoted");
   }
 
-  private async write(producer: LineProgram, start: number, count: number): Promise<void> {
-    for (let step = 1; step <= STEPS; step++) {
+  private async write(producer: LineProgram, start: number, count: number, firstStep: number, lastStep: number): Promise<void> {
+    for (let step = firstStep; step <= lastStep; step++) {
       producer.writeLine(String(start + Math.floor((count * step) / STEPS)));
       await Bun.sleep(STEP_MS);
     }
@@ -107,12 +112,13 @@ class StreamsGroupRun extends StreamsRun {
     const hitsCoordinator = turn % 2 === 0;
     const brokers = this.cluster.brokers.filter(({ nodeId }) => (nodeId === this.coordinatorId) === hitsCoordinator);
     const broker = brokers[Math.floor(this.random() * brokers.length)]!;
-    await Promise.all([broker.kill(), this.endInstance(turn % this.options.instances, turn % 3 === 2 ? "close" : "kill")]);
+    const instances = [...this.statefulInstances].sort((a, b) => a - b);
+    await Promise.all([broker.kill(), this.endInstance(instances[turn % instances.length]!, turn % 3 === 2 ? "close" : "kill")]);
     this.kills += 1;
     this.coordinatorKills += Number(hitsCoordinator);
   }
 
-  /** Asked while all brokers run. Also notes which of them is the coordinator. */
+  /** Asked while all brokers run. Also notes which of them is the coordinator, and where the tasks with state are. */
   private async hasAllStandbys(): Promise<boolean> {
     using first = await KafkaConnection.open(firstPortOf(this.cluster));
     const found = await first.request(findCoordinatorApi, 3, newFindCoordinatorRequest({ key: GROUP }));
@@ -121,9 +127,12 @@ class StreamsGroupRun extends StreamsRun {
     using coordinator = await KafkaConnection.open(found.port);
     const [group] = (await coordinator.request(streamsGroupDescribeApi, 1, newStreamsGroupDescribeRequest({ groupIds: [GROUP] }))).groups;
     if (group?.groupState !== "Stable" || group.members.length !== this.options.instances * threads) return false;
-    return (
-      group.members.flatMap(({ assignment }) => assignment.standbyTasks.flatMap(({ partitions }) => partitions)).length === groupPartitions
+    const standbys = group.members.flatMap(({ assignment }) => assignment.standbyTasks);
+    const stateful = group.members.filter(({ assignment }) =>
+      assignment.activeTasks.some(({ subtopologyId }) => subtopologyId === standbys[0]?.subtopologyId),
     );
+    this.statefulInstances = new Set(stateful.map(({ userEndpoint }) => Number(/^instance-(\d+)/.exec(userEndpoint!.host)![1])));
+    return standbys.flatMap(({ partitions }) => partitions).length === groupPartitions;
   }
 }
 
