@@ -49,7 +49,7 @@ export const EVENT_SUBJECTS: Subjects = {
   Failover:
     "peer. suspicion. takeover. recovery. partitions. broker.fenced broker.lease- broker.unconfirmed broker.woken broker.cannot- broker.yields",
   Balancing:
-    "balance. share.wanted share.taken partition.handed- partition.move- partition.pin- partition.reassign- broker.marked broker.unmarked broker.saturated broker.unsaturated broker.unreachable broker.misses- broker.clients-",
+    "balance. share.wanted share.taken partition.handed- partition.move- partition.pin- partition.reassign- broker.marked broker.unmarked broker.saturated broker.unsaturated broker.unreachable broker.awaits- broker.misses- broker.clients-",
   "Write-ahead log": "wal.",
   "Object store and uploads": "store. upload. objects. work. cluster.",
   Metadata: "metadata. controller. pages.",

@@ -1,6 +1,7 @@
 /** What the steps of a start (`wire-up.ts`) have constructed so far. Each `wire-` file builds on one of these. */
 import type { Fencing } from "../api/services.ts";
 import type { StoreWork } from "../cluster/fitness/store-work.ts";
+import type { Predecessor } from "../cluster/moves/arrival.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { HttpAuthenticator } from "../console/http-authenticator.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
@@ -43,6 +44,7 @@ export interface StoreParts {
 export interface RegisteredParts extends FirstParts, StoreParts {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
+  readonly predecessor: Predecessor;
 }
 
 /** These exist from step 7, when the broker can own partitions. */

@@ -16,6 +16,7 @@
 
 import type { Trouble } from "../base/trouble.ts";
 import { StoreWork } from "../cluster/fitness/store-work.ts";
+import { findPredecessor } from "../cluster/moves/arrival.ts";
 import { compareTokenKeys } from "../cluster/token-keys.ts";
 import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
@@ -240,12 +241,13 @@ async function register(found: FirstParts & StoreParts, cluster: OpenedCluster, 
   const { host: peerHost, port: peerPort, fingerprint } = peers.local;
   const member = { ...world.describeProcess(config), peerHost, peerPort, fingerprint };
   const side = chooseFirstSide(config);
+  const predecessor = findPredecessor(cluster.image, advertised, peerHost);
   const metadata = await cluster.register({ walId, rack: config.rack, listeners: advertised, member, peers, side });
   steps.done("registerMs");
   traffic.follow(metadata);
   undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));
   const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(walId), world);
-  const parts: RegisteredParts = { ...found, metadata, peers };
+  const parts: RegisteredParts = { ...found, metadata, peers, predecessor };
   return { parts, listeners, advertised, missingWalIds };
 }
 

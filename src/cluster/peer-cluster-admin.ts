@@ -8,7 +8,7 @@ import { ignoreTrouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { Config, WalRemoteConfig } from "../config/config.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
-import { FAULT_MARKS, hasMark, isLeaving } from "../metadata/balance/marks.ts";
+import { FAULT_MARKS, hasMark, isLeaving, isOutOfReach } from "../metadata/balance/marks.ts";
 import { isRunning, listServing, statusOf } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
@@ -107,7 +107,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
     const { metadata, offline } = this.#options;
     const { image } = metadata;
     const isEmptied = (broker: BrokerState): boolean =>
-      !image.hasPartitionsOf(broker.walId) && (isLeaving(image, broker) || hasMark(image, broker, "unreachable"));
+      !image.hasPartitionsOf(broker.walId) && (isLeaving(image, broker) || isOutOfReach(image, broker));
     const asked = image.getBroker(nodeId);
     if (asked === undefined || !isEmptied(asked)) return undefined;
     return listServing<BrokerState>(image).find((other) => !isEmptied(other) && !offline.isDown(other.nodeId))?.nodeId;

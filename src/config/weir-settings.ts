@@ -216,6 +216,13 @@ export const WEIR_SETTINGS = [
     "high",
   ),
   ours(
+    "advertised.dns.ttl.ms",
+    "int",
+    "30000",
+    "How long clients cache the address of a broker's name. A broker that returns with the same advertised name and another address waits so long before it is ready and receives partitions. Caches and load balancers that the other brokers use too need no setting. Set 0 if the name always leads to the same load balancer.",
+    { min: 0, max: 3_600_000 },
+  ),
+  ours(
     "peer.listener",
     "string",
     null,

@@ -45,6 +45,7 @@ export const PEER_CALL_KINDS = [
   "table-status",
   "table-job",
   "group-move",
+  "dial",
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 

@@ -14,7 +14,7 @@ export const EVENTS = {
   "broker.leaving":
     "The cloud will terminate this machine. The broker receives no new partitions, and serves its own until they have moved.",
   "broker.leave-waits":
-    "A leaving broker keeps its partitions for now. `cause` is `no-receiver`, `overload` (it waits for a new broker) or `failure`.",
+    "A leaving broker keeps its partitions for now. `cause` is `no-receiver`, `overload` (it waits for a new broker), `unproven` (clients cannot reach the other brokers yet) or `failure`.",
   "broker.stays":
     "The cloud withdrew its termination notice before the drain began. The broker is ready again, and can receive partitions.",
   "broker.held":
@@ -415,6 +415,8 @@ export const EVENTS = {
     "This broker's writes to the object store fail, while another broker's succeed. It is cordoned with the mark `unwritable`.",
   "broker.cannot-read": "This broker cannot read a segment object that another broker can. It is cordoned with the mark `unreadable`.",
   "broker.yields": "This broker cannot store its records, and another one can. It lets itself be taken over.",
+  "broker.awaits-address":
+    "Clients cannot be expected to reach this broker yet. Its advertised address does not lead to it, or they may have cached a former one. It has the mark `unproven` until `broker.unmarked`.",
   "broker.misses-clients":
     "No client has reached this broker. It has given back its busy partitions, and accepts no others for now. Their clients may simply have stopped.",
   "broker.clients-quiet": "There is no sign that clients were waiting for this broker. It receives partitions again.",

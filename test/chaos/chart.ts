@@ -145,7 +145,8 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
     objectStore: { url: hosts.bucket.urlOf(CLUSTER_PREFIX), credentialsSecret: "bucket" },
     zones: ZONES,
     minReadySeconds: Number(flags["ready-seconds"]),
-    settings: { "group.initial.rebalance.delay.ms": 0 },
+    // The stand-in for DNS has no cache.
+    settings: { "group.initial.rebalance.delay.ms": 0, "advertised.dns.ttl.ms": 1_000 },
   };
   const cluster = { hosts, plane, kubelet, release, values };
   const login = await release.addLogin(hosts.clients.diskPath);

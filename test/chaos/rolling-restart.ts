@@ -3,13 +3,16 @@
  * and the Python clients.
  *
  *   bun test/chaos/rolling-restart.ts [--wal s3,peer,mirror-s3] [--node-id without,with] [--pace quick,slow] [--rounds 1]
- *                                     [--override KEY=VALUE]... [--earlier FILE] [--logs]
+ *                                     [--override KEY=VALUE]... [--earlier FILE] [--late SECONDS] [--cached-by all|clients] [--logs]
  *
  * A quick restart stops the next broker as soon as the last one is ready. A slow one waits until the balancer has filled it. Both end when
  * every broker has partitions again. A pause is the longest time that a record waits for its acknowledgement or its reader, or that a
  * transaction takes. Pauses are printed, and are never a finding.
  *
  * With --earlier, the cluster begins with that executable of an earlier release. The restarts change to this release and back, in turns.
+ *
+ * With --late, brokers advertise names, as the pods of a StatefulSet do. Each returns on a new host, and its old address falls silent. Its
+ * name leads to the new one only after so many seconds. With `--cached-by clients`, the brokers resolve it correctly at once.
  *
  * The exit code is 1 if an error reaches an application, a member cannot commit or misses a record, or a broker ends with an error.
  */
@@ -21,8 +24,9 @@ import { readMachineBusySeconds } from "../bench/process-usage.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { weirExecutable } from "../support/weir-process.ts";
 import { waitUntil } from "./cluster/stage.ts";
+import { publishNames } from "./deployment/names.ts";
 import { Application, everyJavaClient, franzGo, librdkafka } from "./hosts/applications.ts";
-import type { Host, Settings } from "./hosts/host.ts";
+import { type Host, KAFKA_PORT, type Settings } from "./hosts/host.ts";
 import { Hosts, parseWalKind, plainWalKinds, type WalKind, whyNoHosts } from "./hosts/hosts.ts";
 
 const LIBRARIES = [everyJavaClient, librdkafka, franzGo];
@@ -31,6 +35,10 @@ const PACES = ["quick", "slow"] as const;
 const SETTLED_MS = 2_000;
 const NO_RESTART_MS = 3_000;
 const NO_RESTART = "no restart";
+const CACHERS = ["all", "clients"] as const;
+/** Those of the Helm chart. */
+const POD_SETTINGS = { "drain.linger.ms": "10000", "drain.timeout.ms": "45000" };
+const WITHIN_MS = 120_000;
 
 export interface RestartOptions {
   readonly wal: WalKind;
@@ -39,6 +47,7 @@ export interface RestartOptions {
   readonly paces: readonly (typeof PACES)[number][];
   readonly settings: Settings;
   readonly earlier?: string | undefined;
+  readonly late?: { readonly forMs: number; readonly cachedBy: (typeof CACHERS)[number] } | undefined;
   /** Keeps the brokers' logs also when nothing is found. */
   readonly logs: boolean;
   readonly say: (line: string) => void;
@@ -66,6 +75,10 @@ class RollingRestart {
   readonly #hosts: Hosts;
   readonly #options: RestartOptions;
   readonly #applications: Application[] = [];
+  /** With `late`: the number in the name and the node id of each host, which is that of the first host that had the name. */
+  readonly #numbers = new Map<Host, number>();
+  /** Name -> address, as it is and as the caches have it. */
+  readonly #names = { current: new Map<string, string>(), cached: new Map<string, string>() };
 
   constructor(hosts: Hosts, options: RestartOptions) {
     this.#hosts = hosts;
@@ -78,6 +91,7 @@ class RollingRestart {
 
   async start(): Promise<void> {
     const hosts = await Promise.all([1, 2, 3].map(() => this.#hosts.add()));
+    if (this.#options.late !== undefined) for (const host of hosts) this.#name(host, host.member, 0);
     await Promise.all(hosts.map((host) => this.#startBroker(host, this.#options.earlier)));
     for (const library of LIBRARIES) {
       const options = { title: library.name, topic: library.name.toLowerCase(), intervalMs: INTERVAL_MS };
@@ -93,7 +107,8 @@ class RollingRestart {
       await this.#measure(pace, async () => {
         for (const host of this.#hosts.present) {
           await host.stop();
-          await this.#startBroker(host, turn % 2 === 1 ? this.#options.earlier : undefined);
+          const next = this.#options.late === undefined ? host : await this.#replace(host, this.#options.late.forMs);
+          await this.#startBroker(next, turn % 2 === 1 ? this.#options.earlier : undefined);
           if (pace === "slow") await this.#waitWhole();
         }
         await this.#waitWhole();
@@ -102,8 +117,35 @@ class RollingRestart {
     }
   }
 
+  async #replace(host: Host, lateMs: number): Promise<Host> {
+    await host.lose();
+    const next = await this.#hosts.add(host.zone);
+    this.#name(next, this.#numbers.get(host)!, lateMs);
+    return next;
+  }
+
+  #name(host: Host, number: number, lateMs: number): void {
+    const { current, cached } = this.#names;
+    const publish = (names: Map<string, string>): void => {
+      names.set(`weir-${number}`, host.address);
+      publishNames([this.#hosts.clients], cached);
+      publishNames(this.#hosts.present, this.#options.late?.cachedBy === "all" ? cached : current);
+    };
+    this.#numbers.set(host, number);
+    publish(current);
+    if (lateMs === 0) publish(cached);
+    else setTimeout(() => publish(cached), lateMs).unref();
+  }
+
+  get #withinMs(): number {
+    return WITHIN_MS + (this.#options.late?.forMs ?? 0);
+  }
+
   async #startBroker(host: Host, executable = weirExecutable): Promise<void> {
-    await host.start({ executable, settings: { "node.id": this.#options.hasNodeId ? `${host.member}` : undefined } });
+    const number = this.#numbers.get(host);
+    const named = number === undefined ? {} : { "advertised.listeners": `PLAINTEXT://weir-${number}:${KAFKA_PORT}` };
+    host.launch({ executable, settings: { ...named, "node.id": this.#options.hasNodeId ? `${number ?? host.member}` : undefined } });
+    await host.waitReady(this.#withinMs);
     if (realpathSync(`/proc/${host.pid}/exe`) !== realpathSync(executable)) throw new Error(`${host.name} does not run ${executable}`);
   }
 
@@ -123,7 +165,7 @@ class RollingRestart {
       if (leaders.join() !== former) [former, changedMs] = [leaders.join(), performance.now()];
       return new Set(leaders).size === present.length && performance.now() - changedMs > SETTLED_MS && (await this.#hosts.hasHolders());
     };
-    await waitUntil("every broker has partitions, and every mirror a holder", isWhole, { everyMs: 250 });
+    await waitUntil("every broker has partitions, and every mirror a holder", isWhole, { everyMs: 250, limitMs: this.#withinMs });
   }
 
   async #measure(name: string, work: () => Promise<void>): Promise<void> {
@@ -151,7 +193,7 @@ class RollingRestart {
 export async function runRollingRestart(options: RestartOptions): Promise<RestartResult> {
   const { wal, hasNodeId, say } = options;
   say(`${describeRun(options)}; pauses in ms`);
-  await using hosts = await Hosts.create({ wal, settings: options.settings });
+  await using hosts = await Hosts.create({ wal, settings: { ...(options.late && POD_SETTINGS), ...options.settings } });
   const run = new RollingRestart(hosts, options);
   await run.start();
   const [beganMs, busyBefore] = [performance.now(), readMachineBusySeconds()];
@@ -199,12 +241,17 @@ async function main(): Promise<number> {
       rounds: text("1"),
       override: { type: "string", multiple: true, default: [] },
       earlier: { type: "string" },
+      late: { type: "string" },
+      "cached-by": text("all"),
       logs: { type: "boolean", default: false },
     },
   });
   if (!/^[1-9]\d*$/.test(values.rounds)) throw new Error(`--rounds needs a positive number, not "${values.rounds}"`);
   const paces = Array.from({ length: Number(values.rounds) }).flatMap(() => parseWords("pace", values.pace, PACES));
   const settings = Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2)));
+  if (!/^\d+$/.test(values.late ?? "0")) throw new Error(`--late needs a number of seconds, not "${values.late}"`);
+  const cachedBy = parseWords("cached-by", values["cached-by"], CACHERS)[0]!;
+  const late = values.late === undefined ? undefined : { forMs: 1_000 * Number(values.late), cachedBy };
   const whyNot = whyNoRollingRestart();
   if (whyNot !== undefined) throw new Error(whyNot);
   await buildApplications();
@@ -216,6 +263,7 @@ async function main(): Promise<number> {
         hasNodeId: word === "with",
         paces,
         settings,
+        late,
         earlier: values.earlier && realpathSync(values.earlier),
         logs: values.logs,
         say: console.log,

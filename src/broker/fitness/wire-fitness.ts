@@ -10,6 +10,7 @@ import { StoreProbe } from "../../cluster/fitness/store-probe.ts";
 import { TakenAddress } from "../../cluster/fitness/taken-address.ts";
 import { SURVEY_EVERY_MS } from "../../cluster/load/load-report.ts";
 import type { WorkMeter } from "../../cluster/load/work-meter.ts";
+import { Arrival } from "../../cluster/moves/arrival.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -17,6 +18,7 @@ import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { declareNetworkMetrics } from "../../telemetry/network-metrics.ts";
 import type { OwnedPartitions } from "../owned-partitions.ts";
 import type { ServingParts } from "../parts.ts";
+import { askListeners } from "../start/peer-check.ts";
 
 interface Readiness {
   readonly problems: readonly string[];
@@ -85,19 +87,30 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
   const store = new StoreFitness({ ...common, stalls, wal, probe: new StoreProbe({ ...common, getFolder: folders.get }) });
   const isUploadStalled = (): boolean => stalls.find("wal") !== undefined || stalls.find("uploads") !== undefined;
   const shedding = new Shedding({ ...common, ownership, handOver, getWork: (id) => meter.getWork(id), isUploadStalled });
+  const address = new TakenAddress(common);
+  const listReached = (sinceMs?: number): readonly string[] => server.listReached(sinceMs);
+  const arrival = new Arrival({
+    ...{ ...common, listReached, predecessor: parts.predecessor },
+    dnsTtlMs: config.getNumber("advertised.dns.ttl.ms"),
+    isAddressTaken: () => address.problem !== undefined,
+    async dial(nodeId, listener, withinMs) {
+      const [found] = await askListeners({ clusterId: metadata.image.clusterId, nodeId, listeners: [listener] }, world, withinMs);
+      // A listener that requires a client certificate can say no more than that it is there.
+      return found?.state === "same-node" || found?.state === "tls-rejected";
+    },
+  });
   const reachability = new Reachability({
-    ...{ ...common, meter, ownership, shedding },
-    listReached: (sinceMs) => server.listReached(sinceMs),
+    ...{ ...common, meter, ownership, shedding, arrival, listReached },
     isHindered: () => store.isStalled || storage.state.kind !== "serving",
     isBalanced: config.getBoolean("auto.leader.rebalance.enable"),
   });
-  const address = new TakenAddress(common);
   const moving = new PeriodicTasks(world);
   const step = async (): Promise<void> => {
     if (!allows(metadata.image, "balance")) return;
     try {
       const isUnreadable = hasMark(metadata.image, { nodeId, brokerEpoch: metadata.brokerEpoch }, "unreadable");
       if (isUnreadable) await shedding.shed(ownership.list(), "their broker cannot read segment objects");
+      if (arrival.shouldShed) await shedding.shed(ownership.list(), "the advertised address of their broker does not work");
       await address.step();
       await reachability.step();
     } catch (error) {
@@ -106,21 +119,23 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
   };
   const beginDrain = (): Promise<unknown> => {
     moving.close();
+    arrival.close();
     return shedding.close();
   };
   return {
     store,
     describeReach(): Readiness {
-      const { problem } = address;
-      return problem === undefined ? reachability.describe() : { problems: [`clients cannot reach this broker: ${problem}`], warnings: [] };
+      const problem = address.problem === undefined ? arrival.problem : `clients cannot reach this broker: ${address.problem}`;
+      return problem === undefined ? reachability.describe() : { problems: [problem], warnings: [] };
     },
     beginDrain,
     getDoubt(): string | undefined {
       if (store.isTroubled) return "some of its requests to the object store fail";
-      return address.problem ?? reachability.doubt;
+      return address.problem ?? arrival.doubt ?? reachability.doubt;
     },
     start(): void {
       store.start();
+      arrival.start();
       moving.every(SURVEY_EVERY_MS / 2, step);
     },
     close(): void {

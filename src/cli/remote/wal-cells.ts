@@ -8,7 +8,7 @@ const MARK_NOTES: Readonly<Record<string, string>> = {
   notice: "avoided after a cloud termination notice",
   unwritable: "unwritable: it could not write to the object store",
   unreadable: "unreadable: it could not read segment objects",
-  unproven: "unproven: clients have not connected to it",
+  unproven: "unproven: clients may not reach its address yet",
   unreachable: "unreachable: clients cannot reach it",
 };
 

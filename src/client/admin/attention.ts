@@ -37,8 +37,8 @@ const FIND_CAUSE = "Look for the cause in its log and on its machine.";
 const FAULTS = [
   ["unwritable", "warning", "it could not write to the object store while others could", DOCTOR],
   ["unreadable", "warning", "it could not read segment objects while others could", DOCTOR],
-  ["unproven", "info", "clients have not followed partitions to it, and may have stopped", undefined],
-  ["unreachable", "warning", "clients cannot reach it", "Check its advertised addresses, firewall and certificate. Then undrain it."],
+  ["unproven", "info", "clients may not reach it at its advertised address yet", undefined],
+  ["unreachable", "warning", "clients cannot reach it", "Check its advertised addresses, firewall and certificate."],
 ] as const;
 
 export interface ClusterFacts {

@@ -4,12 +4,12 @@
  *
  * 1. Busy partitions have arrived, and the listener of their clients stays silent. Or all listeners are silent, and the topics are busy
  *    at other brokers. The broker then wants no more partitions, and returns these. It takes no mark.
- * 2. If a producer then sends records that it had held back, it has waited for this broker. The broker takes the mark `unreachable`.
+ * 2. If a producer then sends records that it had held back, it has waited for this broker. The broker takes the mark `unreachable`,
+ *    which `../moves/arrival.ts` ends.
  * 3. Otherwise it is tried again after a pause that doubles.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
-import { formatHostAndPort } from "../../base/ip-address.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { getOwnRegistration, hasMark } from "../../metadata/balance/marks.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
@@ -20,11 +20,13 @@ import { Holdings } from "../balance/holdings.ts";
 import { findLongestPause } from "../load/activity.ts";
 import type { PartitionWork } from "../load/load-report.ts";
 import type { WorkMeter } from "../load/work-meter.ts";
+import { type Arrival, describeAddresses } from "../moves/arrival.ts";
 import { areOthersIdle, findBusyElsewhere, findResumed, type OtherOwnersOptions } from "./other-owners.ts";
 import type { Shedding } from "./shedding.ts";
 
 export interface ReachabilityOptions extends OtherOwnersOptions {
-  readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch" | "mark">;
+  readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch">;
+  readonly arrival: Pick<Arrival, "markUnreachable" | "awaitsReadiness">;
   readonly meter: Pick<WorkMeter, "onTold" | "onSampled" | "getActivity" | "silentSamples">;
   readonly ownership: Pick<Ownership, "leaderEpochOf" | "list" | "onChange">;
   readonly shedding: Pick<Shedding, "isPossible" | "shed">;
@@ -70,15 +72,15 @@ const DESERTED_SAMPLES = 10;
 const RESUME_WITHIN_MS = 35_000;
 /** The clients of a lost machine wait for up to 90 s before they look for another leader. */
 const AFTER_ARRIVAL_MS = 90_000;
-/** Each new attempt stalls the clients of one step of the balancer. */
-const HOLD = { firstPauseMs: 300_000, maxPauseMs: 7_200_000 };
+/** Each new attempt stalls the clients of one step of the balancer, so the pauses are 10 s, 40 s, 160 s and so on. */
+const HOLD = { firstPauseMs: 10_000, maxPauseMs: 1_800_000 };
 const WITHOUT_PROOF = { firstPauseMs: RESUME_WITHIN_MS, maxPauseMs: HOLD.maxPauseMs };
 /** Keys may send all records to the partitions of other brokers. */
 const AFTER_DESERTED = { firstPauseMs: 1_800_000, maxPauseMs: 86_400_000 };
-const MARK_WITHIN_MS = 5_000;
+const RETURNED =
+  "no client has connected to this broker; it has moved busy partitions back to other brokers, and accepts none for now. Their clients may have stopped";
 const WHY = "clients do not connect to their leader";
-const REMEDY =
-  "From a client's machine, try these addresses and their certificates. Check advertised.listeners, firewalls, DNS and load balancers. Then restart this broker, or run `weir cluster undrain`.";
+const REMEDY = "From a client's machine, try these addresses and their certificates. Check advertised.listeners, firewalls and DNS.";
 
 export class Reachability {
   readonly #options: ReachabilityOptions;
@@ -98,6 +100,8 @@ export class Reachability {
     const outcomes = ["proven", "quiet", "unclear", "unreachable"];
     const counters = new Map(outcomes.map((outcome) => [outcome, metrics.counter("weir_move_trials_total", help, { outcome })]));
     this.#count = (outcome) => counters.get(outcome)?.add(1);
+    const returnedHelp = "1 while this broker accepts no partitions, because it has returned some whose clients did not come.";
+    metrics.observedGauge("weir_broker_misses_clients", returnedHelp, () => Number(this.#returned !== undefined));
     meter.onTold((arrived, listeners) => this.#await(arrived, listeners));
     meter.onSampled(() => this.#noteSample());
     ownership.onChange(({ gained }) => {
@@ -115,9 +119,10 @@ export class Reachability {
 
   /** For /readyz. A broker that some clients do reach stays ready. */
   describe(): { readonly problems: readonly string[]; readonly warnings: readonly string[] } {
-    if (!this.#isMarked) return { problems: [], warnings: [] };
-    const text = `clients do not reach this broker at ${this.#describeAddresses()}; they resumed when their partitions moved back to other brokers`;
-    return this.#isReached([]) ? { problems: [], warnings: [`some ${text}`] } : { problems: [text], warnings: [] };
+    if (!this.#isMarked) return { problems: [], warnings: this.#returned === undefined ? [] : [RETURNED] };
+    const text = `clients do not reach this broker at ${describeAddresses(this.#options)}; they resumed when their partitions moved back to other brokers`;
+    if (this.#isReached([])) return { problems: [], warnings: [`some ${text}`] };
+    return this.#options.arrival.awaitsReadiness ? { problems: [], warnings: [text] } : { problems: [text], warnings: [] };
   }
 
   /** Call it every second. Rejects with a Trouble. The next step tries again. */
@@ -169,7 +174,6 @@ export class Reachability {
       this.#counts = { returns: 0, verdicts: 0, desertions: 0 };
       return false;
     });
-    if (this.#returned !== undefined && this.#isReached(this.#returned.listeners)) this.#returned = undefined;
     this.#desertedSamples = isHindered() || this.#isReached([]) || meter.silentSamples === 0 ? 0 : this.#desertedSamples + 1;
   }
 
@@ -208,9 +212,7 @@ export class Reachability {
     const moved = await shedding.shed(missed.partitions, WHY);
     this.#awaited = this.#awaited.filter((other) => other !== missed);
     if (moved.length === 0) return;
-    const message =
-      "no client has connected to this broker; it has moved busy partitions back to other brokers, and accepts none for now. Their clients may have stopped";
-    logger.info("broker.misses-clients", message, { topics: this.#nameTopics(moved), addresses: this.#describeAddresses() });
+    logger.info("broker.misses-clients", RETURNED, { topics: this.#nameTopics(moved), addresses: describeAddresses(this.#options) });
     const watchedUntilMs = clock.monotonicMs() + RESUME_WITHIN_MS;
     const untilMs = clock.monotonicMs() + longestPauseMs(WITHOUT_PROOF, ++this.#counts.returns);
     const partitions = [...moved, ...(this.#returned?.partitions ?? [])];
@@ -218,8 +220,8 @@ export class Reachability {
   }
 
   async #watch(returned: Returned): Promise<void> {
-    const { metadata, ownership, shedding, clock, logger } = this.#options;
-    if (clock.monotonicMs() >= returned.untilMs) {
+    const { arrival, ownership, shedding, clock, logger } = this.#options;
+    if (clock.monotonicMs() >= returned.untilMs || this.#isReached(returned.listeners)) {
       this.#returned = undefined;
       this.#count(returned.hasOtherCause ? "unclear" : "quiet");
       return logger.info("broker.clients-quiet", "no client has failed to reach this broker, so it accepts partitions again");
@@ -238,13 +240,13 @@ export class Reachability {
     returned.watchedUntilMs = 0;
     if (returned.hasOtherCause)
       return logger.info("broker.clients-returned", "clients that went silent after a partition move have resumed");
-    const holdMs = longestPauseMs(HOLD, ++this.#counts.verdicts);
-    await metadata.mark(getOwnRegistration(this.#options), "unreachable", MARK_WITHIN_MS, clock.wallMs() + holdMs);
+    const holdMs = longestPauseMs(HOLD, 2 * ++this.#counts.verdicts - 1);
+    await arrival.markUnreachable(holdMs);
     this.#returned = undefined;
     this.#count("unreachable");
-    const message = `clients cannot reach this broker: producers held their records until other brokers had the partitions; it is tried again in ${holdMs / 60_000} minutes`;
+    const message = `clients cannot reach this broker: producers held their records until other brokers had the partitions; it is tried again in ${holdMs / 1_000} s, or later when its address works`;
     logger.error("broker.unreachable", message, {
-      addresses: this.#describeAddresses(),
+      addresses: describeAddresses(this.#options),
       topics: this.#nameTopics(resumed),
       remedy: REMEDY,
     });
@@ -263,11 +265,5 @@ export class Reachability {
   #nameTopics(partitions: readonly StreamId[]): string {
     const topicIds = [...new Set(partitions.map(({ topicId }) => topicId))].slice(0, 5);
     return topicIds.map((topicId) => this.#options.metadata.image.getTopicById(topicId)?.name).join(",");
-  }
-
-  #describeAddresses(): string {
-    const { metadata, nodeId } = this.#options;
-    const listeners = metadata.image.getBroker(nodeId)?.listeners ?? [];
-    return listeners.map(({ name, host, port }) => `${name}://${formatHostAndPort(host, port)}`).join(",");
   }
 }

@@ -24,7 +24,7 @@ const MEANINGS: Readonly<Record<Mark, string>> = {
   notice: "the cloud may soon take this machine back; it receives only partitions that no other broker can take",
   unwritable: "this broker has failed to write to the object store; it receives no partitions until its writes have worked for a while",
   unreadable: "this broker has failed to read segment objects; it gives its partitions away until its reads have worked for a while",
-  unproven: "clients have not followed partitions to this broker; it moves them back, and receives none until the cause is known",
+  unproven: "clients may not reach this broker at its advertised address yet; it receives only partitions that no other broker can take",
   unreachable: "clients cannot reach this broker; it receives no partitions until it is tried again",
 };
 

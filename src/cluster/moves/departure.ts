@@ -7,7 +7,7 @@ import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { getOwnRegistration, isLeaving } from "../../metadata/balance/marks.ts";
+import { getOwnRegistration, hasMark, isLeaving } from "../../metadata/balance/marks.ts";
 import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { BATCH_PARTITIONS, type HandOver } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";
@@ -57,10 +57,11 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
   markInBackground(options);
   try {
     await underWay;
+    const waitedMs = await awaitReachedReceiver(options);
     for (let round = 0; round < MAX_ROUNDS && listAnswering(options).length > 0; round++) {
       if (!isEmpty(options) && !hasReceivers(options)) break;
       await handOverAll(options, () => true);
-      await linger(options);
+      await linger(options, waitedMs);
       if (!(await whenReleased)) break;
       if (options.beforeLeaving !== undefined && isEmpty(options)) await options.beforeLeaving();
       if (isEmpty(options) && (await metadata.leave("drained")) === undefined) return true;
@@ -75,9 +76,24 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
   return false;
 }
 
-async function linger(options: DepartureOptions): Promise<void> {
+/** Waits while all other brokers are `unproven`, for at most as long as it may linger. Returns how long it has waited. */
+async function awaitReachedReceiver(options: DepartureOptions): Promise<number> {
+  const { metadata, clock, logger } = options;
+  const isUnproven = (id: number): boolean => hasMark(metadata.image, metadata.image.getBroker(id)!, "unproven");
+  const mustWait = (): boolean =>
+    !isEmpty(options) && hasReceivers(options) && listReceivers(options).every(isUnproven) && clock.monotonicMs() < options.linger.untilMs;
+  if (!mustWait()) return 0;
+  const beganMs = clock.monotonicMs();
+  const message = "the broker keeps its partitions for a few more seconds, because clients cannot reach the other brokers yet";
+  logger.info("broker.leave-waits", message, { cause: "unproven" });
+  while (mustWait()) await clock.sleep(CHECK_EVERY_MS);
+  return clock.monotonicMs() - beganMs;
+}
+
+async function linger(options: DepartureOptions, waitedMs: number): Promise<void> {
   const { clock } = options;
-  const { forMs, untilMs, isAwaited } = options.linger;
+  const { forMs, isAwaited } = options.linger;
+  const untilMs = options.linger.untilMs + waitedMs;
   const endMs = Math.min(clock.monotonicMs() + forMs, untilMs);
   const getLeftMs = (): number => (isAwaited?.() === true ? untilMs : endMs) - clock.monotonicMs();
   while (getLeftMs() > 0 && isEmpty(options) && hasReceivers(options)) {
@@ -103,9 +119,13 @@ export function isEmpty({ owned }: Giver): boolean {
 }
 
 export function hasReceivers(giver: Giver): boolean {
+  return listReceivers(giver).length > 0;
+}
+
+function listReceivers(giver: Giver): readonly number[] {
   const { metadata, peers } = giver;
   const { image } = metadata;
-  return listAnswering(giver).some((id) => peers.getState(id)?.isDraining !== true && !isLeaving(image, image.getBroker(id)!));
+  return listAnswering(giver).filter((id) => peers.getState(id)?.isDraining !== true && !isLeaving(image, image.getBroker(id)!));
 }
 
 function listAnswering({ metadata, peers, nodeId }: Giver): readonly number[] {

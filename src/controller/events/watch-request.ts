@@ -16,7 +16,7 @@ import { type Before, noteStart, noteTakeoverBegun, noteTakeoverEnd } from "./fa
 /** Called after the request has been decided. */
 type Check = () => void;
 
-/** Brokers set these in every stop and after many moves. */
+/** Brokers set these in every stop and in many starts. */
 const EVERYDAY_MARKS: readonly string[] = ["leaving", "unproven"];
 
 /** `decide` applies the request to the writer's draft. */

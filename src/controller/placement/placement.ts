@@ -128,8 +128,11 @@ export class PartitionPlacer {
     const staying = home.length > 0 ? home : brokers.filter((broker) => !isLeaving(this.#draft, broker));
     const unmarked = staying.filter((broker) => !isAvoided(this.#draft, broker));
     if (unmarked.length > 0) return unmarked;
-    const fit = staying.filter((broker) => !isProvenFaulty(this.#draft, broker));
-    return fit.length > 0 ? fit : staying;
+    const fit = staying.filter((broker) => !isFaulty(this.#draft, broker));
+    if (fit.length > 0) return fit;
+    // The address of the broker that has waited longest is the most likely to work.
+    const unproven = staying.filter((broker) => !isProvenFaulty(this.#draft, broker));
+    return unproven.length > 0 ? unproven.sort((left, right) => left.brokerEpoch - right.brokerEpoch).slice(0, 1) : staying;
   }
 
   /** For partitions that must get an owner. */

@@ -14,7 +14,7 @@
  * |---------------|-----------------------------|-----------------------------------------------------|
  * | `unwritable`  | a broker that can write     | its writes to a bucket fail                         |
  * | `unreadable`  | a broker that can read      | its reads of segment objects fail                   |
- * | `unproven`    | a broker of release 0.1     | clients have not followed partitions to it          |
+ * | `unproven`    | the broker, when it joins   | its advertised address does not work yet            |
  * | `unreachable` | the broker                  | producers waited until it gave partitions back      |
  *
  * A mark is stored as `BROKER_EPOCH` or `BROKER_EPOCH;UNTIL_MS`.
@@ -71,9 +71,14 @@ export function isFaulty(source: ConfigSource, broker: Registration): boolean {
   return FAULT_MARKS.some((mark) => hasMark(source, broker, mark));
 }
 
-/** A healthy broker may be unproven, because its clients wait for another one. That other one must be able to give it partitions. */
+/** An unproven broker will most likely work soon, so a broker with a proven fault may give it partitions. */
 export function isProvenFaulty(source: ConfigSource, broker: Registration): boolean {
   return FAULT_MARKS.some((mark) => mark !== "unproven" && hasMark(source, broker, mark));
+}
+
+/** Clients should not be sent to it. */
+export function isOutOfReach(source: ConfigSource, broker: Registration): boolean {
+  return hasMark(source, broker, "unproven") || hasMark(source, broker, "unreachable");
 }
 
 export function isAvoided(source: ConfigSource, broker: Registration): boolean {

@@ -70,21 +70,16 @@ test("a broker whose PUTs alone get 403 is not ready, and is taken over", async 
   await producer.expectAllStored();
 });
 
-test("a broker that joins with a closed client port returns its partitions, and says why", async () => {
+test("a broker that joins with a closed client port receives no partitions, and says why", async () => {
   await using cluster = await LocalBrokers.start([1, 2]);
   await weir(cluster.get(1), "topic", "create", "orders", "--partitions", "12");
   using producer = new SteadyProducer(cluster.get(1));
-  await askUntil(
-    async () => producer.rounds,
-    (rounds) => rounds >= 40,
-  );
   await cluster.add(3, { "advertised.listeners": `PLAINTEXT://127.0.0.1:${getFreePortRun(1)}` });
   const newcomer = cluster.get(3);
-  await newcomer.waitForLog("broker.unreachable", WITHIN_MS);
+  await newcomer.waitForLog("broker.awaits-address", WITHIN_MS);
   await producer.expectAllStored();
-  expect(await askReadiness(newcomer)).toStartWith("503 clients do not reach this broker");
-  expect(await newcomer.metrics()).toContain('weir_broker_mark{mark="unreachable"} 1');
-  expect(await weir(cluster.get(1), "cluster", "brokers")).toMatch(/^ +3 .* 0 +serving .*unreachable: clients cannot reach it/m);
+  expect(await newcomer.metrics()).toContain('weir_broker_mark{mark="unproven"} 1');
+  expect(await weir(cluster.get(1), "cluster", "brokers")).toMatch(/^ +3 .* 0 +serving .*unproven: clients may not reach/m);
   const { attention } = await cluster.read<{ attention: { code: string }[] }>(1, "/cluster");
-  expect(attention.map(({ code }) => code)).toContain("broker-unreachable");
+  expect(attention.map(({ code }) => code)).toContain("broker-unproven");
 });

@@ -17,6 +17,8 @@ export interface SteadyOptions {
   readonly valueBytes?: number;
   /** The host of the client. It must begin with "client". */
   readonly host?: string;
+  /** Whom it asks for leaders. Default: any host that is switched on. */
+  readonly pickBootstrap?: () => HostAndPort;
 }
 
 export class SteadyProducer {
@@ -47,10 +49,10 @@ export class SteadyProducer {
     );
   }
 
-  async #write(partition: number, { everyMs = 500, valueBytes = 0, isChosen = () => true }: SteadyOptions): Promise<void> {
+  async #write(partition: number, { everyMs = 500, valueBytes = 0, isChosen = () => true, pickBootstrap }: SteadyOptions): Promise<void> {
     const { network, brokers, scheduler } = this.#cluster;
     const process = this.#process;
-    const routes = new SimRoutes(process, network, () => brokers.pickHost(process.random));
+    const routes = new SimRoutes(process, network, pickBootstrap ?? (() => brokers.pickHost(process.random)));
     let known: HostAndPort | undefined;
     // A record keeps its time while it is sent again.
     let timestampMs: number | undefined;

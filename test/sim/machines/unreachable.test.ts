@@ -42,7 +42,7 @@ function awaitVerdict(cluster: ScriptedHosts, host: SimHost, withinMs: number): 
 }
 
 test.each(["refuse", "drop"] as const)(
-  "a broker that joins and whose clients meet %s returns what it got, says why, and gets no more",
+  "a broker that joins and whose clients meet %s returns what it got, says why, and gets no more after a second failure",
   (how) => {
     const cluster = start(2, 12);
     const producer = new SteadyProducer(cluster, TOPIC);
@@ -51,6 +51,8 @@ test.each(["refuse", "drop"] as const)(
     cluster.runUntil("it has partitions", () => countOwned(cluster, 3) > 0);
     cluster.runUntil("it has given them back", () => countOwned(cluster, 3) === 0, 14_000);
     awaitVerdict(cluster, newcomer, 8_000);
+    cluster.runUntil("it has failed twice", () => listEvents(cluster, "broker.unreachable").length === 2, 35_000);
+    awaitVerdict(cluster, newcomer, 1_000);
     expect(listEvents(cluster, "broker.unreachable")[0]?.fields).toMatchObject({ addresses: `PLAINTEXT://${newcomer.address}:9092` });
     expect(newcomer.current!.broker!.getReadinessProblems().join()).toContain("clients do not reach this broker");
     expect(describeCluster(cluster, 1).brokers).toEqual([1, 2]);
@@ -59,28 +61,28 @@ test.each(["refuse", "drop"] as const)(
     cluster.brokers.drain(cluster.hosts[1]!);
     cluster.run(30_000);
     expect([countOwned(cluster, 1), producer.listUnserved()]).toEqual([12, []]);
-    expect(listMarkings(cluster).filter((mark) => mark !== "leaving")).toEqual(["unreachable"]);
+    expect(listMarkings(cluster).filter((mark) => mark !== "leaving")).toEqual(["unreachable", "unreachable"]);
   },
   TIMEOUT_MS,
 );
 
 test(
-  "it is tried again after 5 minutes, then after 10, and at once after undrain",
+  "it is tried again after 10 s, then after 40 s, and at once after undrain",
   () => {
     const cluster = start(1, 4);
     const producer = new SteadyProducer(cluster, TOPIC, { everyMs: 1_500 });
     cluster.run(12_000);
     const newcomer = joinShut(cluster);
-    cluster.runUntil("it has failed twice", () => listEvents(cluster, "broker.unreachable").length === 2, 400_000);
+    cluster.runUntil("it has failed twice", () => listEvents(cluster, "broker.unreachable").length === 2, 70_000);
     const [first, second] = listEvents(cluster, "broker.unreachable");
-    expect(second!.atMs - first!.atMs).toBeGreaterThan(300_000);
-    expect(second!.message).toContain("in 10 minutes");
-    cluster.run(15_000);
+    expect(second!.atMs - first!.atMs).toBeGreaterThan(10_000);
+    expect(second!.message).toContain("in 40 s");
+    cluster.run(2_000);
     cluster.network.admitClients(newcomer.address);
     const unknownTaggedFields = MARK_ORDER.write({ nodeId: 2, isKeptEmpty: false });
     const request = newAlterPartitionReassignmentsRequest({ topics: [], timeoutMs: 4_000, unknownTaggedFields });
     cluster.ask(1, (connection) => connection.request(alterPartitionReassignmentsApi, 0, request));
-    cluster.run(40_000);
+    cluster.run(25_000);
     expect([countOwned(cluster, 2), marksOf(cluster, newcomer), producer.listUnserved()]).toEqual([2, [], []]);
   },
   TIMEOUT_MS,
@@ -266,7 +268,7 @@ test.each([
     cluster.run(15_000);
     if (isBroken) cluster.network.shutOutClients(victim.address, "refuse");
     cluster.run(45_000);
-    expect([countOwned(cluster, 2, "pinned"), marksOf(cluster, victim)]).toEqual(isBroken ? [0, ["unreachable"]] : [1, []]);
+    expect([countOwned(cluster, 2, "pinned"), listMarkings(cluster)]).toEqual(isBroken ? [0, ["unreachable"]] : [1, []]);
     expect(producer.listUnserved()).toEqual([]);
   },
   TIMEOUT_MS,

@@ -47,6 +47,7 @@ export class SimNetwork {
   readonly #shut = new Map<string, "refuse" | "drop">();
   /** By `HOST:PORT`. */
   readonly #broken = new Map<string, "refuse" | "drop">();
+  readonly #onlyForClients = new Set<string>();
   /** Name -> address. */
   readonly names = new Map<string, string>();
   /** By way. */
@@ -102,6 +103,11 @@ export class SimNetwork {
   breakAddress(host: string, port: number, how: "refuse" | "drop"): () => void {
     this.#broken.set(`${host}:${port}`, how);
     return () => void this.#broken.delete(`${host}:${port}`);
+  }
+
+  /** Only clients get an answer at this port. */
+  shutOutBrokers(host: string, port: number): void {
+    this.#onlyForClients.add(`${host}:${port}`);
   }
 
   admitClients(host: string): void {
@@ -175,6 +181,7 @@ export class SimNetwork {
     const waitMs = Math.max(this.waitOf(process.host, host, scheduler.nowMs), this.waitOf(host, process.host, scheduler.nowMs));
     const shut = this.#broken.get(`${host}:${port}`) ?? (isClient(process) ? this.#shut.get(host) : undefined);
     if (waitMs === NEVER_MS || shut === "drop") return promise;
+    if (!isClient(process) && this.#onlyForClients.has(`${host}:${port}`)) return promise;
     const wayMs = (): number => TYPICAL_MS * (0.5 + process.random.nextFloat()) + waitMs;
     const listening = this.listeners.get(`${host}:${port}`);
     if (listening === undefined || listening.isClosed || listening.process.isDead || shut === "refuse") {

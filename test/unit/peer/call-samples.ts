@@ -10,6 +10,7 @@ import { GIVE, SHARE } from "../../../src/cluster/balance/round.ts";
 import { CHECK } from "../../../src/cluster/fitness/store-checks.ts";
 import { AVERAGES, INFLOW, SURVEY, WORK } from "../../../src/cluster/load/load-report.ts";
 import { NUDGE } from "../../../src/cluster/membership.ts";
+import { DIAL } from "../../../src/cluster/moves/arrival.ts";
 import { REASSIGN, STATUS } from "../../../src/cluster/peer-cluster-admin.ts";
 import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
@@ -467,4 +468,5 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     heard: [{ groupId: "g", memberId: "a" }],
     leaves: [{ type: "streams", groupId: "s", memberId: "b", instanceId: "i", isTemporary: true, asksForShutdown: false }],
   }),
+  asked(DIAL, { slot: 9, names: ["EXTERNAL"] }, ["EXTERNAL"]),
 ];

@@ -1,0 +1,270 @@
+/**
+ * Keeps partitions away from a broker whose advertised address does not lead to it yet, as after a restart behind a DNS cache or a load
+ * balancer. The broker holds the mark `unproven` meanwhile. No client waits for this check.
+ *
+ * - Brokers with partitions try the listeners that their clients use. A failure counts only if this broker reaches the same listener of that
+ *   broker. Otherwise the network keeps brokers from client listeners, and the failure says nothing.
+ * - If its name had another machine before, it also waits for the caches that only clients have.
+ * - The mark expires. After that, `../fitness/reachability.ts` judges the broker by its clients.
+ *
+ * The mark `unreachable` ends by the same check. Decision 48 has the reasons.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { formatHostAndPort, tryParseAddress } from "../../base/ip-address.ts";
+import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
+import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
+import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
+import { getOwnRegistration, hasMark, isFaulty, isLeaving, isOutOfReach } from "../../metadata/balance/marks.ts";
+import { listServing } from "../../metadata/broker-status.ts";
+import { allows } from "../../metadata/cluster-format.ts";
+import type { BrokerState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { peerCall } from "../../peer/peer-call.ts";
+import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+
+type Listener = BrokerState["listeners"][number];
+
+/** Who advertised this broker's address before: nobody, a process that could be reached in the same way, or one on another machine. */
+export type Predecessor = "none" | "same-place" | "other-place";
+
+export interface ArrivalOptions {
+  readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch" | "mark" | "unmark" | "reach">;
+  readonly peers: Pick<PeerNetwork, "getState" | "request" | "handle">;
+  readonly nodeId: number;
+  readonly predecessor: Predecessor;
+  /** `advertised.dns.ttl.ms` */
+  readonly dnsTtlMs: number;
+  /** Whether that broker responds at the listener's advertised address. */
+  readonly dial: (nodeId: number, listener: Listener, withinMs: number) => Promise<boolean>;
+  /** The listeners that clients have used after that time. Default: within the last seconds. */
+  readonly listReached: (sinceMs?: number) => readonly string[];
+  /** Another broker has the address, which has a mark of its own. */
+  readonly isAddressTaken: () => boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly onBug: (error: unknown) => void;
+}
+
+/** The receiver tries the sender's listeners of these names, or else those that its own clients use. It responds with those that failed. */
+export const DIAL = peerCall<{ readonly slot: number; readonly names?: readonly string[] | undefined }, readonly string[]>("dial");
+
+/** Times are of the monotonic clock. */
+interface Wait {
+  readonly mark: "unproven" | "unreachable";
+  readonly sinceMs: number;
+  /** The wait lasts until then even if the address works. */
+  readonly notBeforeMs: number;
+  /** The listeners that do not work. Undefined: no other broker has tried them yet. */
+  failing: readonly string[] | undefined;
+  isMarked: boolean;
+}
+
+const ASKED_BROKERS = 3;
+const DIAL_WITHIN_MS = 2_000;
+const ASK_WITHIN_MS = DIAL_WITHIN_MS + 1_000;
+const MARK_WITHIN_MS = 5_000;
+const EVERY_MS = { untried: 100, waiting: 1_000 };
+/** The check is given up if no other broker responds for so long. */
+const TRIED_WITHIN_MS = 5_000;
+/** Clients pause, so a listener counts as used for so long. */
+const USED_WITHIN_MS = 600_000;
+const LONGEST_WAIT_MS = 300_000;
+/** A load balancer may serve only ready brokers. The time is below the two minutes that scripts commonly wait for readiness. */
+const LONGEST_UNREADY_MS = 115_000;
+
+/** Call it before the registration, which may replace that of the predecessor. */
+export function findPredecessor(image: ClusterImage, own: readonly Pick<Listener, "host" | "port">[], peerHost: string): Predecessor {
+  const listShared = ({ listeners }: BrokerState) =>
+    own.filter(({ host, port }) => listeners.some((its) => its.host === host && its.port === port));
+  const former = image.brokers().filter((broker) => own.length > 0 && listShared(broker).length === own.length);
+  const last = former.sort((left, right) => left.brokerEpoch - right.brokerEpoch).at(-1);
+  if (last === undefined) return "none";
+  const hasName = own.some(({ host }) => tryParseAddress(host) === undefined && host !== "localhost");
+  const formerHost = image.getMember(last.nodeId)?.peerHost || peerHost;
+  return hasName && formerHost !== peerHost ? "other-place" : "same-place";
+}
+
+export function describeAddresses({
+  metadata,
+  nodeId,
+}: {
+  readonly metadata: { readonly image: ClusterImage };
+  readonly nodeId: number;
+}): string {
+  const listeners = metadata.image.getBroker(nodeId)?.listeners ?? [];
+  return listeners.map(({ name, host, port }) => `${name}://${formatHostAndPort(host, port)}`).join(",");
+}
+
+export class Arrival {
+  readonly #options: ArrivalOptions;
+  readonly #tasks: PeriodicTasks;
+  #steps: PeriodicTask | undefined;
+  #wait: Wait | undefined;
+  /** It stays ready once it has been. Otherwise it would leave its load balancer when the next broker restarts. */
+  #hasBeenReady = false;
+  /** The last wait has ended although the address did not work. */
+  #hasWaitedInVain = false;
+
+  constructor(options: ArrivalOptions) {
+    const { metadata, peers, listReached, clock } = options;
+    this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
+    peers.handle(DIAL, async (from, { slot, names }) => {
+      await metadata.reach(slot);
+      const used = listReached(clock.monotonicMs() - USED_WITHIN_MS);
+      // This broker may have received its partitions a moment ago, so that their clients have not come yet.
+      return this.#listFailing(from, names ?? (used.length > 0 ? used : undefined));
+    });
+  }
+
+  /** Call it when the broker serves. */
+  start(): void {
+    const { metadata, predecessor, dnsTtlMs, clock } = this.#options;
+    if (allows(metadata.image, "balance") && this.#listOwners().length > 0) {
+      const sinceMs = clock.monotonicMs();
+      const notBeforeMs = sinceMs + (predecessor === "other-place" ? dnsTtlMs : 0);
+      this.#wait = { mark: "unproven", sinceMs, notBeforeMs, failing: undefined, isMarked: false };
+    }
+    const getPauseMs = (): number | undefined => this.#wait && (this.#wait.isMarked ? EVERY_MS.waiting : EVERY_MS.untried);
+    this.#steps = this.#tasks.nowAndEvery(getPauseMs, async () => void (await this.#step().catch(ignoreTrouble)));
+  }
+
+  close(): void {
+    this.#tasks.close();
+  }
+
+  /** Sets the mark `unreachable`. It ends after `pauseMs`, or later when the address works. Rejects with a Trouble. */
+  async markUnreachable(pauseMs: number): Promise<void> {
+    const sinceMs = this.#options.clock.monotonicMs();
+    const wait: Wait = { mark: "unreachable", sinceMs, notBeforeMs: sinceMs + pauseMs, failing: undefined, isMarked: false };
+    await this.#mark(wait);
+    // One that is still `unproven` keeps that mark until this wait ends too.
+    this.#wait = wait;
+    this.#steps?.wake();
+  }
+
+  /** As in `LoadReport`. */
+  get doubt(): string | undefined {
+    return this.#wait?.isMarked === false ? "other brokers are trying its advertised address" : undefined;
+  }
+
+  /** Its address does not work, and a broker whose address does work can take its partitions. */
+  get shouldShed(): boolean {
+    return (this.#wait?.failing?.length ?? 0) > 0 && this.#listReached().length > 0;
+  }
+
+  /** Whether the mark `unreachable` only waits for the address. The broker must be ready then, or its load balancer might never serve it. */
+  get awaitsReadiness(): boolean {
+    const wait = this.#wait;
+    return wait?.mark === "unreachable" && !this.#hasWaitedInVain && this.#options.clock.monotonicMs() >= wait.notBeforeMs;
+  }
+
+  /** For /readyz. It holds a rolling restart up for as long as the next stop would be too much for the brokers that clients reach. */
+  get problem(): string | undefined {
+    const { metadata, nodeId } = this.#options;
+    const wait = this.#wait;
+    if (wait?.mark !== "unproven" || this.#hasBeenReady) return undefined;
+    if (metadata.image.hasPartitionsOf(metadata.image.getBroker(nodeId)?.walId ?? "")) return undefined;
+    return this.#holdsRollout(wait) ? `the broker waits until clients can reach it: ${this.#explain(wait)}` : undefined;
+  }
+
+  #holdsRollout({ sinceMs, notBeforeMs, failing }: Wait): boolean {
+    const { metadata, predecessor, clock } = this.#options;
+    const { image, brokerEpoch } = metadata;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < notBeforeMs) return true;
+    if (failing === undefined) return predecessor !== "none";
+    if (listServing<BrokerState>(image).some((other) => other.brokerEpoch < brokerEpoch && isOutOfReach(image, other))) return true;
+    return predecessor !== "none" && this.#listReached().length < 2 && nowMs < sinceMs + LONGEST_UNREADY_MS;
+  }
+
+  #explain({ notBeforeMs, failing = [] }: Wait): string {
+    if (failing.length > 0) return `the advertised address of listener ${failing.join(" and ")} does not lead to it yet`;
+    return this.#options.clock.monotonicMs() < notBeforeMs
+      ? "its name had another address before, which clients may have cached (advertised.dns.ttl.ms)"
+      : "other brokers are trying its advertised address";
+  }
+
+  async #step(): Promise<void> {
+    const { metadata, listReached, isAddressTaken, clock, logger } = this.#options;
+    const [wait, own] = [this.#wait, getOwnRegistration(this.#options)];
+    if (wait === undefined) return;
+    // The mark has expired, or an operator has removed it.
+    if (wait.isMarked && !hasMark(metadata.image, own, wait.mark)) return this.#end(wait);
+    const isEarly = clock.monotonicMs() < wait.notBeforeMs;
+    if (!isEarly || wait.isMarked) wait.failing = (await this.#tryAddress(wait))?.filter((name) => !listReached().includes(name));
+    if (wait !== this.#wait || this.#tasks.isClosed) return;
+    if (isAddressTaken() || (!isEarly && wait.failing?.length === 0)) return this.#end(wait);
+    if (!wait.isMarked && (isEarly || wait.failing !== undefined)) {
+      await this.#mark(wait);
+      const fields = { addresses: describeAddresses(this.#options) };
+      logger.info("broker.awaits-address", `this broker receives no partitions for now, because ${this.#explain(wait)}`, fields);
+    }
+    if (wait.isMarked && this.problem === undefined) this.#hasBeenReady = true;
+  }
+
+  async #mark(wait: Wait): Promise<void> {
+    const { metadata, clock } = this.#options;
+    const untilMs = clock.wallMs() + wait.notBeforeMs - wait.sinceMs + LONGEST_WAIT_MS;
+    await metadata.mark(getOwnRegistration(this.#options), wait.mark, MARK_WITHIN_MS, untilMs);
+    wait.isMarked = true;
+  }
+
+  /** It also removes a mark whose write had timed out. */
+  async #end(wait: Wait): Promise<void> {
+    const { metadata, isAddressTaken } = this.#options;
+    const own = getOwnRegistration(this.#options);
+    for (const mark of ["unproven", "unreachable"] as const) {
+      const isOurs = mark === "unproven" || (wait.mark === mark && !isAddressTaken());
+      if (isOurs && hasMark(metadata.image, own, mark)) await metadata.unmark(own, mark, MARK_WITHIN_MS);
+    }
+    this.#hasWaitedInVain = (wait.failing?.length ?? 0) > 0;
+    if (this.#wait === wait) this.#wait = undefined;
+  }
+
+  /** The next value of `failing`. */
+  async #tryAddress({ sinceMs, failing: names }: Wait): Promise<readonly string[] | undefined> {
+    const { metadata, peers, clock } = this.#options;
+    const owners = this.#listOwners();
+    if (owners.length === 0 || names?.length === 0) return [];
+    const ask = async ({ nodeId }: BrokerState): Promise<readonly string[]> => {
+      const failed = await peers.request(nodeId, DIAL, { slot: metadata.image.slot, names }, ASK_WITHIN_MS);
+      if (names !== undefined) return failed;
+      const closed = await this.#listFailing(nodeId, failed);
+      return failed.filter((name) => !closed.includes(name));
+    };
+    const asked = owners.filter(({ nodeId }) => isAnswering(peers.getState(nodeId))).slice(0, ASKED_BROKERS);
+    // Brokers of earlier releases do not know the call.
+    const excuse = (error: unknown) => (keepTrouble(error).code === "peer-unsupported" && names === undefined ? [] : undefined);
+    const responses = await Promise.all(asked.map((owner) => ask(owner).catch(excuse)));
+    if (responses.some((failed) => failed !== undefined)) return [...new Set(responses.flatMap((failed) => failed ?? []))];
+    return names ?? (clock.monotonicMs() >= sinceMs + TRIED_WITHIN_MS ? [] : undefined);
+  }
+
+  /** The listeners at which that broker does not respond. `names`: those to try. Default: all. */
+  async #listFailing(nodeId: number, names: readonly string[] | undefined): Promise<readonly string[]> {
+    const { metadata, dial } = this.#options;
+    const listeners = metadata.image.getBroker(nodeId)?.listeners.filter(({ name }) => names?.includes(name) ?? true) ?? [];
+    const responds = await Promise.all(listeners.map((listener) => dial(nodeId, listener, DIAL_WITHIN_MS)));
+    return listeners.flatMap(({ name }, index) => (responds[index] ? [] : [name]));
+  }
+
+  /** The other brokers that have partitions. */
+  #listOwners(): readonly BrokerState[] {
+    const { metadata, nodeId } = this.#options;
+    return listServing<BrokerState>(metadata.image).filter(
+      (other) => other.nodeId !== nodeId && metadata.image.hasPartitionsOf(other.walId),
+    );
+  }
+
+  /** The other brokers that stay, and that clients can presumably reach. */
+  #listReached(): readonly BrokerState[] {
+    const { metadata, peers, nodeId } = this.#options;
+    const { image } = metadata;
+    return listServing<BrokerState>(image).filter(
+      (other) =>
+        other.nodeId !== nodeId && isAnswering(peers.getState(other.nodeId)) && !isFaulty(image, other) && !isLeaving(image, other),
+    );
+  }
+}
