@@ -18,7 +18,7 @@ import type { Work } from "./meter.ts";
 
 /** Java's defaults. */
 const MAX_WAIT_MS = 500;
-const PARTITION_BYTES = 1024 * 1024;
+export const PARTITION_BYTES = 1024 * 1024;
 const SESSION_MS = 45_000;
 const HEARTBEAT_MS = 3_000;
 /** More often than Java's 5 s, so that each check sees several commits. */

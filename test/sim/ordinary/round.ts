@@ -10,7 +10,7 @@
 import { nameOf } from "../workloads/sim-routes.ts";
 import type { Client } from "./client.ts";
 import { findUsual, judgeLatency, judgeRate } from "./client-checks.ts";
-import { Consumer } from "./consumers.ts";
+import { Consumer, PARTITION_BYTES } from "./consumers.ts";
 import type { Hiccup } from "./hiccups.ts";
 import type { Span } from "./meter.ts";
 import { COPIES, type OrdinaryCluster } from "./ordinary-cluster.ts";
@@ -71,7 +71,7 @@ export class Rounds {
     for (const client of cluster.clients) {
       const { meter, name } = client;
       const report = (anomaly: string, text: string | undefined): void => void (text === undefined || find(anomaly, `${name} ${text}`));
-      const getUsual = (extraMs: number) => findUsual(meter, this.#calm, this.#nowMs, extraMs);
+      const getUsual = (extraMs: number) => findUsual(meter, this.#calm, this.#nowMs, extraMs + this.#findFetchMs(client));
       const allowMove = (span: Span): number => (this.#hasRestarted && this.#hasMoved(client, span) ? MOVE_MS : 0);
       if (!needing.has(client)) {
         const usual = getUsual(isRestart ? LONGEST_STALL_MS : allowMove(during));
@@ -107,6 +107,17 @@ export class Rounds {
     const { clients, day } = this.#cluster;
     const bytes = clients.reduce((sum, client) => sum + client.meter.countBacklog(atMs) * (client instanceof Consumer ? 1 : COPIES), 0);
     return day.network === undefined ? 0 : (1_000 * bytes) / (SPARE_SHARE * day.network.bytesPerSecond);
+  }
+
+  /**
+   * A consumer that is behind fetches about 0.5 s before it needs the records, so its usual p99 is 0. On a limited network a full response
+   * can take longer than that without any hiccup, if the other two such consumers fetch at the same time.
+   */
+  #findFetchMs(client: Client): number {
+    const { network } = this.#cluster.day;
+    return network !== undefined && client instanceof Consumer && client.reading.lagMs > 0
+      ? (3_000 * PARTITION_BYTES) / network.bytesPerSecond
+      : 0;
   }
 
   #checkBrokers(before: { wanted: number; use: number; eventCount: number }, find: (anomaly: string, detail: string) => void): void {
