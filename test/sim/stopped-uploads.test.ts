@@ -13,6 +13,7 @@ test("an error that is no Trouble in an upload ends the broker, and its next sta
   expect(cluster.scheduler.getRecent()).toContainEqual(expect.stringContaining("is fenced: uploads have stopped: an unexpected error"));
 
   cluster.start(1);
-  cluster.runUntil("the record is uploaded", () => cluster.image.getTopic("t")?.partitions[0]?.committedEndOffset === 1);
+  const { topicId } = cluster.image.getTopic("t")!;
+  cluster.runUntil("the record is uploaded", () => cluster.image.getPartitionState(topicId, 0)?.committedEndOffset === 1);
   expect(cluster.fetch("t")).toEqual([["acknowledged"]]);
 });
