@@ -11,7 +11,7 @@
  */
 import type { Gssapi, GssContext, GssStep, ServiceKey } from "../../base/gssapi.ts";
 import { tryDecodeUtf8 } from "../../base/text/text-file.ts";
-import { escapeControls, keepTrouble, mayBeLate, mistake } from "../../base/trouble.ts";
+import { escapeControls, keepTrouble, mayBeLate, mistake, type Trouble } from "../../base/trouble.ts";
 import { type KerberosConfig, NAME_RULES } from "../../config/security/kerberos-settings.ts";
 import { type KerberosNames, parseKerberosRules } from "../kerberos-names.ts";
 import { NO_MESSAGE, type SaslExchange, type SaslStep } from "./exchange.ts";
