@@ -231,6 +231,8 @@ describe("the process after a notice", () => {
     cluster.run(59_000);
     expect(isRegistered(first)).toBe(false);
     cluster.runUntil("it serves again", () => first.current?.broker !== undefined, 6_000);
+    // Another broker tries its address first.
+    cluster.run(200);
     expect([getMarks(first), getProblems(first)]).toEqual([[], []]);
   });
 
