@@ -89,6 +89,25 @@ async function cold(stage: OverloadStage): Promise<string> {
   return results.join("; ");
 }
 
+/** The group has two members with default settings. */
+async function behind(stage: OverloadStage): Promise<string> {
+  await stage.tell("run", "burst", 12, 9 * stage.limit, RECORD_BYTES);
+  await stage.measure(20);
+  const alone = await stage.measure(40);
+  await stage.tell("follow", "burst");
+  const beside = await stage.measure(60);
+  await stage.tell("end", "group");
+  await stage.tell("end", "burst");
+  stage.expectNoHarm();
+  const [written, read] = [beside.rateOf("burst"), beside.rateOf("group")];
+  const lagBytes = 60 * alone.rateOf("burst");
+  return [
+    `producers keep ${percent(written / alone.rateOf("burst"))} of ${megabytes(alone.rateOf("burst"))}`,
+    `the group reads ${megabytes(read)}, ${(read / written).toFixed(2)} times as fast as they write`,
+    `its lag goes from ${Math.round(lagBytes / 1e6)} to ${Math.round((lagBytes + 60 * (written - read)) / 1e6)} MB in a minute`,
+  ].join("; ");
+}
+
 async function lost(stage: OverloadStage): Promise<string> {
   await stage.tell("run", "steady", 6, 0.8 * stage.bestRate, RECORD_BYTES);
   await stage.measure(20);
@@ -150,5 +169,5 @@ async function pauses(stage: OverloadStage, { rounds }: Lengths): Promise<string
 }
 
 export const SCENARIOS: Readonly<Record<string, (stage: OverloadStage, lengths: Lengths) => Promise<string>>> = {
-  ...{ overload, shrink, cold, lost, refusals, pauses },
+  ...{ overload, shrink, cold, behind, lost, refusals, pauses },
 };
