@@ -117,7 +117,7 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       hurry: context.hurry ?? closed,
       findReplica: this.#chooseReplicas(request, context),
     };
-    if (share !== undefined && share.pauseMs > 0) await this.services.waiters.wait([], 1, Math.ceil(share.pauseMs), closed, false);
+    if (share !== undefined && share.pauseMs > 0) await this.services.waiters.wait([], 1, Math.ceil(share.pauseMs), options.hurry);
     const read = await this.#read(fetch, options);
     if (closed.aborted) {
       releaseRead(read);
