@@ -11,7 +11,7 @@
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { findUsual, judgeLatency, judgeRate } from "../sim/ordinary/client-checks.ts";
+import { findUsual, judgeCalm, judgeLatency, judgeRate } from "../sim/ordinary/client-checks.ts";
 import type { Span } from "../sim/ordinary/meter.ts";
 import { weirExecutable } from "../support/weir-process.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
@@ -43,6 +43,7 @@ async function judgeHiccup(stage: Stage, hiccup: Hiccup, calm: Span[]): Promise<
     const { meter, title } = role;
     const [usual, isInNeed] = [findUsual(meter, calm, nowMs), hiccup.isNeededBy(role, leaders.get(role.topicName)!)];
     const verdicts = {
+      before: judgeCalm(usual),
       during: isInNeed ? undefined : judgeRate(meter, usual, during),
       after: judgeRate(meter, usual, after) ?? judgeLatency(meter, usual, { ...after, toMs: nowMs - OPEN_MS }, nowMs),
     };

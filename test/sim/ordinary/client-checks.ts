@@ -1,10 +1,11 @@
 /**
  * Compares a client with itself in calm times.
  *
- *   slow-during   it does not need the slow part, and has less than 90 % of its rate during the hiccup
- *   slow-after    it has less than 90 % of its rate from 5 s after the hiccup on
- *   late-after    its p99 is not the usual one by then
- *   stall         it waits for more than 5 s while a broker restarts
+ *   slow-when-calm  its usual p99 is so high that the other checks would mean nothing
+ *   slow-during     it does not need the slow part, and has less than 90 % of its rate during the hiccup
+ *   slow-after      it has less than 90 % of its rate from 5 s after the hiccup on
+ *   late-after      its p99 is not the usual one by then
+ *   stall           it waits for more than 5 s while a broker restarts
  */
 import type { Meter, Span } from "./meter.ts";
 
@@ -14,6 +15,8 @@ const KEPT_SHARE = 0.9;
  * job in a hundred also takes 200 ms, and a full queue loses a packet, which is sent again after 200 ms.
  */
 const USUAL = { times: 2, extraMs: 250 };
+
+const HIGHEST_USUAL_MS = 2_000;
 
 export interface Usual {
   readonly bytesPerMs: number;
@@ -27,6 +30,10 @@ export function findUsual(meter: Meter, calm: readonly Span[], nowMs: number, ex
   const last = calm.at(-1)!;
   const p99Ms = Math.max(meter.findLatencyMs(0.99, calm, nowMs), meter.findLatencyMs(0.99, [last], nowMs));
   return { bytesPerMs: meter.countDone(last) / (last.toMs - last.fromMs), p99Ms, limitMs: USUAL.times * p99Ms + USUAL.extraMs + extraMs };
+}
+
+export function judgeCalm({ p99Ms }: Usual): string | undefined {
+  return p99Ms <= HIGHEST_USUAL_MS ? undefined : `has a p99 of ${Math.round(p99Ms)} ms`;
 }
 
 /**

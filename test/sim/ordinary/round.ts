@@ -9,7 +9,7 @@
  */
 import { nameOf } from "../workloads/sim-routes.ts";
 import type { Client } from "./client.ts";
-import { findUsual, judgeLatency, judgeRate } from "./client-checks.ts";
+import { findUsual, judgeCalm, judgeLatency, judgeRate } from "./client-checks.ts";
 import { Consumer, PARTITION_BYTES } from "./consumers.ts";
 import type { Hiccup } from "./hiccups.ts";
 import type { Span } from "./meter.ts";
@@ -73,6 +73,10 @@ export class Rounds {
       const report = (anomaly: string, text: string | undefined): void => void (text === undefined || find(anomaly, `${name} ${text}`));
       const getUsual = (extraMs: number) => findUsual(meter, this.#calm, this.#nowMs, extraMs + this.#findFetchMs(client));
       const allowMove = (span: Span): number => (this.#hasRestarted && this.#hasMoved(client, span) ? MOVE_MS : 0);
+      // A hand-over needs the bucket and both brokers. Afterwards the records before it are only in the bucket.
+      const lagMs = client instanceof Consumer ? client.reading.lagMs : 0;
+      if (hiccups.some((hiccup) => !hiccup.isRestart) && allowMove({ ...during, fromMs: during.fromMs - lagMs }) > 0) needing.add(client);
+      report("slow-when-calm", judgeCalm(getUsual(0)));
       if (!needing.has(client)) {
         const usual = getUsual(isRestart ? LONGEST_STALL_MS : allowMove(during));
         report("slow-during", judgeRate(meter, usual, during));
