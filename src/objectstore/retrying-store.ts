@@ -1,7 +1,7 @@
 /**
  * Repeats what may be repeated, with full jitter, until an attempt succeeds, the trouble is not retryable, or attempts, the deadline or the
  * budget of all retries (`retry-budget.ts`) run out. One attempt does not get the whole deadline: a connection that went silent is given up
- * and the next one tried. While the store answers quickly, that happens after 4 s to the first attempt of a read, because a consumer may wait.
+ * and the next one tried. While the store is quick, reads and uploads are given up after 4 s (`hung-calls.ts`).
  *
  * `createOnce` is repeated only after outcomes that certainly left nothing behind ("store-unavailable", "store-conflict"). After an
  * unknown outcome a repeat would meet its own object and call it somebody else's, so that trouble goes to the caller, who knows the bytes.
@@ -11,6 +11,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Counter, Metrics } from "../telemetry/telemetry.ts";
+import { HUNG_MS, HungCalls } from "./hung-calls.ts";
 import type { ObjectStore } from "./object-store.ts";
 import type { RetryBudget } from "./retry-budget.ts";
 import { countMovedBytes } from "./scheduled-store.ts";
@@ -37,8 +38,6 @@ export const DEFAULT_RETRY_POLICY: RetryPolicy = {
 };
 
 const SLOWEST_BYTES_PER_SECOND = 262_144;
-/** A read is given up after `silentMs` if the last call that succeeded took less than `quickMs`. A store that is slow for all keeps its time. */
-const HUNG_READ = { silentMs: 4_000, quickMs: 1_000 };
 
 const CERTAINLY_NOT_APPLIED: ReadonlySet<string> = new Set([
   "store-unreachable",
@@ -56,7 +55,7 @@ export class RetryingStore extends StoreDecorator {
   readonly #budget: RetryBudget | undefined;
   readonly #retries: Counter | undefined;
   readonly #refused: Counter | undefined;
-  #wasQuick = false;
+  readonly #hung = new HungCalls();
 
   /** Without a budget each call's own limits are all there are. */
   constructor(
@@ -95,14 +94,15 @@ export class RetryingStore extends StoreDecorator {
     let lastCost = 0;
     for (let attempt = 1; ; attempt++) {
       const sentMs = this.#clock.monotonicMs();
-      const limitMs = attempt === 1 && this.#mayGiveUpEarly(call) ? HUNG_READ.silentMs : longestAttemptMs;
+      const limitMs = attempt === 1 && this.#mayGiveUpEarly(call) ? HUNG_MS : longestAttemptMs;
       const deadlineMs = Math.max(1, Math.min(limitMs, endMs - sentMs));
       try {
         const value = await send({ deadlineMs });
-        this.#wasQuick = this.#clock.monotonicMs() - sentMs < HUNG_READ.quickMs;
+        this.#hung.note(call, this.#clock.monotonicMs() - sentMs, true);
         this.#budget?.refund(lastCost);
         return value;
       } catch (error) {
+        this.#hung.note(call, this.#clock.monotonicMs() - sentMs, false);
         options?.signal?.throwIfAborted();
         if (options?.isSingleAttempt === true) throw error;
         if (!(error instanceof Trouble) || !mayRepeat(error) || attempt >= maxAttempts) throw error;
@@ -120,11 +120,10 @@ export class RetryingStore extends StoreDecorator {
     }
   }
 
-  /** Only with `progress` does a deadline count silence, and not the time that the bytes need. The retry must be certain. */
-  #mayGiveUpEarly({ operation, options }: StoreCall): boolean {
-    const isRead = operation === "get" || operation === "getTail";
-    const hasRetry = options?.isSingleAttempt !== true && this.#policy.maxAttempts > 1;
+  /** Only if a retry is allowed. */
+  #mayGiveUpEarly(call: StoreCall): boolean {
+    const hasRetry = call.options?.isSingleAttempt !== true && this.#policy.maxAttempts > 1;
     const hasBudget = this.#budget === undefined || 2 * this.#budget.tokens >= this.#budget.capacity;
-    return this.#wasQuick && isRead && options?.progress !== undefined && hasRetry && hasBudget;
+    return hasRetry && hasBudget && this.#hung.mayGiveUpEarly(call);
   }
 }

@@ -202,3 +202,21 @@ test("a read that hangs is sent again after 4 s, unless the store has been slow"
   for (takesMs of [10, 3_000, 3_000]) await drive(clock, store.get("a", undefined, { progress: new Progress(clock) }));
   expect({ afterQuick: deadlinesMs[1], afterSlow: deadlinesMs[2] }).toEqual({ afterQuick: 4_000, afterSlow: 15_000 });
 });
+
+test("an upload is given up after 4 s only if one of a similar size has been quick", async () => {
+  const clock = new ManualClock();
+  let deadlineMs: number | undefined;
+  class NotingStore extends MemoryStore {
+    override async createOnce(_key: string, _bytes: Uint8Array, options?: StoreCallOptions): Promise<PutResult> {
+      deadlineMs = options?.deadlineMs;
+      return { outcome: "created" };
+    }
+  }
+  const store = new RetryingStore(new NotingStore(clock), clock, new SeededRandom(1));
+  const upload = async (mebibytes: number): Promise<number | undefined> => {
+    await store.createOnce("a", new Uint8Array(mebibytes * 1024 ** 2), { priority: "uploads", progress: new Progress(clock) });
+    return deadlineMs;
+  };
+  const deadlinesMs = { first: await upload(1), similar: await upload(1), larger: await upload(3) };
+  expect(deadlinesMs).toEqual({ first: 19_000, similar: 4_000, larger: 27_000 });
+});
