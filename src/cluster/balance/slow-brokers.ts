@@ -5,15 +5,19 @@
  * Its mark ends when it has not been slow for 10 s. If it is marked again within an hour, its load is the likely cause, and the mark stays
  * for all of SLOW_MARK_MS.
  */
-import type { Health } from "../load/load-report.ts";
+import type { Health, LoadReport } from "../load/load-report.ts";
 
 const SLOW = { aboveMs: 20, timesMedian: 3, forMs: 60_000 };
+/** Larger commits take longer. A broker with more work than this multiple of the median is left to the ordinary balancing. */
+const COMPARABLE_WORK = 1.5;
 const LEAST_OF_KIND = 3;
 /** The load of a slow broker may make the next one slow. */
 const BETWEEN_MARKS_MS = 600_000;
 export const SLOW_MARK_MS = 1_800_000;
 const RECOVERED_MS = 10_000;
 const RELAPSE_WITHIN_MS = 3_600_000;
+
+type Timed = Health & Pick<LoadReport, "work">;
 
 export interface SlowBroker {
   readonly nodeId: number;
@@ -40,7 +44,7 @@ export class SlowBrokers {
    * Call it with each survey. Returns the slow brokers, the slowest first, if one may be marked. `sinceLastMarkMs` is read from the marks
    * in the metadata log, so it holds across planners.
    */
-  observe(healths: ReadonlyMap<number, Health>, nowMs: number, sinceLastMarkMs: number): readonly SlowBroker[] {
+  observe(healths: ReadonlyMap<number, Timed>, nowMs: number, sinceLastMarkMs: number): readonly SlowBroker[] {
     const found = listSlow(healths);
     const slow = isStoreTroubled([...healths.values()]) || found.length > healths.size / 3 ? [] : found;
     this.#sinceMs = new Map(slow.map(({ nodeId }) => [nodeId, this.#sinceMs.get(nodeId) ?? nowMs]));
@@ -66,14 +70,18 @@ export class SlowBrokers {
   }
 }
 
-function listSlow(healths: ReadonlyMap<number, Health>): readonly SlowBroker[] {
-  const timed = [...healths].flatMap(([nodeId, { walKind, commitP99Ms }]) =>
-    commitP99Ms === undefined ? [] : [{ nodeId, walKind, commitP99Ms }],
+function listSlow(healths: ReadonlyMap<number, Timed>): readonly SlowBroker[] {
+  const timed = [...healths].flatMap(([nodeId, { walKind, commitP99Ms, work }]) =>
+    commitP99Ms === undefined ? [] : [{ nodeId, walKind, commitP99Ms, work: work.short }],
   );
   return [...Map.groupBy(timed, ({ walKind }) => walKind).values()].flatMap((ofKind) => {
     if (ofKind.length < LEAST_OF_KIND) return [];
-    const medianMs = ofKind.map(({ commitP99Ms }) => commitP99Ms).sort((left, right) => left - right)[ofKind.length >> 1]!;
-    const slow = ofKind.filter(({ commitP99Ms }) => commitP99Ms > Math.max(SLOW.aboveMs, SLOW.timesMedian * medianMs));
+    const findMedian = (key: "commitP99Ms" | "work"): number =>
+      ofKind.map((each) => each[key]).sort((left, right) => left - right)[ofKind.length >> 1]!;
+    const [medianMs, mostWork] = [findMedian("commitP99Ms"), COMPARABLE_WORK * findMedian("work")];
+    const slow = ofKind.filter(
+      ({ commitP99Ms, work }) => work <= mostWork && commitP99Ms > Math.max(SLOW.aboveMs, SLOW.timesMedian * medianMs),
+    );
     return slow.map(({ nodeId, commitP99Ms }) => ({ nodeId, commitP99Ms, medianMs }));
   });
 }

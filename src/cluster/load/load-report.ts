@@ -36,8 +36,8 @@ export interface Health {
   readonly isSaturated: boolean;
   /** The capacity as a part of its setting, if the network or the volume has shown it. Earlier releases do not report it. */
   readonly measuredShare?: number | undefined;
-  /** It has just shown that its lower capacity came from a passing cause. Earlier releases do not report it. */
-  readonly isLimitDisproved?: boolean | undefined;
+  /** Its lower capacity has just ended, and the cause was brief or has gone. Earlier releases do not report it. */
+  readonly wasStrainHiccup?: boolean | undefined;
   /** Brokers of one kind are expected to commit equally fast. */
   readonly walKind: string;
   /** Over the last 10 s. Absent: it has few commits, or it has just started. */

@@ -32,6 +32,8 @@ export interface Limit {
 
 const DISPROOF = { calmMs: 10_000, workShare: 0.95 };
 const FIRST_HOLD_MS = 20_000;
+/** It takes 20 s to find a strain, so this one has lasted a minute at most. Clients that catch up after a hiccup cause it. */
+const BRIEF_MS = 40_000;
 const RELAPSE_HOLD = { firstPauseMs: 300_000, maxPauseMs: 3_600_000 };
 /** A limit that returns within this time is a relapse. */
 const REMEMBER_MS = { disproved: 60_000, expired: 3_600_000 };
@@ -43,7 +45,7 @@ export class LoweredCapacity {
   #beganMs = 0;
   #strainedMs = 0;
   #relapseCount = 0;
-  #ended = { atMs: Number.NEGATIVE_INFINITY, isDisproved: false };
+  #ended = { atMs: Number.NEGATIVE_INFINITY, isDisproved: false, wasHiccup: false };
 
   constructor(statedCapacity: number, logger: Logger) {
     this.#statedCapacity = statedCapacity;
@@ -54,14 +56,14 @@ export class LoweredCapacity {
     return this.#limit;
   }
 
-  getHealth(nowMs: number): Pick<Health, "capacity" | "isSaturated" | "measuredShare" | "isLimitDisproved"> {
+  getHealth(nowMs: number): Pick<Health, "capacity" | "isSaturated" | "measuredShare" | "wasStrainHiccup"> {
     const limit = this.#limit;
     if (limit !== undefined) {
       const measuredShare = limit.isMeasured ? limit.capacity / this.#statedCapacity : undefined;
       return { capacity: limit.capacity, isSaturated: true, measuredShare };
     }
-    const isNews = this.#ended.isDisproved && nowMs - this.#ended.atMs <= FRESH_MS;
-    return { capacity: this.#statedCapacity, isSaturated: false, ...(isNews ? { isLimitDisproved: true } : {}) };
+    const isNews = this.#ended.wasHiccup && nowMs - this.#ended.atMs <= FRESH_MS;
+    return { capacity: this.#statedCapacity, isSaturated: false, ...(isNews ? { wasStrainHiccup: true } : {}) };
   }
 
   lower(limit: Limit, nowMs: number): void {
@@ -96,7 +98,8 @@ export class LoweredCapacity {
       return;
     }
     this.#limit = undefined;
-    this.#ended = { atMs: nowMs, isDisproved };
+    const wasBrief = this.#relapseCount === 0 && this.#strainedMs - this.#beganMs <= BRIEF_MS;
+    this.#ended = { atMs: nowMs, isDisproved, wasHiccup: isDisproved || wasBrief };
     const fields = { cause: limit.cause, saturatedMs: Math.round(nowMs - this.#beganMs), capacity: this.#statedCapacity };
     this.#logger.info("broker.unsaturated", "this broker keeps up again, and its whole capacity counts", fields);
   }

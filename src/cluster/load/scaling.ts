@@ -10,7 +10,7 @@ export interface ScaledBroker {
   readonly isMarked: boolean;
   /** Both as in `Health`. */
   readonly isSaturated?: boolean | undefined;
-  readonly isLimitDisproved?: boolean | undefined;
+  readonly wasStrainHiccup?: boolean | undefined;
 }
 
 type Scaled = NonNullable<ClusterStats["scaling"]>;
@@ -37,7 +37,7 @@ export class Scaling {
         this.#windows.get(zone) ??
         new Window(this.#windowMs, inherited?.brokersWanted ?? members.length, nowMs - (inherited?.wantedAgoMs ?? 0));
       windows.set(zone, window);
-      if (brokers.some(({ isLimitDisproved }) => isLimitDisproved)) window.forgetLowered();
+      if (brokers.some(({ wasStrainHiccup }) => wasStrainHiccup)) window.forgetLowered();
       return { use: findUse(members), ...window.add(findWanted(members), isLowered, nowMs) };
     };
     const zones = new Map<string, ScalingStats>();

@@ -326,6 +326,27 @@ test.each(["isNetworkFull", "busyShare"] as const)("each time that %s passes, no
   }
 });
 
+test.each([
+  [30, "forgotten"],
+  [180, "kept"],
+])("the brokers that were wanted for an overload of %d s are %s when the load falls", async (seconds, fate) => {
+  const cluster = await startEven({ settings: { "broker.capacity": 10_000 * MB } });
+  for (const broker of cluster.brokers.values()) broker.isNetworkFull = true;
+  await cluster.pass(seconds);
+  for (const broker of cluster.brokers.values()) broker.isNetworkFull = false;
+  cluster.getWork = () => MB / 2;
+  await cluster.pass(30);
+  expect((await cluster.get(1).read("weir_cluster_brokers_wanted"))! >= 5 ? "kept" : "forgotten").toBe(fate);
+});
+
+test("a broker that has slower commits because it is much busier is not marked", async () => {
+  const cluster = await startEven();
+  cluster.getWork = (_topic, partition) => (partition === 1 ? 150 : 2) * MB;
+  cluster.get(2).commitMs = 200;
+  await cluster.pass(120);
+  expect(cluster.get(2).logger.names()).not.toContain("broker.marked");
+});
+
 test("a real limit that moves relieve is tried again ever less often", async () => {
   const cluster = await startEven({ settings: { "broker.capacity": 10_000 * MB } });
   for (let seconds = 0; seconds < 1_200; seconds += 2) {
