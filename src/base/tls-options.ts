@@ -30,10 +30,10 @@ export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVers
   };
 }
 
-export function toClientOptions(host: string, { ca, identity, verify, version, ciphers }: ClientTls): RuntimeTls {
+export function toClientOptions(host: string, { ca, identity, verify, version, ciphers, serverName = host }: ClientTls): RuntimeTls {
   const versions = version === undefined ? {} : { minVersion: VERSION_NUMBERS[version], maxVersion: VERSION_NUMBERS[version] };
   const suites = ciphers === undefined ? {} : { ciphers };
-  return { ...toAnchors(ca), ...identity, ...versions, ...suites, serverName: host, rejectUnauthorized: verify === "host" };
+  return { ...toAnchors(ca), ...identity, ...versions, ...suites, serverName, rejectUnauthorized: verify === "host" };
 }
 
 /** Whether the runtime can read this list in OpenSSL's syntax, and has a suite of it. */

@@ -86,6 +86,8 @@ export interface ClientTls {
   readonly identity?: { readonly cert: string; readonly key: string } | undefined;
   /** `host`: the certificate must be trusted and name the host. `chain`: it must be trusted. `nothing`: any certificate will do. */
   readonly verify: "host" | "chain" | "nothing";
+  /** The name for SNI and for the check of the certificate, if the connection is made to its address. */
+  readonly serverName?: string;
   /** The one version that may be used. Undefined: TLS 1.2 or 1.3. */
   readonly version?: TlsVersion;
   /** As in `TlsSettings`. */

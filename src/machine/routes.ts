@@ -7,6 +7,8 @@ import { tryReadFile } from "../base/system/try-read-file.ts";
 export interface Routes {
   /** The host of the proxy that requests to `url` go through. */
   tryFindProxy(url: URL): string | undefined;
+  /** The resolver's addresses of a name now. A connection to the name may use those of 30 s ago, which the runtime caches. */
+  resolve(host: string): Promise<readonly string[]>;
   /** The local address of the route to a name or an address. Undefined: the name does not resolve, or there is no route. */
   tryFindSource(host: string): Promise<string | undefined>;
   /** The address of the interface with the default route, or else of the first interface that has one. Never a loopback address. */
@@ -29,9 +31,12 @@ export class SystemRoutes implements Routes {
     return tryFindProxy(this.#environment, url);
   }
 
+  async resolve(host: string): Promise<readonly string[]> {
+    return (await lookUp(host)).map(({ address }) => address);
+  }
+
   async tryFindSource(host: string): Promise<string | undefined> {
-    const found = await Bun.dns.lookup(host.replace(/^\[(.*)\]$/, "$1"), { backend: "system" }).catch(() => []);
-    for (const { address, family } of found.sort((left, right) => left.family - right.family)) {
+    for (const { address, family } of await lookUp(host)) {
       const source = await tryAskKernel(address, family);
       if (source !== undefined && !LINK_LOCAL.test(source)) return source;
     }
@@ -46,6 +51,11 @@ export class SystemRoutes implements Routes {
     const onDefaultRoute = listDefaultInterfaces().flatMap((name) => usable.filter((each) => each.name === name));
     return (onDefaultRoute[0] ?? usable[0])?.address;
   }
+}
+
+async function lookUp(host: string): Promise<readonly Bun.DNSLookup[]> {
+  const found = await Bun.dns.lookup(host.replace(/^\[(.*)\]$/, "$1"), { backend: "system" }).catch(() => []);
+  return found.sort((left, right) => left.family - right.family);
 }
 
 /** Connecting a UDP socket only makes the kernel choose the route and the local address. It fails if there is no route. */

@@ -18,7 +18,7 @@ import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { declareNetworkMetrics } from "../../telemetry/network-metrics.ts";
 import type { OwnedPartitions } from "../owned-partitions.ts";
 import type { ServingParts } from "../parts.ts";
-import { askListeners } from "../start/peer-check.ts";
+import { respondsAt } from "../start/peer-check.ts";
 
 interface Readiness {
   readonly problems: readonly string[];
@@ -93,11 +93,8 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
     ...{ ...common, listReached, predecessor: parts.predecessor },
     dnsTtlMs: config.getNumber("advertised.dns.ttl.ms"),
     isAddressTaken: () => address.problem !== undefined,
-    async dial(nodeId, listener, withinMs) {
-      const [found] = await askListeners({ clusterId: metadata.image.clusterId, nodeId, listeners: [listener] }, world, withinMs);
-      // A listener that requires a client certificate can say no more than that it is there.
-      return found?.state === "same-node" || found?.state === "tls-rejected";
-    },
+    dial: (nodeId, listener, withinMs) =>
+      respondsAt({ clusterId: metadata.image.clusterId, nodeId, listeners: [listener] }, world, withinMs),
   });
   const reachability = new Reachability({
     ...{ ...common, meter, ownership, shedding, arrival, listReached },

@@ -3,13 +3,14 @@
  * ApiVersions v5 with cluster and node id (KIP-1242), which only the same node accepts. The request needs no login.
  *
  * A start asks before it registers and thereby fences that process: two machines configured alike would otherwise fence each other for ever. The recovery
- * commands ask before they give a WAL up (`liveness.ts`).
+ * commands ask before they give a WAL up (`liveness.ts`). Running brokers ask whether a new one's address works (`cluster/moves/arrival.ts`).
  */
 import { IDENTITY_CHECK_CLIENT_ID } from "../../api/handlers/18-api-versions.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { ClientTls, ConnectionEvents, Transport } from "../../base/transport.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
+import type { Routes } from "../../machine/routes.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { apiVersionsApi, newApiVersionsRequest } from "../../protocol/messages/api-versions.ts";
 import { Reader } from "../../protocol/reader.ts";
@@ -26,6 +27,8 @@ export interface PeerIdentity {
   readonly listeners: readonly (PeerAddress & { readonly securityProtocol: string })[];
 }
 
+type Listener = PeerIdentity["listeners"][number];
+
 export type AddressState =
   | "same-node"
   | "other-node"
@@ -41,7 +44,7 @@ export interface AddressFinding extends PeerAddress {
 }
 
 export interface Asker {
-  readonly transport: Transport;
+  readonly transport: Pick<Transport, "connect">;
   readonly clock: Clock;
 }
 
@@ -76,12 +79,31 @@ export async function refuseLivingPeer(peer: PeerIdentity, asker: Asker, holdsWa
 }
 
 export function askListeners(peer: PeerIdentity, asker: Asker, withinMs: number): Promise<readonly AddressFinding[]> {
-  const askOne = async ({ host, port, securityProtocol }: PeerIdentity["listeners"][number]): Promise<AddressFinding> => {
-    // Whose certificate it is does not matter: only the same node accepts the question.
-    const tls: ClientTls | undefined = securityProtocol.endsWith("SSL") ? { verify: "nothing" } : undefined;
-    return { host, port, state: await ask(peer, { host, port, tls }, asker, withinMs) };
+  const askOne = async (listener: Listener): Promise<AddressFinding> => {
+    const { host, port, tls } = toPlace(listener);
+    // A stopped process does not complete a TLS handshake, but its kernel accepts the connection.
+    const isAccepting = tls === undefined ? undefined : acceptsConnections({ host, port }, asker, withinMs);
+    const state = await ask(peer, { host, port, tls }, asker, withinMs);
+    return { host, port, state: state === "unreachable" && (await isAccepting) === true ? "unidentified" : state };
   };
   return Promise.all(peer.listeners.map(askOne));
+}
+
+/** Whether that broker responds at the addresses that the names of its listeners have at this moment. */
+export async function respondsAt(
+  peer: PeerIdentity,
+  asker: Asker & { readonly routes: Pick<Routes, "resolve"> },
+  withinMs: number,
+): Promise<boolean> {
+  const connect: Transport["connect"] = async (host, port, events, tls) => {
+    const [address] = await asker.routes.resolve(host);
+    if (address === undefined) throw new Error(`${host} does not resolve`);
+    return asker.transport.connect(address, port, events, tls && { ...tls, serverName: host });
+  };
+  const resolving = { clock: asker.clock, transport: { connect } };
+  const states = await Promise.all(peer.listeners.map((listener) => ask(peer, toPlace(listener), resolving, withinMs)));
+  // A listener that requires a client certificate can say no more than that it is there.
+  return states.every((state) => state === "same-node" || state === "tls-rejected");
 }
 
 /** Whether a TCP connection can be made. Nothing is sent. */
@@ -95,10 +117,13 @@ interface AskedPlace extends PeerAddress {
   readonly tls: ClientTls | undefined;
 }
 
+/** Whose certificate it is does not matter, because only the same node accepts the question. */
+function toPlace({ host, port, securityProtocol }: Listener): AskedPlace {
+  return { host, port, tls: securityProtocol.endsWith("SSL") ? { verify: "nothing" } : undefined };
+}
+
 async function ask(peer: PeerIdentity, { host, port, tls }: AskedPlace, asker: Asker, withinMs: number): Promise<AddressState> {
   const { promise, resolve } = Promise.withResolvers<AddressState>();
-  // A stopped process does not complete a TLS handshake, but its kernel accepts the connection.
-  const isAccepting = tls === undefined ? undefined : acceptsConnections({ host, port }, asker, withinMs);
   let isConnected = false;
   let received = Buffer.alloc(0);
   const timer = asker.clock.schedule(withinMs, () => resolve(isConnected ? "unidentified" : "unreachable"));
@@ -130,7 +155,7 @@ async function ask(peer: PeerIdentity, { host, port, tls }: AskedPlace, asker: A
     (connection) => connection.terminate(),
     () => {},
   );
-  return state === "unreachable" && (await isAccepting) === true ? "unidentified" : state;
+  return state;
 }
 
 function encodeRequest({ clusterId, nodeId }: PeerIdentity): Uint8Array {
