@@ -25,11 +25,13 @@ import { KafkaConnection } from "../support/kafka-connection.ts";
 import { weirExecutable } from "../support/weir-process.ts";
 import { waitUntil } from "./cluster/stage.ts";
 import { publishNames } from "./deployment/names.ts";
-import { Application, everyJavaClient, franzGo, librdkafka } from "./hosts/applications.ts";
+import { Application, everyJavaClient, franzGo, java, librdkafka } from "./hosts/applications.ts";
 import { type Host, KAFKA_PORT, type Settings } from "./hosts/host.ts";
 import { Hosts, parseWalKind, plainWalKinds, type WalKind, whyNoHosts } from "./hosts/hosts.ts";
 
 const LIBRARIES = [everyJavaClient, librdkafka, franzGo];
+/** With `late`, one broker serves all clients for minutes. */
+const LIGHT = { libraries: [java, librdkafka, franzGo], intervalMs: 250 };
 const INTERVAL_MS = 100;
 const PACES = ["quick", "slow"] as const;
 const SETTLED_MS = 2_000;
@@ -37,7 +39,7 @@ const NO_RESTART_MS = 3_000;
 const NO_RESTART = "no restart";
 const CACHERS = ["all", "clients"] as const;
 /** Those of the Helm chart. */
-const POD_SETTINGS = { "drain.linger.ms": "10000", "drain.timeout.ms": "45000" };
+const POD_SETTINGS = { "advertised.host": "route", "drain.linger.ms": "10000", "drain.timeout.ms": "45000" };
 const WITHIN_MS = 120_000;
 
 export interface RestartOptions {
@@ -65,8 +67,8 @@ export function whyNoRollingRestart(): string | undefined {
   return whyNoHosts() ?? LIBRARIES.map((library) => library.whyNot()).find((reason) => reason !== undefined);
 }
 
-export async function buildApplications(): Promise<void> {
-  await Promise.all(LIBRARIES.map((library) => library.build?.()));
+export async function buildApplications(libraries = LIBRARIES): Promise<void> {
+  await Promise.all(libraries.map((library) => library.build?.()));
 }
 
 class RollingRestart {
@@ -93,8 +95,9 @@ class RollingRestart {
     const hosts = await Promise.all([1, 2, 3].map(() => this.#hosts.add()));
     if (this.#options.late !== undefined) for (const host of hosts) this.#name(host, host.member, 0);
     await Promise.all(hosts.map((host) => this.#startBroker(host, this.#options.earlier)));
-    for (const library of LIBRARIES) {
-      const options = { title: library.name, topic: library.name.toLowerCase(), intervalMs: INTERVAL_MS };
+    const { libraries, intervalMs } = this.#options.late === undefined ? { libraries: LIBRARIES, intervalMs: INTERVAL_MS } : LIGHT;
+    for (const library of libraries) {
+      const options = { title: library.name, topic: library.name.toLowerCase(), intervalMs };
       this.#applications.push(await Application.start(this.#hosts, library, options));
     }
     await this.#waitWhole();
@@ -254,7 +257,7 @@ async function main(): Promise<number> {
   const late = values.late === undefined ? undefined : { forMs: 1_000 * Number(values.late), cachedBy };
   const whyNot = whyNoRollingRestart();
   if (whyNot !== undefined) throw new Error(whyNot);
-  await buildApplications();
+  await buildApplications(late && LIGHT.libraries);
   const results = new Map<string, RestartResult>();
   for (const wal of values.wal.split(",").map(parseWalKind)) {
     for (const word of parseWords("node-id", values["node-id"], ["without", "with"])) {
