@@ -2,11 +2,12 @@
  * Finds the resource that producers wait for: the network, the volume of the WAL, or neither. Late is not full. A request whose bytes have
  * all been acknowledged waits for a slow server, and more brokers or fewer consumers would not speed it up.
  *
- * | The network is full if                                                      | This finds                                        |
- * |-----------------------------------------------------------------------------|---------------------------------------------------|
- * | a write to the WAL's side is still sending after 0.2 s, at two looks in a row | a queue that the kernel can see                 |
- * | producers wait, and the WAL's window keeps deliveries at its target time    | a queue behind a proxy, or in another HTTP client |
- * | uploads are behind, and one has been sending for a second                   | a side that leaves too little for uploads         |
+ * The network is full in three cases:
+ *
+ * 1. A write to the WAL's side is still sending after 0.2 s, at two looks in a row. The kernel then has a queue.
+ * 2. Producers wait, and for 3 s the WAL's window keeps deliveries at its target time. This finds a queue behind a proxy, or in an HTTP
+ *    client whose sockets cannot be seen.
+ * 3. Uploads are behind, and one of them has been sending for a second.
  *
  * Neighbours: `admission.ts` acts on the result, and `base/network/bandwidth.ts` passes it on to the other users of the network.
  */
@@ -33,6 +34,8 @@ export interface BottleneckOptions {
 
 export const LOOK_EVERY_MS = 50;
 const SIDE_SENDING_MS = 200;
+/** The responses of a slow server also pass the target time, but they do not stay there. */
+const CONTROL = { forMs: 3_000, pauseMs: 1_000 };
 /** The rest of the WAL is kept for small senders. */
 const NEARLY_FULL = 7 / 8;
 /** An upload whose bytes cannot be seen counts as sending for `unwatchedMs`. */
@@ -49,6 +52,8 @@ export class Bottleneck {
   #wasSideSending = false;
   /** When the kernel has last shown a queue before the side. */
   #seenMs = Number.NEGATIVE_INFINITY;
+  /** Since when the window has kept deliveries at its target time, and the last of them that has queued. */
+  readonly #control = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #countedMs = Number.NEGATIVE_INFINITY;
   #logged: { readonly resource: Resource; readonly sinceMs: number } | undefined;
 
@@ -92,8 +97,12 @@ export class Bottleneck {
     window.heldMs = wal.sides?.listed.side.intervalMs ?? 0;
     const isSeen = nowMs - this.#seenMs <= tookMs;
     const delivery = window.note(bytes, tookMs, nowMs, isSeen);
+    const isInControl = isSideLast && hasLine && window.isInControl(tookMs);
+    if (!isInControl || nowMs - this.#control.atMs > CONTROL.pauseMs) this.#control.sinceMs = nowMs;
+    if (delivery === "queued") this.#control.atMs = nowMs;
+    const isShown = isInControl && (nowMs - this.#control.sinceMs >= CONTROL.forMs || this.sinceNetworkQueueMs < FULL_FOR_MS);
     if (delivery === "queued" && !isSideLast) this.#noteQueue("volume", tookMs);
-    else if (delivery === "queued" && (isSeen || (hasLine && window.isInControl(tookMs)))) this.#noteSideQueue(tookMs, hasLine);
+    else if (delivery === "queued" && (isSeen || isShown)) this.#noteSideQueue(tookMs, hasLine);
     // Senders with one request in flight fill a network without a long queue.
     else if (isSideLast && window.isSlow(bytes, tookMs) && this.#isUploadSending(SIDE_SENDING_MS)) this.#countWait("network", tookMs);
   }

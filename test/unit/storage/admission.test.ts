@@ -93,10 +93,17 @@ test("a server that responds late to bytes which it has received is no full netw
   });
 });
 
+test("responses that pass the target time on their way up are no full network", async () => {
+  const { bandwidth, send, deliver } = makeAdmission();
+  for (let count = 0; count < 400; count++) void send("large", 50_000);
+  for (const tookMs of [350, 420, 450, 480, 700, 900]) await deliver(tookMs);
+  expect(bandwidth.wasFull).toBe(false);
+});
+
 test("behind a proxy, the network is full if the time of a delivery follows its bytes", async () => {
   const { bandwidth, wal, admission, send, deliver } = makeAdmission();
   for (let count = 0; count < 400; count++) void send("large", 50_000);
-  for (let count = 0; count < 5; count++) await deliver(wal.pendingBytes / 1_000);
+  for (let count = 0; count < 14; count++) await deliver(wal.pendingBytes / 1_000);
   expect(bandwidth.isFull).toBe(true);
   expect(admission.waitedMs.network).toBeGreaterThan(1_000);
 });
