@@ -58,6 +58,8 @@ export class Rounds {
     const find = (anomaly: string, detail: string): void => cluster.history.find(anomaly, `${detail}. Hiccup: ${what}`);
     const before = { wanted: cluster.readHighest(WANTED), use: cluster.readHighest(USE), eventCount: cluster.events.length };
     const isRestart = hiccups.some((hiccup) => hiccup.isRestart);
+    // A new planner without its predecessor's figures asks for the brokers that run, which adds none.
+    if (isRestart) before.wanted = Math.max(before.wanted, cluster.hosts.length);
     this.#hasRestarted ||= isRestart;
     this.#mostWanted = 0;
     const { during, needing } = this.#strike(hiccups);
