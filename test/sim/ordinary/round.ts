@@ -18,6 +18,8 @@ import { COPIES, type OrdinaryCluster } from "./ordinary-cluster.ts";
 const RECOVERY_MS = 5_000;
 const CHECKED_MS = 10_000;
 const VERDICTS_END_MS = 30_000;
+/** The work of the last seconds may still be open, and the next hiccup would delay it. */
+const OPEN_MS = 2_000;
 const LOOK_EVERY_MS = 500;
 const LONGEST_STALL_MS = 5_000;
 /** After a restart the balancer returns partitions. Their clients wait for the hand-over, and then look for the new leader. */
@@ -48,7 +50,7 @@ export class Rounds {
   runCalm(forMs: number): void {
     const fromMs = this.#nowMs;
     this.#runUntil(() => this.#nowMs >= fromMs + forMs);
-    this.#calm.push({ fromMs, toMs: this.#nowMs });
+    this.#calm.push({ fromMs, toMs: this.#nowMs - OPEN_MS });
   }
 
   /** Returns the spans in which the hiccups have struck, and in which clients had to be as before. */
@@ -68,8 +70,7 @@ export class Rounds {
     this.#runUntil(() => this.#nowMs >= during.toMs + VERDICTS_END_MS);
     this.#checkBrokers(before, find);
     this.#runUntil(() => this.#nowMs >= settledMs + 2 * CHECKED_MS);
-    // The last seconds are left out, because their work may still be open.
-    const settled = { fromMs: settledMs, toMs: this.#nowMs - 2_000 };
+    const settled = { fromMs: settledMs, toMs: this.#nowMs - OPEN_MS };
     for (const client of cluster.clients) {
       const { meter, name } = client;
       const report = (anomaly: string, text: string | undefined): void => void (text === undefined || find(anomaly, `${name} ${text}`));
