@@ -293,6 +293,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
         capacity: 8_000_000,
         isSaturated: true,
         measuredShare: 0.5,
+        wasStrainHiccup: true,
       },
       ...{ walKind: "block peer", commitP99Ms: 5, waitsForRoom: false, isUploadFailing: false },
       ...{ isBalanced: true, share: "taken", isMoving: false, relayedWork: 7, doubt: "why" },
