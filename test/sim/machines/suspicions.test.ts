@@ -192,3 +192,13 @@ test("a broker with a device-only WAL answers in the minority too, and stays the
   }
   expect(listEvents(cluster, "suspicion.answered").length).toBeGreaterThan(0);
 });
+
+test("a broker in the minority is taken over by its holder, although that one still hears it", () => {
+  const cluster = startCluster([..."abcde"].map((zone) => ({ kind: "peer", zone })));
+  const victim = cluster.hosts[1]!;
+  const holder = cluster.brokers.tryFindHolder(victim);
+  for (const { address } of cluster.hosts.filter((host) => host !== victim && host !== holder))
+    cluster.network.cutBetween(victim.address, address, cluster.scheduler.nowMs + 60_000);
+  expect(awaitTakeover(cluster, 2)).toBeLessThan(15_000);
+  expectRecords(cluster);
+});
