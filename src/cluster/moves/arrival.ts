@@ -138,10 +138,13 @@ export class Arrival {
   async markUnreachable(pauseMs: number): Promise<void> {
     const sinceMs = this.#options.clock.monotonicMs();
     const wait: Wait = { mark: "unreachable", sinceMs, notBeforeMs: sinceMs + pauseMs, failing: undefined, isMarked: false };
-    await this.#mark(wait);
-    // One that is still `unproven` keeps that mark until this wait ends too.
-    this.#wait = wait;
-    this.#steps?.wake();
+    try {
+      await this.#mark(wait);
+    } finally {
+      // A write that has timed out may still set the mark, so the wait begins in any case. It also ends a mark `unproven`.
+      this.#wait = wait;
+      this.#steps?.wake();
+    }
   }
 
   /** As in `LoadReport`. */
@@ -198,6 +201,7 @@ export class Arrival {
     if (isAddressTaken() || (!isEarly && wait.failing?.length === 0)) return this.#end(wait);
     if (!wait.isMarked && (isEarly || wait.failing !== undefined)) {
       await this.#mark(wait);
+      if (wait.mark === "unreachable") return;
       const fields = { addresses: describeAddresses(this.#options) };
       logger.info("broker.awaits-address", `this broker receives no partitions for now, because ${this.#explain(wait)}`, fields);
     }
