@@ -14,7 +14,7 @@ import type { Reservation } from "./types.ts";
 import type { Wal } from "./wal/wal.ts";
 
 export interface AdmissionOptions extends BottleneckOptions {
-  readonly wal: Pick<Wal, "pendingBytes" | "onDelivered" | "usedShare" | "sides">;
+  readonly wal: Pick<Wal, "pendingBytes" | "onDelivered" | "usedShare" | "sides" | "isVolumeLimiting">;
   readonly clock: Clock;
 }
 
@@ -82,7 +82,8 @@ export class Admission {
   getWarnings(): readonly string[] {
     if (this.catchUp.isInForce) return ["the network of this broker is full, so producers give way to consumers that are behind"];
     if (this.#options.bandwidth.wasFull) return ["the network of this broker is full, so producers may wait, and background work yields"];
-    return this.#bottleneck.resource === "volume" ? ["the volume of this broker's WAL is at its limit, so producers may wait"] : [];
+    const isVolumeFull = this.#bottleneck.resource === "volume" || this.#options.wal.isVolumeLimiting;
+    return isVolumeFull ? ["the volume of this broker's WAL is at its limit, so producers may wait"] : [];
   }
 
   /** Hot path. */

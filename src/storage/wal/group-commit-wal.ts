@@ -321,6 +321,10 @@ export class GroupCommitWal implements Wal {
     return this.#notes.note(slot, slotHash);
   }
 
+  get isVolumeLimiting(): boolean {
+    return this.#budget?.isLimiting ?? false;
+  }
+
   countReplicaWrite(bytes: number): void {
     this.#budget?.countReplicaWrite(bytes);
   }

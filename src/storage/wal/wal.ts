@@ -190,6 +190,9 @@ export interface Wal {
   /** Notes the newest metadata slot seen, with its hash, in the header (durable when it resolves); calls in between are coalesced. */
   noteMetadataSlot(slot: number, slotHash: string): Promise<void>;
 
+  /** Commits or reads wait for the limit of the volume, or did so in the last seconds. */
+  readonly isVolumeLimiting: boolean;
+
   /** A write for another broker's WAL replica begins on the same volume. It does not wait, and leaves less for this WAL. */
   countReplicaWrite(bytes: number): void;
 

@@ -15,7 +15,7 @@ function makeAdmission() {
     listener = given;
   };
   const side = { isSending: false, isSendingSince: () => side.isSending };
-  const wal = { pendingBytes: 0, usedShare: 0, sides: { listed: { side } }, onDelivered };
+  const wal = { pendingBytes: 0, usedShare: 0, sides: { listed: { side } }, onDelivered, isVolumeLimiting: false };
   const logger = new RecordingLogger();
   const uploads = { backlogBytes: 0 };
   const options = {
@@ -164,4 +164,11 @@ test("a sender that has left is not admitted, and closing lets all others go on"
   leaving.abort("gone");
   admission.close();
   expect([await left, admitted]).toEqual(["gone", ["a", "b"]]);
+});
+
+test("a WAL that keeps to the limit of its volume is a warning, although no producer waits here", () => {
+  const { admission, wal } = makeAdmission();
+  expect(admission.getWarnings()).toEqual([]);
+  wal.isVolumeLimiting = true;
+  expect(admission.getWarnings()).toEqual([expect.stringContaining("the volume of this broker's WAL is at its limit")]);
 });

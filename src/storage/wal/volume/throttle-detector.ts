@@ -21,6 +21,8 @@ const FEWEST_STALLS = 3;
 
 export interface Throttling {
   readonly kind: "periodic" | "queued";
+  /** How long the measurement has taken. */
+  readonly spanMs: number;
   /** Reads and writes together. */
   readonly delivered: Rates;
   /** A share of the time, between 0 and 1. */
@@ -109,6 +111,7 @@ function measure(kind: Throttling["kind"], first: Mark, last: Mark): Throttling 
   const operations = last.operations - first.operations;
   return {
     kind,
+    spanMs,
     delivered: { operations: (operations * 1000) / spanMs, bytes: ((last.bytes - first.bytes) * 1000) / spanMs },
     stalledShare: Math.min(1, (last.stalledMs - first.stalledMs) / spanMs),
     readShare: (last.readOperations - first.readOperations) / operations,

@@ -8,7 +8,8 @@
  * - Writes for other brokers' replicas never wait, because their owners pace them. They leave less for this WAL's commits and reads.
  * - Reads get what the writes leave (`read-queue.ts`). While no limit is known, that of a gp3 volume is assumed, and rises as the load
  *   needs.
- * - When the volume throttles all the same, what it delivered is its limit (`stall-watch.ts`, `throttle-detector.ts`, `volume-limit.ts`).
+ * - When the volume throttles all the same, what it delivered may be its limit (`stall-watch.ts`, `throttle-detector.ts`). A trial of some
+ *   seconds confirms that or ends it (`volume-limit.ts`, `limit-trial.ts`).
  *
  * The budget only delays. It has no part in order or durability.
  */
@@ -97,6 +98,11 @@ export class VolumeBudget {
     this.#setReserves(0);
   }
 
+  /** The volume has throttled in the last seconds, or commits and reads wait for its known limit. */
+  get isLimiting(): boolean {
+    return this.#report.isLimiting;
+  }
+
   /** How long the next commit must wait, which has `bytes` so far. Ask again whenever it has grown. */
   getWriteWaitMs(nowMs: number, bytes: number, canGrow: boolean): number {
     const gathers = canGrow && bytes < OPERATION_BYTES;
@@ -128,6 +134,8 @@ export class VolumeBudget {
     const stalledMs = this.#stalls.end(nowMs, write);
     if (stalledMs === 0) return;
     this.#report.stalledSeconds.add(stalledMs / 1000);
+    this.#operations.noteStall(stalledMs);
+    this.#bytes.noteStall(stalledMs);
     const throttling = this.#throttles.noteStall(nowMs, stalledMs);
     if (throttling !== undefined) this.#learn(nowMs, throttling);
   }
@@ -192,11 +200,8 @@ export class VolumeBudget {
     const usesUp = (limit: VolumeLimit, rate: number): boolean => limit.known !== undefined && limit.isExhaustedBy(rate);
     this.#exhaustedReviews = usesUp(this.#operations, used.operations) || usesUp(this.#bytes, used.bytes) ? this.#exhaustedReviews + 1 : 0;
     if (this.#exhaustedReviews >= EXHAUSTED_REVIEWS) this.#report.noteExhausted(used);
-    // Only writes are watched for stalls, so a time without them proves nothing.
-    if (writtenBytes > 0) {
-      this.#operations.review(nowMs, used.operations);
-      this.#bytes.review(nowMs, used.bytes);
-    }
+    this.#operations.review(nowMs, nowMs - startMs, used.operations, writtenBytes > 0);
+    this.#bytes.review(nowMs, nowMs - startMs, used.bytes, writtenBytes > 0);
     this.#writeShare = hasReads ? WRITE_SHARE : 1;
     this.#copyOperationsPerSecond = copyOperations / seconds;
     this.#setRates();
@@ -212,8 +217,9 @@ export class VolumeBudget {
     const [nearOperations, nearBytes] = [this.#operations.isNear(delivered.operations), this.#bytes.isNear(delivered.bytes)];
     const operationBytes = delivered.bytes / delivered.operations;
     const isClear = nearOperations !== nearBytes;
-    if (isClear ? nearOperations : operationBytes < LARGE_OPERATION_BYTES) this.#operations.measure(nowMs, delivered.operations);
-    if (isClear ? nearBytes : operationBytes > SMALL_OPERATION_BYTES) this.#bytes.measure(nowMs, delivered.bytes);
+    if (isClear ? nearOperations : operationBytes < LARGE_OPERATION_BYTES)
+      this.#operations.measure(nowMs, delivered.operations, throttling);
+    if (isClear ? nearBytes : operationBytes > SMALL_OPERATION_BYTES) this.#bytes.measure(nowMs, delivered.bytes, throttling);
     this.#setRates();
   }
 

@@ -1,4 +1,4 @@
-/** Tells the operator how much of the volume is used, and when it limits the broker: metrics and two log events. */
+/** Tells the operator how much of the volume is used, and when it limits the broker: metrics, two log events and a warning. */
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import type { Counter, Logger, Metrics } from "../../../telemetry/telemetry.ts";
 import { countOperations, type Rates } from "./allowance.ts";
@@ -7,6 +7,8 @@ import type { VolumeLimit } from "./volume-limit.ts";
 
 /** The volume counts as limiting for so long after the last sign. A scrape every 30 s sees each case. */
 const LIMITED_MS = 30_000;
+/** The warning of the broker describes the present, so it ends sooner. It outlasts the pacing of a trial. */
+const WARNED_MS = 5_000;
 
 export const VOLUME_REMEDY = "give the volume more IOPS or throughput, or spread the load over more brokers";
 
@@ -53,6 +55,7 @@ export class VolumeReport {
   readonly #options: VolumeReportOptions;
   /** Set while the volume counts as limiting. */
   #relief: TimerHandle | undefined;
+  #lastSignMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: VolumeReportOptions) {
     const { metrics, operations, bytes } = options;
@@ -73,6 +76,10 @@ export class VolumeReport {
       "Throughput that the WAL's volume allows, as stated or measured; 0 when unknown",
       () => Math.round(bytes.known ?? 0),
     );
+  }
+
+  get isLimiting(): boolean {
+    return this.#options.clock.monotonicMs() - this.#lastSignMs < WARNED_MS;
   }
 
   noteThrottled({ delivered, stalledShare }: Throttling): void {
@@ -96,6 +103,7 @@ export class VolumeReport {
 
   #noteLimited(cause: string, used: Rates, what: string, remedy: string): void {
     const { clock, logger } = this.#options;
+    this.#lastSignMs = clock.monotonicMs();
     if (this.#relief === undefined) {
       const [iops, bytesPerSecond] = [Math.round(used.operations), Math.round(used.bytes)];
       const message = `${what}, at ${iops} IOPS and ${(bytesPerSecond / 1e6).toFixed(1)} MB/s; ${remedy}`;

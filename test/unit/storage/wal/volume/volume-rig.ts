@@ -13,6 +13,8 @@ import { appendOne, entryOf, openTestWal, TOPIC_A } from "../wal-harness.ts";
 const MEBIBYTE = 2 ** 20;
 const OPERATION_BYTES = 256 * 1024;
 const PERIOD_MS = 100;
+/** After a pause of the process, the thread that writes runs so much later than the event loop. */
+const THREAD_WAKE_MS = 3;
 const STREAM = { topicId: TOPIC_A, partition: 0 };
 
 /** One budget for reads and writes. `periodic` refills it every 100 ms, as Linux does. `queued` serves one request after the other. */
@@ -24,6 +26,8 @@ export interface VolumeModel {
   readonly noise?: number;
   /** The whole process stands still so often each second, for up to 40 ms. */
   readonly pausesPerSecond?: number;
+  /** The volume stalls at the start of each period, whatever the load is. With `isQuota` the process stands still, and its writes too. */
+  readonly stalls?: { readonly everyMs: number; readonly forMs: number; readonly isQuota?: boolean };
 }
 
 export const GP3 = { iops: 3000, bytesPerSecond: 125e6 };
@@ -88,6 +92,10 @@ export class VolumeRig {
       void this.#serve(bytes, true);
       this.holdCopy(perSecond, bytes);
     });
+  }
+
+  get isLimiting(): boolean {
+    return this.#wal.isVolumeLimiting;
   }
 
   async readMetric(name: string): Promise<number> {
@@ -193,6 +201,12 @@ export class VolumeRig {
       this.#period.operations += operations;
       this.#period.bytes += bytes;
       startMs = Math.max(nowMs, this.#period.index * PERIOD_MS);
+    }
+    const { stalls } = this.model;
+    if (stalls !== undefined && nowMs % stalls.everyMs < stalls.forMs) {
+      const leftMs = stalls.forMs - (nowMs % stalls.everyMs);
+      if (stalls.isQuota) this.time.schedule(0, () => this.time.standStill(leftMs));
+      startMs = Math.max(startMs, nowMs + leftMs + (stalls.isQuota ? THREAD_WAKE_MS : 0));
     }
     const noiseMs = isWrite && this.#draw() < noise ? 3 + 9 * this.#draw() : 0;
     return this.time.sleep(startMs - nowMs + 0.1 + bytes / 2e6 + noiseMs);
