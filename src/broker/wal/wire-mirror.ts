@@ -60,7 +60,7 @@ function makePreference({ config, world, metadata, peers, buckets }: MirrorInput
     world.logger.warn("config.warning", message, { key: "zone.buckets" });
   }
   if (walRemote?.kind !== "peer") {
-    const checks = { findObstacle: makeOwnZoneCheck(config, world), probe: buckets.probe };
+    const checks = { ...makeOwnZoneCheck(config, world), probe: buckets.probe };
     return new BucketPreference({ ...world, ...checks, buckets: listWantedBuckets(config), whyNone: explainNoBucket(config) });
   }
   if (rack === undefined) {

@@ -25,6 +25,8 @@ export interface BucketPreferenceOptions {
   readonly whyNone?: string;
   /** Why the bucket must not be used although it may work. It is asked before each probe. */
   readonly findObstacle?: (store: string) => Promise<string | undefined>;
+  /** While it is true, `findObstacle` is also asked about the buckets that are in order. */
+  readonly isProvisional?: () => boolean;
   /** Proves that the bucket takes conditional writes. Rejects with a Trouble, or with the reason of `signal`. */
   readonly probe: (store: string, signal: AbortSignal) => Promise<unknown>;
   readonly clock: Clock;
@@ -34,6 +36,10 @@ export interface BucketPreferenceOptions {
 interface Candidate extends WantedBucket {
   /** Why it is not used. */
   obstacle: string | undefined;
+  /** The last answer of `findObstacle`. */
+  ban?: string | undefined;
+  /** That answer may change. */
+  isProvisional?: boolean | undefined;
   readonly failures: FailureSeries;
   /** The time of its quickest probe. */
   quickestMs: number;
@@ -58,7 +64,7 @@ export class BucketPreference implements SidePreference {
       const obstacle = bucket.store === CLUSTER_STORE ? undefined : UNASKED;
       const candidate: Candidate = { ...bucket, obstacle, failures: new FailureSeries(), quickestMs: Number.POSITIVE_INFINITY };
       candidate.probing = this.#tasks.nowAndEvery(
-        () => (candidate.obstacle === undefined ? undefined : PROBE_EVERY_MS),
+        () => (candidate.obstacle === undefined && candidate.isProvisional !== true ? undefined : PROBE_EVERY_MS),
         (signal) => this.#probe(candidate, signal),
       );
       return candidate;
@@ -79,7 +85,10 @@ export class BucketPreference implements SidePreference {
     return this.#candidates.map(describeObstacle).join("; ") || (this.#options.whyNone ?? "no bucket is configured");
   }
 
-  findFault(): undefined {}
+  findFault(place: SidePlace): string | undefined {
+    const ban = this.#find(place)?.ban;
+    return ban && `its bucket ${ban}`;
+  }
 
   noteLost(place: SidePlace): void {
     const candidate = this.#find(place);
@@ -102,11 +111,14 @@ export class BucketPreference implements SidePreference {
   }
 
   async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {
-    const { clock, probe, findObstacle } = this.#options;
-    if (candidate.obstacle === undefined || candidate.failures.isPaused(clock.monotonicMs())) return;
-    const obstacle = findObstacle && (await findObstacle(candidate.store));
-    if (obstacle !== undefined) candidate.obstacle = obstacle;
-    if (obstacle !== undefined || closing.aborted) return;
+    const { clock, probe, findObstacle, isProvisional } = this.#options;
+    if (candidate.failures.isPaused(clock.monotonicMs())) return;
+    // A guess may be replaced just after it has given the answer.
+    const wasProvisional = isProvisional?.();
+    candidate.ban = findObstacle && (await findObstacle(candidate.store));
+    candidate.isProvisional = wasProvisional || isProvisional?.();
+    candidate.obstacle = candidate.ban ?? candidate.obstacle;
+    if (candidate.ban !== undefined || candidate.obstacle === undefined || closing.aborted) return;
     const { leastMs, mostMs, timesQuickest } = PROBE_WITHIN;
     const beganMs = clock.monotonicMs();
     const timeout = new CallTimeout(clock, Math.min(mostMs, Math.max(leastMs, Math.ceil(timesQuickest * candidate.quickestMs))), closing);
