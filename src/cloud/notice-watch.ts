@@ -3,6 +3,7 @@
  *
  * A failed read gives no notice, and withdraws none. The last valid answer stands until a minute after the end that it has announced.
  */
+import { type Backoff, longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import { keepTrouble, Trouble } from "../base/trouble.ts";
@@ -23,6 +24,8 @@ export interface StandingNotice extends Omit<Notice, "leftMs"> {
 }
 
 const READ_EVERY_MS = 1_000;
+/** GKE hides a path for good, but a service may also lack it only for a moment. */
+const ABSENT_RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 600_000 };
 const FIRST_READ_WITHIN_MS = 1_000;
 /** Maintenance is announced up to days before. */
 const MAINTENANCE_LEAD_MS = 60_000;
@@ -36,7 +39,8 @@ export class NoticeWatch {
   readonly #tasks: PeriodicTasks;
   readonly #standing = new Map<NoticeSource, readonly StandingNotice[]>();
   readonly #failing = new Set<NoticeSource>();
-  readonly #absent = new Set<NoticeSource>();
+  /** In how many reads the service has lacked the path, since the last valid answer. */
+  readonly #absent = new Map<NoticeSource, number>();
   readonly #listeners: (() => void)[] = [];
   readonly #failures: Counter;
 
@@ -57,7 +61,10 @@ export class NoticeWatch {
       if (this.#standing.size === cloud.sources.length) resolve();
     });
     for (const source of cloud.sources) {
-      const pauseMs = (): number | undefined => (this.#absent.has(source) ? undefined : READ_EVERY_MS);
+      const pauseMs = (): number => {
+        const absences = this.#absent.get(source);
+        return absences === undefined ? READ_EVERY_MS : longestPauseMs(ABSENT_RETRY, absences);
+      };
       this.#tasks.nowAndEvery(pauseMs, () => this.#read(source));
     }
   }
@@ -116,14 +123,17 @@ export class NoticeWatch {
     const { logger } = this.#options;
     const cloud = this.#cloud.name;
     if (trouble === undefined) {
-      const hasRecovered = this.#failing.delete(source) && this.#failing.size === 0;
+      const [hasFailed, wasAbsent] = [this.#failing.delete(source), this.#absent.delete(source)];
+      const hasRecovered = (hasFailed || wasAbsent) && this.#failing.size === 0;
       if (hasRecovered) logger.info("cloud.readable", "the cloud's interruption notices can be read again", { cloud });
       return;
     }
     const { code, message, remedy } = trouble;
     if (code === NO_NOTICES) {
-      this.#absent.add(source);
-      logger.warn("cloud.unreadable", `the cloud's interruption notices are not read: ${message}`, { cloud, code, remedy });
+      const absences = this.#absent.get(source) ?? 0;
+      this.#absent.set(source, absences + 1);
+      if (absences === 0)
+        logger.warn("cloud.unreadable", `the cloud's interruption notices are not available: ${message}`, { cloud, code, remedy });
       return;
     }
     this.#failures.add(1);

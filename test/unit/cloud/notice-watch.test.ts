@@ -80,10 +80,23 @@ test("maintenance is due a minute before its time and wins over a pause, and a r
   expect([seen, watch.recommendation?.kind]).toEqual([[undefined, "pause", "maintenance"], "rebalance"]);
 });
 
-test("cloud way 22: a path that the service does not have is reported once, and not read again", async () => {
+test("cloud way 22: a path that the service does not have is reported once, and read ever more rarely", async () => {
   const { watch, service, logger, metrics, pass } = begin(new Trouble({ code: "cloud-no-notices", message: "404", retryable: false }));
-  await pass(5);
+  await pass(100);
   await watch.whenRead;
-  expect([service.readCount, logger.names()]).toEqual([1, ["cloud.unreadable"]]);
+  expect({ reads: service.readCount, events: logger.names() }).toEqual({ reads: 6, events: ["cloud.unreadable"] });
   expect(await metrics.render()).toContain("weir_cloud_read_failures_total 0");
+});
+
+test("a path that was missing for a moment is read again within seconds", async () => {
+  const { watch, service, logger, pass } = begin(new Trouble({ code: "cloud-no-notices", message: "404", retryable: false }));
+  await pass(1);
+  service.answer = [];
+  await pass(2);
+  service.answer = [SPOT];
+  await pass(1);
+  expect({ due: watch.due?.kind, events: logger.names() }).toEqual({
+    due: "spot",
+    events: ["cloud.unreadable", "cloud.readable", "cloud.notice"],
+  });
 });
