@@ -10,7 +10,9 @@ export const IDLE_MS = 90_000;
 /** A share of its limit. A worker that holds more after a job is replaced. */
 const KEPT_MEMORY_SHARE = 0.7;
 const LONG_WORK_BYTES = 8 * 1024 ** 2;
-/** After a worker was starved, the others keep their nice value for so long. */
+/** After a worker was starved, the others keep their nice value for so long. That is enough for the retry of its job. */
+export const FIRST_CROWDED_MS = 60_000;
+/** The same after a worker was starved again, within so long after the end of that time. */
 export const CROWDED_MS = 30 * 60_000;
 
 export class WorkerPool {
@@ -19,7 +21,7 @@ export class WorkerPool {
   readonly #idle = new Map<WorkerProcess, TimerHandle>();
   #busyCount = 0;
   #hasToldGaps = false;
-  #crowdedUntilMs = 0;
+  #crowdedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: WorkerParts & { readonly logger: Logger; readonly starts: Counter }) {
     this.#parts = parts;
@@ -51,7 +53,7 @@ export class WorkerPool {
       return result;
     } catch (error) {
       if (worker.isStarved) {
-        this.#crowdedUntilMs = this.#parts.clock.monotonicMs() + CROWDED_MS;
+        this.#noteStarved();
         this.close();
       }
       worker.end();
@@ -70,6 +72,13 @@ export class WorkerPool {
   /** Ends the idle workers. The others end with their signals. */
   close(): void {
     while (this.#idle.size > 0) this.#takeIdle()!.end();
+  }
+
+  #noteStarved(): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    // Workers that starve side by side count once.
+    if (nowMs < this.#crowdedUntilMs) return;
+    this.#crowdedUntilMs = nowMs + (nowMs - this.#crowdedUntilMs < CROWDED_MS ? CROWDED_MS : FIRST_CROWDED_MS);
   }
 
   async #greet(worker: WorkerProcess): Promise<void> {

@@ -6,7 +6,7 @@ import type { JobCall } from "../../../../src/table/jobs/job-call.ts";
 import { type JobClientParts, MAX_OPEN_CALLS } from "../../../../src/table/jobs/job-client.ts";
 import { LEASE_MS } from "../../../../src/table/jobs/job-server.ts";
 import type { ConvertJob } from "../../../../src/table/jobs/table-job.ts";
-import { CROWDED_MS, IDLE_MS } from "../../../../src/table/worker/worker-pool.ts";
+import { CROWDED_MS, FIRST_CROWDED_MS, IDLE_MS } from "../../../../src/table/worker/worker-pool.ts";
 import { JobRig, large, NEVER, quiesce } from "./job-rig.ts";
 
 const overWire = <Value>(value: Value): Value => decodeBody(encodeBody(value)) as Value;
@@ -136,7 +136,7 @@ test("a worker that cannot be started makes the job fail as retryable", async ()
   expect(await rig.fail()).toMatchObject({ code: "table-worker-failed", retryable: true });
 });
 
-test("long work is left to idle cores, but not for a while after a worker has starved there", async () => {
+test("long work is left to idle cores, but not for a minute after a worker has starved there, and for longer after a second one", async () => {
   const rig = await prepare();
   let [demotions, hasIdleCores] = [0, false];
   rig.wrapWorker = (start, listener) => {
@@ -157,10 +157,17 @@ test("long work is left to idle cores, but not for a while after a worker has st
   await pass(rig, 6_000);
   expect(await starved).toMatchObject({ retryable: true, message: expect.stringContaining("no idle core") });
   expect([(await rig.run(job)).errorRows, demotions]).toEqual([0, 1]);
+  await rig.api.clock.advance(FIRST_CROWDED_MS);
+  const starvedAgain = rig.fail(job);
+  await pass(rig, 6_000);
+  await starvedAgain;
+  await rig.api.clock.advance(FIRST_CROWDED_MS);
+  await rig.run(job);
+  expect(demotions).toBe(2);
   await rig.api.clock.advance(CROWDED_MS);
   hasIdleCores = true;
   await rig.run(job);
-  expect(demotions).toBe(2);
+  expect(demotions).toBe(3);
 });
 
 test("a slow worker that could not be moved to idle cores is not ended as starved", async () => {
