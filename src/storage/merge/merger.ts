@@ -32,6 +32,7 @@ import { findLargeBytes } from "../upload/large-ranges.ts";
 import { isMergedKey, isYieldedKey, mergedKey, yieldedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
 import { hasYielded } from "./block-joiner.ts";
+import { DamagedParts } from "./damaged-parts.ts";
 import { countParallelReads, InputBytes } from "./input-bytes.ts";
 import { MERGE_JOB, type MergeJob } from "./merge-job.ts";
 import { makeOutput, type Output, type OutputBlock, type Section, toReplacement } from "./merge-output.ts";
@@ -124,14 +125,11 @@ const WHOLE_OBJECTS_BYTES_PER_SECOND = 300 * 1024 * 1024;
 const MIN_PIECE_SHARE = 3 / 16;
 const UNCOMMITTED_PACKS = 3;
 const WHOLE_OBJECT = "*";
-/** The damage may have happened on the way here, or an operator may have restored the object. */
-const DAMAGE_RETRY_MS = 86_400_000;
 
 export class Merger {
   readonly #options: MergerOptions;
-  /** By object: the streams whose part cannot be read, or WHOLE_OBJECT. They are left where they are, and tried again once a day. */
-  readonly #damaged = new Map<string, Set<string>>();
-  #damageClearedMs: number;
+  /** A part is that of a stream, or WHOLE_OBJECT. */
+  readonly #damaged: DamagedParts;
   /** By the token of a stream's ranges, so that unchanged streams are not walked again. */
   readonly #unmergedKeys = new WeakMap<object, readonly string[]>();
   /** By the same token: the offsets from the stream's first large range to its last one. */
@@ -143,14 +141,14 @@ export class Merger {
 
   constructor(options: MergerOptions) {
     this.#options = options;
-    this.#damageClearedMs = options.clock.monotonicMs();
+    this.#damaged = new DamagedParts(options.clock);
     const { metrics } = options;
     this.#mergedObjects = metrics.counter("weir_merge_objects_total", "Segment objects written by merging smaller ones.");
     this.#mergedBytes = metrics.counter("weir_merge_object_bytes_total", "Bytes of segment objects written by merging smaller ones.");
     metrics.observedGauge(
       "weir_merge_damaged_ranges",
       "Damaged parts of segment objects that merging found in the last day and skipped.",
-      () => [...this.#damaged.values()].reduce((sum, { size }) => sum + size, 0),
+      () => this.#damaged.count,
     );
   }
 
@@ -206,7 +204,7 @@ export class Merger {
 
   /** False: the stream's part of the object has been found damaged. */
   canCopy(stream: StreamId, objectKey: string): boolean {
-    const parts = this.#damaged.get(objectKey);
+    const parts = this.#damaged.listSkipped(objectKey);
     return parts === undefined || !(parts.has(WHOLE_OBJECT) || parts.has(streamKey(stream)));
   }
 
@@ -217,7 +215,7 @@ export class Merger {
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
     const turns = new Turns(this.#options.clock, "merging");
-    this.#forgetOldDamage();
+    this.#damaged.review();
     for (const { stream } of streams) {
       for (const key of this.#getUnmergedKeys(stream)) if (this.canCopy(stream, key)) keys.add(key);
       if (turns.isOver) await turns.next();
@@ -249,13 +247,6 @@ export class Merger {
       if (turns.isOver) await turns.next();
     }
     return [...keys];
-  }
-
-  #forgetOldDamage(): void {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (this.#damaged.size > 0 && nowMs - this.#damageClearedMs < DAMAGE_RETRY_MS) return;
-    this.#damaged.clear();
-    this.#damageClearedMs = nowMs;
   }
 
   #getUnmergedKeys(stream: StreamId): readonly string[] {
@@ -332,7 +323,7 @@ export class Merger {
 
   /** Undefined: the object is missing or its index is damaged. Rejects with a store Trouble. */
   async readIndex(key: string, signal: AbortSignal, tailBytes = SHORT_TAIL_BYTES): Promise<SegmentIndex | undefined> {
-    if (this.#damaged.get(key)?.has(WHOLE_OBJECT)) return undefined;
+    if (this.#damaged.listSkipped(key)?.has(WHOLE_OBJECT)) return undefined;
     const read = (): Promise<SegmentIndex | undefined> => readIndex(this.#options, key, tailBytes, signal);
     try {
       // What was damaged on its way here is whole when it is read again.
@@ -546,9 +537,7 @@ export class Merger {
   /** Without a stream, nothing in the object can be read. */
   #noteDamage(stream: StreamId | undefined, objectKey: string, message: string): void {
     const part = stream === undefined ? WHOLE_OBJECT : streamKey(stream);
-    const parts = this.#damaged.get(objectKey) ?? new Set();
-    if (parts.has(part)) return;
-    this.#damaged.set(objectKey, parts.add(part));
+    if (!this.#damaged.add(objectKey, part)) return;
     const fields = stream === undefined ? { objectKey } : { partition: part, objectKey };
     this.#options.logger.error(
       "merge.damaged",

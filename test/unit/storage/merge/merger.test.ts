@@ -317,3 +317,24 @@ test("if one object of a pack is not written, the others are committed before th
   expect([...objectsOf(world)].filter(isMergedKey).sort()).toEqual(created.sort());
   expect([created.length, world.storage.heldBytes]).toEqual([2, 0]);
 });
+
+test("an object that could not be read is tried again after a minute, and after a second failure a day later", async () => {
+  const { world, merge } = await writeObjects(12);
+  const keys = [2, 5].map((index) => world.metadata.commits[index]!.objectKey);
+  const objects = await Promise.all(keys.map(async (key) => (await world.store.get(key))!.slice()));
+  const restoreAndMerge = async (at: number, afterMs: number): Promise<number> => {
+    await world.store.put(keys[at]!, objects[at]!);
+    await world.clock.advance(afterMs);
+    await merge();
+    return keys.filter((key) => objectsOf(world).has(key)).length;
+  };
+  await world.store.delete(keys);
+  await merge();
+  const left = {
+    afterMinute: await restoreAndMerge(0, 60_000),
+    afterHour: await restoreAndMerge(1, 3_600_000),
+    afterDay: await restoreAndMerge(1, 86_400_000),
+  };
+  expect(left).toEqual({ afterMinute: 1, afterHour: 1, afterDay: 0 });
+  expect(world.logger.names().filter((name) => name === "merge.damaged")).toHaveLength(2);
+});
