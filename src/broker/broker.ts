@@ -140,7 +140,8 @@ export class Broker {
 
   /** What /readyz reports without making the broker unready. */
   getWarnings(): readonly string[] {
-    return [...this.parts.owned.storage.admission.getWarnings(), ...this.parts.services.getWarnings()];
+    const { owned, server, services } = this.parts;
+    return [...owned.storage.admission.getWarnings(), ...server.getWarnings(), ...services.getWarnings()];
   }
 
   /** Why clients are not served well now. Empty if they are. */

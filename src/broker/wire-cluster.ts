@@ -30,6 +30,7 @@ export interface Membership {
   followFitness(fitness: Fitness["store"]): void;
   /** As in `StoreFitness`. */
   readonly isYielding: () => boolean;
+  getWarnings(): readonly string[];
   /** This broker takes over no other after it. */
   close(): void;
 }
@@ -43,7 +44,7 @@ export function wireMembership(
   const { nodeId } = config;
   followMembers({ metadata, peers, nodeId, logger });
   const offline = new OfflinePartitions({ metadata, clock, logger, metrics });
-  if (!isShared) return { offline, followFitness: () => {}, isYielding: () => false, close: () => {} };
+  if (!isShared) return { offline, followFitness: () => {}, isYielding: () => false, getWarnings: () => [], close: () => {} };
   const fencer = new ProcessFencer({ ...world, rebooted: new RebootedWals(config, world, metadata) });
   const hasStandby = config.getBoolean("takeover.standby.enable");
   const waitMs = config.getNumber("takeover.wait.ms");
@@ -68,7 +69,7 @@ export function wireMembership(
   const followFitness = (fitness: Fitness["store"]): void => {
     followed = fitness;
   };
-  return { offline, followFitness, isYielding, close: () => takeover.close() };
+  return { offline, followFitness, isYielding, getWarnings: () => takeover.getWarnings(), close: () => takeover.close() };
 }
 
 export interface Cluster extends Service {
@@ -132,7 +133,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
       const difference = access?.difference;
       const ofAccess = difference === undefined ? [] : [`the brokers of the cluster differ in how they authorize clients: ${difference}`];
       const ofLeaving = leaving.status?.isReady === true ? [leaving.status.text] : [];
-      return [...ofLeaving, ...ofAccess, ...fitness.describe().warnings, ...(balance?.getWarnings() ?? [])];
+      return [...ofLeaving, ...ofAccess, ...fitness.describe().warnings, ...membership.getWarnings(), ...(balance?.getWarnings() ?? [])];
     },
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {

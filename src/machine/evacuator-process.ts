@@ -17,6 +17,8 @@ export interface Evacuators {
   evacuate(order: EvacuationOrder, parent?: EvacuationParent, signal?: AbortSignal): Promise<number>;
   /** Keeps a standby that has read the metadata log up to `slot`. Undefined dismisses it. It is called at every check. */
   standBy(slot: number | undefined): void;
+  /** A standby is wanted, and keeps failing. */
+  readonly isStandbyFailing?: boolean;
 }
 
 /** What a running broker does for its evacuator. */
@@ -53,6 +55,7 @@ interface Child {
   readonly process: Subprocess;
   parent: EvacuationParent | undefined;
   toldSlot: number;
+  readonly startedMs: number;
 }
 
 /** Each time costs three requests to the object store beside those for the slots. */
@@ -61,6 +64,8 @@ const FOLLOW_EVERY_MS = 1_000;
 const RESTART: Backoff = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
 /** A failure that comes so long after the previous one counts as the first. */
 const STEADY_MS = 300_000;
+/** A standby counts as failing after so many failures, until one has run for so long. */
+const FAILING = { failures: 3, untilRunMs: 10_000 };
 
 export class EvacuatorProcesses implements Evacuators {
   readonly #getInheritance: () => unknown;
@@ -68,6 +73,7 @@ export class EvacuatorProcesses implements Evacuators {
   #standby: Child | undefined;
   #nextStepMs = 0;
   #failures = { count: 0, lastMs: 0 };
+  #isFailing = false;
 
   /** `getInheritance` returns the settings of this process, because the child belongs to the same cluster. */
   constructor(getInheritance: () => unknown, clock: Pick<Clock, "monotonicMs">) {
@@ -75,14 +81,22 @@ export class EvacuatorProcesses implements Evacuators {
     this.#clock = clock;
   }
 
+  get isStandbyFailing(): boolean {
+    return this.#isFailing;
+  }
+
   standBy(slot: number | undefined): void {
-    if (slot === undefined) this.#dismiss();
-    else this.#follow(slot);
+    if (slot === undefined) {
+      this.#isFailing = false;
+      this.#dismiss();
+    } else this.#follow(slot);
   }
 
   #follow(slot: number): void {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs < this.#nextStepMs || slot === this.#standby?.toldSlot) return;
+    const running = this.#standby?.process.exitCode === null && this.#standby.process.signalCode === null ? this.#standby : undefined;
+    if (running !== undefined && nowMs - running.startedMs >= FAILING.untilRunMs) this.#isFailing = false;
+    if (nowMs < this.#nextStepMs || slot === running?.toldSlot) return;
     this.#standby ??= this.#tryStartStandby();
     const isTold = this.#tell({ kind: "follow", slot });
     if (this.#standby !== undefined) this.#standby.toldSlot = slot;
@@ -93,6 +107,7 @@ export class EvacuatorProcesses implements Evacuators {
   #countFailure(nowMs: number): number {
     const { count, lastMs } = this.#failures;
     this.#failures = { count: nowMs - lastMs < STEADY_MS ? count + 1 : 1, lastMs: nowMs };
+    this.#isFailing ||= this.#failures.count >= FAILING.failures;
     return longestPauseMs(RESTART, this.#failures.count);
   }
 
@@ -137,7 +152,7 @@ export class EvacuatorProcesses implements Evacuators {
       stderr: "inherit",
       ipc: (message: ChildMessage) => void serve(child, message),
     });
-    const child: Child = { process, parent: undefined, toldSlot: -1 };
+    const child: Child = { process, parent: undefined, toldSlot: -1, startedMs: this.#clock.monotonicMs() };
     return child;
   }
 }

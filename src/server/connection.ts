@@ -388,6 +388,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       use(new MemoryLease(budget, bytes));
       return true;
     }
+    this.shared.noteMemoryWait();
     this.budgetWait = budget.waitFor(bytes, () => {
       this.budgetWait = undefined;
       this.lastActivityMs = this.shared.clock.monotonicMs();

@@ -12,6 +12,7 @@ import { hostOf } from "../base/ip-address.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import type { AcceptEvents, ConnectionEvents, Transport, TransportConnection, TransportListener } from "../base/transport.ts";
 import { stackOf, Trouble } from "../base/trouble.ts";
+import type { LastingCondition } from "../base/waits/lasting-condition.ts";
 import type { AcceptLimits } from "../config/accept-limits.ts";
 import type { ListenerConfig } from "../config/config.ts";
 import { parsePrincipalRules } from "../security/principal-mapping.ts";
@@ -24,7 +25,7 @@ import { ChunkPool } from "./chunk-pool.ts";
 import { Connection, type ListenerIdentity } from "./connection.ts";
 import { Dispatcher, type RoutedRequest } from "./dispatcher.ts";
 import { LoginFailures } from "./login-failures.ts";
-import { MemoryGate } from "./memory-gate.ts";
+import { MEMORY_WARNING, MemoryGate, watchMemoryWaits } from "./memory-gate.ts";
 import { STAGING_BYTES } from "./output-queue.ts";
 import { ReachedListeners } from "./reached-listeners.ts";
 import { CLOSE_REASONS, type CloseCause, type CloseReason, type ConnectionLimits, type ServerShared } from "./server-shared.ts";
@@ -100,6 +101,7 @@ export class KafkaServer {
   private measureAddress: (host: string) => number = () => 0;
   private catchUp: (() => Promise<void>) | undefined;
   readonly #tasks: PeriodicTasks;
+  readonly #memoryWaits: LastingCondition;
   private nextConnectionId = 1;
   private onEmpty: (() => void) | undefined;
   private isDraining = false;
@@ -110,6 +112,7 @@ export class KafkaServer {
     this.#tasks = new PeriodicTasks(options);
     this.standstill = new Standstill(clock);
     this.gate = new MemoryGate(options.requestMemoryBytes);
+    this.#memoryWaits = watchMemoryWaits(this.gate, clock, options.logger);
     this.dispatcher = new Dispatcher(clock, metrics);
     this.accepting = new AcceptControl({
       clock,
@@ -167,6 +170,7 @@ export class KafkaServer {
       isServing: false,
       reached: new ReachedListeners(clock),
       noteArrival: (nowMs) => this.noteStandstill(nowMs),
+      noteMemoryWait: () => this.#memoryWaits.watch(),
       frameBuffers: new BufferPool({
         clock,
         retainedBytes: Math.min(RETAINED_FRAME_BYTES, options.requestMemoryBytes),
@@ -184,6 +188,13 @@ export class KafkaServer {
       handlerFailed: (connection, request, error) => this.handlerFailed(connection, request, error),
       forget: (connection) => this.forget(connection),
     };
+  }
+
+  /** For /readyz and `weir cluster`. */
+  getWarnings(): readonly string[] {
+    const warnings = this.#memoryWaits.isLasting ? [MEMORY_WARNING] : [];
+    if (this.pausedListeners.size > 0) warnings.push("new connections wait, because max.connections or the file descriptors are used up");
+    return warnings;
   }
 
   /** Finds out whether the listeners could be opened now, without answering anyone. Throws the Trouble that `open` would. */

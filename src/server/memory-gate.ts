@@ -3,10 +3,16 @@
  * budget grow large, sockets are read only for frames that are charged already.
  */
 import { ByteBudget } from "../base/byte-budget.ts";
+import type { Clock } from "../base/clock.ts";
+import { LastingCondition } from "../base/waits/lasting-condition.ts";
 import { LARGE_BATCH_BYTES } from "../config/limits.ts";
+import type { Logger } from "../telemetry/telemetry.ts";
 
 /** Frames with a large batch take so much of the budget together: small ones come and go in milliseconds, and always find room. */
 const LARGE_FRAMES_SHARE = 3 / 4;
+const REPORTED_AFTER_MS = 5_000;
+
+export const MEMORY_WARNING = "requests wait for memory, because request.memory.bytes is used up";
 
 /** What a connection does about memory pressure. */
 export interface PressureListener {
@@ -48,6 +54,18 @@ export class MemoryGate {
     this.#pressing = isPressing;
     for (const connection of [...this.connections]) connection.setPressure(isPressing);
   }
+}
+
+/** Logs that connections have waited for memory for some seconds, and the end of that. */
+export function watchMemoryWaits({ budget }: MemoryGate, clock: Clock, logger: Logger): LastingCondition {
+  const message = `${MEMORY_WARNING}; if the WAL and the bucket keep up, raise it`;
+  return new LastingCondition({
+    clock,
+    isPresent: () => budget.waitingCount > 0,
+    afterMs: REPORTED_AFTER_MS,
+    onBegun: () => logger.warn("server.memory-full", message, { connections: budget.waitingCount, limitBytes: budget.capacityBytes }),
+    onEnded: () => logger.info("server.memory-sufficient", "requests no longer wait for memory"),
+  });
 }
 
 /** A claim on the budget shared by the frames of one chunk; given back when the last of them is done. */

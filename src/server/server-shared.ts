@@ -57,6 +57,8 @@ export interface ServerShared<Connection> {
   readonly isServing: boolean;
   /** Something has arrived, and was not looked at yet. */
   noteArrival(nowMs: number): void;
+  /** A connection begins to wait for request memory. */
+  noteMemoryWait(): void;
   readonly clock: Clock;
   readonly dispatcher: Dispatcher;
   readonly reached: ReachedListeners;

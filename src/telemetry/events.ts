@@ -109,6 +109,9 @@ export const EVENTS = {
     "A takeover continues with only one replica of a mirrored WAL. If the other one returns with more records, they are rescued.",
   "takeover.done": "The partitions of a dead broker were handed over. The line says how many, and how long it took.",
   "takeover.failed": "The partitions of a dead broker could not be handed over. The line before it says why. It is retried.",
+  "takeover.standby-failing":
+    "The standby process has ended or failed to start three times. A takeover by this broker may be slower or fail.",
+  "takeover.standby-recovered": "The standby process has run for 10 s, or is no longer needed.",
   "takeover.refused":
     "A broker has ended or is stopped, and its WAL is a file on a network file system. Its partitions wait until it is started again.",
   "takeover.interrupted":
@@ -156,6 +159,8 @@ export const EVENTS = {
   "server.accept-paused":
     "The limit of file descriptors or connections (`max.connections`) is reached. New connections wait in the listen backlog.",
   "server.accept-resumed": "New connections are accepted again.",
+  "server.memory-full": "Connections have waited for request memory (`request.memory.bytes`) for 5 s.",
+  "server.memory-sufficient": "No connection has waited for request memory for 5 s.",
   "server.excess-closed": "`max.connections` was lowered below the number of open connections. Those idle for longest were closed.",
   "connection.refused": "A new connection was closed, because its address already has `max.connections.per.ip` connections.",
   "connection.throttled":
@@ -336,6 +341,8 @@ export const EVENTS = {
   "objects.write-off-refused": "The metadata log rejected the record that abandons an uncommitted object.",
   "upload.waiting": "Segment objects cannot be written or committed now. The upload is retried.",
   "upload.resumed": "Segment objects are written and committed again.",
+  "upload.compression-skipped": "Uploads keep leaving records uncompressed, because processors are scarce. Merging compresses them later.",
+  "upload.compression-resumed": "Uploads no longer leave records uncompressed.",
   "upload.failed": "Uploads have stopped for a reason that a retry cannot fix. The broker exits, and its next start continues them.",
   "upload.range-gone": "Records were uploaded for a partition that was deleted or moved in the meantime. The rest of the object is used.",
   "wal.bucket-failing":

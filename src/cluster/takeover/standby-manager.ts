@@ -8,29 +8,41 @@ import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Evacuators } from "../../machine/evacuator-process.ts";
 import type { Fencer } from "../../machine/fencer.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listOthers } from "./failure-detector.ts";
 
 export interface StandbyManagerOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
   readonly fencer: Pick<Fencer, "canReach">;
-  readonly evacuators: Pick<Evacuators, "standBy">;
+  readonly evacuators: Pick<Evacuators, "standBy" | "isStandbyFailing">;
   readonly nodeId: number;
   /** `takeover.standby.enable` */
   readonly hasStandby: boolean;
   readonly clock: Pick<Clock, "monotonicMs">;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
 }
 
 const STANDBY_BROKERS = 2;
 /** After a start or a takeover, clients need the processor more than the next standby does. */
 const STANDBY_AFTER_MS = 2_000;
+const FAILING = "the standby process for takeovers keeps failing, so a takeover by this broker may be slower or fail";
 
 export class StandbyManager {
   readonly #options: StandbyManagerOptions;
   #notBeforeMs = 0;
+  #isFailing = false;
 
   constructor(options: StandbyManagerOptions) {
     this.#options = options;
     this.postpone();
+    const help = "1 while the standby process for takeovers keeps failing.";
+    options.metrics.observedGauge("weir_takeover_standby_failing", help, () => Number(this.#isFailing));
+  }
+
+  /** For /readyz and `weir cluster`. */
+  getWarnings(): readonly string[] {
+    return this.#isFailing ? [FAILING] : [];
   }
 
   postpone(): void {
@@ -41,6 +53,7 @@ export class StandbyManager {
   update(isImminent: boolean): void {
     const { metadata, fencer, evacuators, nodeId, hasStandby, clock } = this.#options;
     const { image } = metadata;
+    this.#reportFailures();
     if (isImminent) {
       evacuators.standBy(image.slot);
       return;
@@ -52,5 +65,14 @@ export class StandbyManager {
     const rank = reachable.filter((other) => other.nodeId < nodeId).length;
     if (!hasStandby || reachable.length === 0 || rank >= STANDBY_BROKERS) evacuators.standBy(undefined);
     else if (clock.monotonicMs() >= this.#notBeforeMs) evacuators.standBy(image.slot);
+  }
+
+  #reportFailures(): void {
+    const { evacuators, logger } = this.#options;
+    if (this.#isFailing === (evacuators.isStandbyFailing === true)) return;
+    this.#isFailing = !this.#isFailing;
+    if (this.#isFailing)
+      logger.warn("takeover.standby-failing", `${FAILING}; check its errors above, and the limits of memory and processes`);
+    else logger.info("takeover.standby-recovered", "the standby process for takeovers runs again, or is no longer needed");
   }
 }

@@ -144,6 +144,10 @@ export class Takeover {
     });
   }
 
+  getWarnings(): readonly string[] {
+    return this.#standby.getWarnings();
+  }
+
   close(): void {
     this.#tasks.close();
     this.#options.evacuators.standBy(undefined);

@@ -8,9 +8,10 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type BlockJobs, SPAN_FIELDS } from "../../base/jobs.ts";
+import { LastingCondition } from "../../base/waits/lasting-condition.ts";
 import { noteWork } from "../../base/work/loop-work.ts";
 import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
-import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
+import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { CompressionBudget } from "../segment/compression-budget.ts";
 import { type IsBatchCompressed, rawBlockBytes } from "../segment/data-block.ts";
 import { compareStreams, SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
@@ -25,6 +26,7 @@ export interface PartBuilderOptions {
   readonly jobs: BlockJobs;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly metrics: Metrics;
   readonly compression: CompressionBudget;
   readonly isBatchCompressed: IsBatchCompressed;
@@ -71,6 +73,8 @@ const BLOCKS_NOT_TRIED = 15;
 const MEMORY_IDLE_MS = 12_000;
 /** The pool rounds lengths up by a quarter at most. */
 const RETAINED_OBJECTS = 2.5;
+/** Blocks that were left uncompressed count until the next upload, at the default interval. Those of one upload alone are not logged. */
+const YIELDING = { countsMs: 12_000, loggedAfterMs: 15_000 };
 
 export class PartBuilder {
   readonly #options: PartBuilderOptions;
@@ -78,6 +82,8 @@ export class PartBuilder {
   /** How many of a stream's next blocks are stored without trying to compress them. */
   readonly #untriedBlocks = new WeakMap<StreamLog, number>();
   readonly #yieldedBytes: Counter;
+  readonly #yielding: LastingCondition;
+  #lastYieldMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PartBuilderOptions) {
     this.#options = options;
@@ -91,6 +97,15 @@ export class PartBuilder {
       "weir_upload_yielded_bytes_total",
       "Bytes of record batches that uploads left uncompressed because processors were scarce. Merging compresses them later.",
     );
+    const { clock, logger } = options;
+    const message = "uploads leave records uncompressed, because processors are scarce; if this lasts, add cores or let producers compress";
+    this.#yielding = new LastingCondition({
+      clock,
+      isPresent: () => clock.monotonicMs() - this.#lastYieldMs < YIELDING.countsMs,
+      afterMs: YIELDING.loggedAfterMs,
+      onBegun: () => logger.info("upload.compression-skipped", message),
+      onEnded: () => logger.info("upload.compression-resumed", "uploads no longer leave records uncompressed"),
+    });
   }
 
   /**
@@ -131,6 +146,8 @@ export class PartBuilder {
         await Promise.all(divide(wanted, Math.ceil(wanted.length / pace.jobs)).map((some) => this.#compress(object, some, level)));
       else if (wanted.length > 0) {
         hasYielded = true;
+        this.#lastYieldMs = this.#options.clock.monotonicMs();
+        this.#yielding.watch();
         this.#yieldedBytes.add(wanted.reduce((sum, { planned }) => sum + planned.payloadBytes, 0));
       }
       await this.#moveTogether(object, writer, group);

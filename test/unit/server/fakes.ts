@@ -213,6 +213,7 @@ export function makeServer(
     dispatcher,
     isServing: true,
     noteArrival: () => {},
+    noteMemoryWait: () => {},
     limits: { ...TEST_LIMITS, ...limits },
     logins,
     frameBuffers,

@@ -188,6 +188,7 @@ describe("over real sockets", () => {
     expect(
       lines.some((line) => line.event === "server.accept-paused" && line.fields?.reason === "3 connections are open, max.connections=1"),
     ).toBe(true);
+    expect(server.getWarnings()).toEqual([expect.stringContaining("new connections wait")]);
     server.limitAccepting(limitsOf({ "max.connections": "2" }));
     expect((await waiting.wait(1))[0]?.records.toString()).toBe("let me in");
     expect(server.connectionCount).toBe(2);

@@ -19,13 +19,14 @@ import {
 class SharingJobs implements BlockJobs {
   share = 1;
   calls = 0;
+  cpuMs = 0;
   readonly unpackBlock = syncJobs.unpackBlock;
   readonly copySpans = syncJobs.copySpans;
 
   async zstdCompressBlocks(_bytes: Uint8Array, spans: Uint32Array, _level: number, maxShare: number): Promise<number> {
     this.calls += 1;
     if (this.share < maxShare) spans[1] = Math.floor(spans[1]! * this.share);
-    return 0;
+    return this.cpuMs;
   }
 }
 
@@ -82,4 +83,22 @@ test("small blocks of many streams share one job, and several jobs only while so
   for (const id of ids.slice(20)) expect(tryAppendBatch(world, openStream(world, id), makeBatch(0, 1, 1, 100))).toBe(true);
   await drive(world.clock, world.storage.flushToObjects());
   expect([blockCounts, world.metadata.commits.length]).toEqual([[5, 5, 5, 5], 2]);
+});
+
+test("uploads that stay uncompressed for many seconds are logged once, and so is the end of that", async () => {
+  const jobs = new SharingJobs();
+  jobs.share = 0.5;
+  // Compression is granted 0.1 cores, so 4 s of processor time are paid off after about 40 s.
+  jobs.cpuMs = 4_000;
+  const yieldsTo = { readCores: () => 1, readUsedMs: () => 0, readIdleMs: () => 0 };
+  const world = await openWorld({ blockJobs: jobs, streams: [STREAM_A], storage: { yieldsTo } });
+  const stream = openStream(world, STREAM_A);
+  const eventsAfter = async (seconds: number): Promise<string[]> => {
+    await upload(world, jobs, stream, seconds);
+    jobs.cpuMs = 0;
+    return world.logger.names().filter((name) => name.startsWith("upload.compression"));
+  };
+  expect(await eventsAfter(2)).toEqual([]);
+  expect(await eventsAfter(23)).toEqual(["upload.compression-skipped"]);
+  expect(await eventsAfter(55)).toEqual(["upload.compression-skipped", "upload.compression-resumed"]);
 });
