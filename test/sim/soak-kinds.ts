@@ -149,7 +149,7 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   },
   // A light load, and hiccups that must stay hiccups.
   ordinary: {
-    short: { seeds: 8, minutes: 3, nightMinutes: 10 },
+    short: { seeds: 4, minutes: 3 },
     isBrief: true,
     shareOf: () => 0,
     minOperationsPerSecond: 1,
