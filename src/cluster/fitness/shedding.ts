@@ -1,9 +1,28 @@
 /** Moves away partitions that this broker cannot serve. The controller chooses the new leaders, and ignores pins, as in a drain. */
-import type { HandOver } from "../../partition/hand-over.ts";
-import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
+
+import { isLeaving, isProvenFaulty } from "../../metadata/balance/marks.ts";
+import { listServing } from "../../metadata/broker-status.ts";
+import type { BrokerState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { BATCH_PARTITIONS, type HandOver } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";
+import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import { type StreamId, streamKey } from "../../storage/types.ts";
-import { hasFitReceiver, type Surroundings } from "./receivers.ts";
+
+export interface Surroundings {
+  readonly metadata: { readonly image: ClusterImage };
+  readonly peers: Pick<PeerNetwork, "getState">;
+  readonly nodeId: number;
+}
+
+/** The last broker without a fault keeps its partitions, so a cause that follows the partitions cannot empty the cluster. */
+export function hasFitReceiver({ metadata: { image }, peers, nodeId }: Surroundings): boolean {
+  return listServing<BrokerState>(image).some((broker) => {
+    const state = peers.getState(broker.nodeId);
+    const isThere = isAnswering(state) && state?.isDraining !== true && state?.isCutOff !== true;
+    return broker.nodeId !== nodeId && isThere && !isProvenFaulty(image, broker) && !isLeaving(image, broker);
+  });
+}
 
 export interface SheddingOptions extends Surroundings {
   readonly ownership: Pick<Ownership, "leaderEpochOf">;

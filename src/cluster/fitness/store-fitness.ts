@@ -22,7 +22,7 @@ import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { type SidePlace, tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import { hasFitReceiver } from "./receivers.ts";
+import { hasFitReceiver } from "./shedding.ts";
 import type { StallWatch } from "./stall-watch.ts";
 import { type Check, StoreChecks } from "./store-checks.ts";
 import { StoreFault } from "./store-fault.ts";

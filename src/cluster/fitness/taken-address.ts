@@ -8,7 +8,7 @@ import { listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import { isAnswering } from "../../peer/peer-network.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import type { Surroundings } from "./receivers.ts";
+import type { Surroundings } from "./shedding.ts";
 
 export interface TakenAddressOptions extends Surroundings {
   readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch" | "mark" | "unmark">;
