@@ -36,7 +36,7 @@ export class MoodyBucket implements AsyncDisposable {
   }
 
   get url(): string {
-    return `s3://bucket/weir?region=us-east-1&endpoint=http://127.0.0.1:${this.#port}&pathStyle=true`;
+    return `s3://bucket-${this.#port}/weir?region=us-east-1&endpoint=http://127.0.0.1:${this.#port}&pathStyle=true`;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
