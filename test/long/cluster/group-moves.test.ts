@@ -5,6 +5,8 @@ import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
 const ROUNDS = 2;
+/** librdkafka drops a response that is later than the interval, and with it an assignment (docs/clients.md). A busy machine can need 1 s. */
+const HEARTBEAT_MS = 3_000;
 const whyNot = hasWeir ? whyNoGroupMoves() : weirMissing;
 
 testIf(whyNot === undefined, whyNot ?? "")(
@@ -15,7 +17,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
       recordMs: 100,
       rounds: ROUNDS,
       sessionMs: 15_000,
-      heartbeatMs: 1_000,
+      heartbeatMs: HEARTBEAT_MS,
       settings: {},
       say: console.log,
     });
