@@ -150,7 +150,8 @@ async function runRound(cluster: Cluster, groups: readonly Group[], delayMs: num
   let count = 0;
   for (; count < brokers.length || groups.some(({ isWaiting }) => isWaiting); count++) {
     const waiting = groups.filter(({ isWaiting }) => isWaiting).map(({ title }) => title);
-    if (performance.now() > deadlineMs) throw new Error(`after ${count} restarts, these groups have not gone on: ${waiting.join("; ")}`);
+    if (waiting.length > 0 && performance.now() > deadlineMs)
+      throw new Error(`after ${count} restarts, these groups have not gone on: ${waiting.join("; ")}`);
     const broker = brokers[(nodeId - 1 + count) % brokers.length]!;
     broker.signal("SIGTERM");
     if (ended === undefined) {
