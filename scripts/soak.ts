@@ -212,7 +212,7 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
         },
       });
       let seed = 0;
-      let left = SEEDS_PER_WORKER;
+      let left = kind.seedsPerWorker ?? SEEDS_PER_WORKER;
       const give = (): void => {
         if (isDone() || left === 0) return void child.disconnect();
         left--;

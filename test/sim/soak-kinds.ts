@@ -21,6 +21,8 @@ export interface SoakKind {
   readonly short?: { readonly seeds: number; readonly minutes: number };
   /** True: its workers end before the runtime's last compiler has paid for itself. */
   readonly isBrief?: boolean;
+  /** For a kind whose seeds leave much memory with their worker. Default: 30. */
+  readonly seedsPerWorker?: number;
   readonly shareOf: (scenario: Scenario) => number;
   /** Of each client, in a run that counts. */
   readonly minOperationsPerSecond: number;
@@ -151,6 +153,8 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   ordinary: {
     short: { seeds: 4, minutes: 3 },
     isBrief: true,
+    // One seed of 20 minutes takes over 2 GB, and the allocator keeps more with each further one.
+    seedsPerWorker: 4,
     shareOf: () => 0,
     minOperationsPerSecond: 1,
     faults: HICCUP_KINDS,

@@ -170,12 +170,12 @@ const restartWithLateName: Draw = (stage) => {
     isRestart: true,
     isNeededBy: () => false,
     run: async () => {
-      cluster.brokers.drain(host);
-      while (host.current !== undefined) await sleep(stage, 100);
+      // A host without CPU neither takes the signal nor starts a process, so both are repeated.
+      for (; host.current !== undefined; await sleep(stage, 100)) cluster.brokers.drain(host);
       cluster.hidden.add(host);
       const mend = cluster.network.breakAddress(host.address, KAFKA_PORT, how);
       await sleep(stage, 2_000);
-      cluster.brokers.startBroker(host);
+      for (; host.current === undefined; await sleep(stage, 100)) cluster.brokers.startBroker(host);
       await sleep(stage, lateMs);
       mend();
       cluster.hidden.delete(host);

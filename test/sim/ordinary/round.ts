@@ -21,6 +21,8 @@ const VERDICTS_END_MS = 30_000;
 /** The work of the last seconds may still be open, and the next hiccup would delay it. */
 const OPEN_MS = 2_000;
 const LOOK_EVERY_MS = 500;
+/** A drain and the latest name take half of it. */
+const LONGEST_HICCUP_MS = 300_000;
 const LONGEST_STALL_MS = 5_000;
 /** After a restart the balancer returns partitions. Their clients wait for the hand-over, and then look for the new leader. */
 const MOVE_MS = 1_000;
@@ -101,6 +103,7 @@ export class Rounds {
     const isInNeed = (client: Client): boolean => hiccups.some((hiccup) => hiccup.isNeededBy(client));
     this.#runUntil(() => {
       for (const client of this.#cluster.clients) if (isInNeed(client)) needing.add(client);
+      if (this.#nowMs - fromMs > LONGEST_HICCUP_MS) throw new Error(`this does not end: ${hiccups.map(({ description }) => description)}`);
       return toMs !== undefined;
     });
     return { during: { fromMs, toMs: toMs! }, needing };
