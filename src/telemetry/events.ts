@@ -360,6 +360,9 @@ export const EVENTS = {
   "wal.missing": "Partitions are offline, because the WAL with their newest records is not attached.",
   "wal.full": "The WAL is full. Produce requests wait until uploads have freed space.",
   "wal.resumed": "The WAL has space again.",
+  "wal.side-slowed":
+    "This broker cannot rule out that it was taken over, so it writes to its zone bucket only every 50 ms. A takeover could not overtake it otherwise.",
+  "wal.side-resumed": "The doubt of `wal.side-slowed` has ended.",
   "wal.side-changed": "The WAL's remote replica has moved. The line has the old place, the new place and the reason.",
   "wal.side-lost":
     "The bucket has lost this broker's WAL replica. The broker starts a new replica, or repairs this one after its next upload.",

@@ -75,6 +75,7 @@ export class BucketSide implements WalSide {
   #intervalEndMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | undefined;
   #isSendDeferred = false;
+  #isSlowed = false;
   /** It is closed or sealed. */
   #hasEnded = false;
   #seal: Trouble | undefined;
@@ -164,12 +165,23 @@ export class BucketSide implements WalSide {
 
   #beginInterval(): void {
     const { clock, keepsRate, mayBeTakenOver } = this.#options;
-    const { intervalMs, sendBytes = OBJECT_BYTES } = mayBeTakenOver?.() === true ? DOUBTED_PACE : this.#options;
+    const isDoubted = mayBeTakenOver?.() === true;
+    this.#noteSlowed(isDoubted && this.#options.intervalMs < DOUBTED_PACE.intervalMs);
+    const { intervalMs, sendBytes = OBJECT_BYTES } = isDoubted ? DOUBTED_PACE : this.#options;
     this.#sendBytes = sendBytes;
     const nowMs = clock.monotonicMs();
     const lateMs = nowMs - this.#intervalEndMs;
     const isInStep = keepsRate && lateMs >= -SLACK_MS.early && lateMs <= SLACK_MS.late;
     this.#intervalEndMs = (isInStep ? this.#intervalEndMs : nowMs) + Math.max(intervalMs, this.#options.intervalMs);
+  }
+
+  #noteSlowed(isSlowed: boolean): void {
+    if (isSlowed === this.#isSlowed) return;
+    this.#isSlowed = isSlowed;
+    const { logger } = this.#options;
+    const slowed = `${this.description} is written only every ${DOUBTED_PACE.intervalMs} ms, because this broker may have been taken over`;
+    if (isSlowed) logger.info("wal.side-slowed", slowed);
+    else logger.info("wal.side-resumed", `${this.description} is written at its usual pace again`);
   }
 
   /** The commits of one turn of the event loop share an object. */

@@ -202,3 +202,16 @@ test("a slow PUT is hedged after the usual p95, and usual ones are not", async (
   expect(listPutTimes(world)).toEqual([0, 31]);
   expect(world.acknowledged).toEqual(upTo(61));
 });
+
+test("a fast side logs once that it slows down in doubt, and once that it resumes", async () => {
+  let isDoubted = true;
+  const pace = { ...ZONE_BUCKET_PACE, mayBeTakenOver: () => isDoubted };
+  const world = await BucketWorld.open({ pace });
+  for (let step = 0; step < 40; step++) {
+    isDoubted = step < 20;
+    world.append(100);
+    await world.pass(10);
+  }
+  const logged = world.logger.events.map(({ event }) => event).filter((event) => event.startsWith("wal.side-"));
+  expect(logged).toEqual(["wal.side-slowed", "wal.side-resumed"]);
+});
