@@ -65,6 +65,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   kafka: "One: the Kafka release whose protocol is followed.",
   kind: `${PEER_CALL_KINDS.join(", ")}. The series of moved are always 0. For a WAL's side: peer, cluster-bucket, other-bucket. For bytes between zones: clients, brokers. For a table's job: convert, merge.`,
   listener: "The TLS listeners, http and registry.",
+  bucket: "cluster, zone.",
   resource: "network, volume.",
   priority: "wal, parcels, uploads, reads, background.",
   mark: "leaving, operator, slow, notice, unwritable, unreadable, unproven, unreachable.",
