@@ -42,10 +42,10 @@ async function runThrough(codes: readonly string[], advanceMs: number, isWalClai
 
 describe("a start's patience with the store", () => {
   test("an outage of any length is waited out, with a line every five minutes and one at its end", async () => {
-    const { ended, waiting, events } = await runThrough(new Array<string>(150).fill("store-unavailable"), 5_000);
+    const { ended, waiting, events } = await runThrough(new Array<string>(300).fill("store-unavailable"), 5_000);
     expect(ended).toBe("answered");
     expect(new Set(waiting)).toEqual(new Set(["store-unavailable"]));
-    // 150 failures in more than five minutes and less than ten.
+    // 300 failures in more than five minutes and less than ten.
     expect(events).toEqual(["start.waiting", "start.waiting", "start.resumed"]);
   });
 
