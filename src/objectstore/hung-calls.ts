@@ -37,3 +37,8 @@ function findKind({ operation, options }: StoreCall): Kind | undefined {
   if (operation === "get" || operation === "getTail") return "read";
   return operation === "createOnce" && options?.priority === "uploads" ? "upload" : undefined;
 }
+
+/** Such a time-out is a guess. If the store has only become slow, all open requests meet it at once, and that is no outage. */
+export function wasGivenUpEarly({ code }: { readonly code: string }, deadlineMs: number | undefined): boolean {
+  return code === "store-timeout" && deadlineMs === HUNG_MS;
+}

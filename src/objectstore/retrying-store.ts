@@ -11,7 +11,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Counter, Metrics } from "../telemetry/telemetry.ts";
-import { HUNG_MS, HungCalls } from "./hung-calls.ts";
+import { HUNG_MS, HungCalls, wasGivenUpEarly } from "./hung-calls.ts";
 import type { ObjectStore } from "./object-store.ts";
 import type { RetryBudget } from "./retry-budget.ts";
 import { countMovedBytes } from "./scheduled-store.ts";
@@ -108,7 +108,7 @@ export class RetryingStore extends StoreDecorator {
         if (!(error instanceof Trouble) || !mayRepeat(error) || attempt >= maxAttempts) throw error;
         const pauseMs = drawPauseMs(this.#policy, attempt, this.#random);
         if (this.#clock.monotonicMs() + pauseMs >= endMs) throw error;
-        const cost = this.#budget === undefined ? 0 : this.#budget.tryTake(error.code);
+        const cost = this.#budget === undefined || wasGivenUpEarly(error, deadlineMs) ? 0 : this.#budget.tryTake(error.code);
         if (cost === undefined) {
           this.#refused?.add(1);
           throw error;

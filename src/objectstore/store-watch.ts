@@ -8,6 +8,7 @@
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+import { wasGivenUpEarly } from "./hung-calls.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";
 import { type StoreTroubleCode, storeTrouble } from "./troubles.ts";
@@ -80,7 +81,7 @@ export class WatchedStore extends StoreDecorator {
     return this.#away?.trouble;
   }
 
-  protected override async pass<Answer>({ operation, key }: StoreCall, send: SendCall<Answer>): Promise<Answer> {
+  protected override async pass<Answer>({ operation, key, options }: StoreCall, send: SendCall<Answer>): Promise<Answer> {
     if (this.#away !== undefined && !this.#mayAsk(this.#away)) throw this.#holdBack(this.#away, operation, key);
     try {
       const value = await send();
@@ -88,7 +89,7 @@ export class WatchedStore extends StoreDecorator {
       return value;
     } catch (error) {
       // No client waits for a deletion, and stores reject deletions alone (no permission, too many at once). So that is never an outage.
-      if (error instanceof Trouble && operation !== "delete") this.#noteTrouble(error);
+      if (error instanceof Trouble && operation !== "delete" && !wasGivenUpEarly(error, options?.deadlineMs)) this.#noteTrouble(error);
       throw error;
     }
   }

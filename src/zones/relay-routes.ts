@@ -7,7 +7,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
 import type { RelayMode } from "../config/weir-settings.ts";
-import { isLeaving, isOutOfReach } from "../metadata/balance/marks.ts";
+import { hasMark, isLeaving } from "../metadata/balance/marks.ts";
 import { readUnreached } from "../metadata/balance/unreached.ts";
 import { isRunning, isServing } from "../metadata/broker-status.ts";
 import { allows } from "../metadata/cluster-format.ts";
@@ -143,7 +143,7 @@ export class RelayRoutes {
     return image.brokers().flatMap((broker) => {
       const { nodeId, rack: zone } = broker;
       if (zone === undefined || !isRunning(broker)) return [];
-      const mayRelay = isServing(broker) && !isLeaving(image, broker) && !isOutOfReach(image, broker) && !isDown(nodeId);
+      const mayRelay = isServing(broker) && !isLeaving(image, broker) && !hasMark(image, broker, "unreachable") && !isDown(nodeId);
       return [{ nodeId, zone, mayRelay, unreached: readUnreached(image, broker) }];
     });
   }

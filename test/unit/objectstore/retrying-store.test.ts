@@ -6,13 +6,15 @@ import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { MeteredStore } from "../../../src/objectstore/metered-store.ts";
 import type { PutResult, StoreCallOptions, TailOptions } from "../../../src/objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../../src/objectstore/probe-store.ts";
-import { RetryingStore } from "../../../src/objectstore/retrying-store.ts";
+import { RetryBudget } from "../../../src/objectstore/retry-budget.ts";
+import { DEFAULT_RETRY_POLICY, RetryingStore } from "../../../src/objectstore/retrying-store.ts";
+import { WatchedStore } from "../../../src/objectstore/store-watch.ts";
 import { storeTrouble } from "../../../src/objectstore/troubles.ts";
 import type { Metrics } from "../../../src/telemetry/telemetry.ts";
 import { FaultyStore, NO_FAULTS } from "../../support/faulty-store.ts";
 import { drive } from "../controller/cluster-harness.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import { NO_METRICS } from "../support/recording-telemetry.ts";
+import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 
 type Code = Parameters<typeof storeTrouble>[0];
@@ -219,4 +221,24 @@ test("an upload is given up after 4 s only if one of a similar size has been qui
   };
   const deadlinesMs = { first: await upload(1), similar: await upload(1), larger: await upload(3) };
   expect(deadlinesMs).toEqual({ first: 19_000, similar: 4_000, larger: 27_000 });
+});
+
+test("many reads that are given up early because the store has become slow are no outage, and all succeed", async () => {
+  const [clock, logger] = [new ManualClock(), new RecordingLogger()];
+  let takesMs = 10;
+  class SlowStore extends MemoryStore {
+    override async get(key: string, _range?: unknown, options?: StoreCallOptions): Promise<undefined> {
+      await clock.sleep(Math.min(takesMs, options!.deadlineMs!));
+      if (takesMs > options!.deadlineMs!) throw storeTrouble("store-timeout", { store: "slow", operation: "get", key, detail: "late" });
+    }
+  }
+  const watched = new WatchedStore(new SlowStore(clock), clock, logger, NO_METRICS);
+  const store = new RetryingStore(watched, clock, new SeededRandom(1), DEFAULT_RETRY_POLICY, { budget: new RetryBudget() });
+  const read = () => store.get("a", undefined, { progress: new Progress(clock) });
+  await drive(clock, read());
+  takesMs = 5_000;
+  const settled = Promise.allSettled(Array.from({ length: 64 }, read));
+  for (let ms = 0; ms < 40_000; ms += 250) await clock.advance(250);
+  const failedCount = (await settled).filter(({ status }) => status === "rejected").length;
+  expect({ failedCount, logged: logger.names() }).toEqual({ failedCount: 0, logged: [] });
 });
