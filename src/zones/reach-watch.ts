@@ -1,7 +1,13 @@
-/** Records in the metadata log which brokers of other zones this one cannot reach, so that another broker becomes their zone proxy. */
+/**
+ * Records in the metadata log which brokers of other zones this one cannot reach, so that another broker becomes their zone proxy.
+ *
+ * A broker with the mark `unproven` lists all of them, because clients could not reach it as a proxy. All brokers must choose the same
+ * proxies, and release 0.2.0 obeys this list but not that mark.
+ */
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
+import { hasMark } from "../metadata/balance/marks.ts";
 import { changeUnreached, readUnreached } from "../metadata/balance/unreached.ts";
 import { isServing } from "../metadata/broker-status.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -25,6 +31,8 @@ export class ReachWatch {
   readonly #options: ReachWatchOptions;
   /** By node id: since when the broker has behaved otherwise than the note says. */
   #differsSinceMs = new Map<number, number>();
+  /** The stored list is the one for the mark `unproven`. */
+  #isListForMark = false;
 
   constructor(options: ReachWatchOptions) {
     this.#options = options;
@@ -37,22 +45,27 @@ export class ReachWatch {
     const own = image.brokers().find(({ nodeId }) => nodeId === config.nodeId);
     if (own === undefined) return;
     const noted = readUnreached(image, own);
+    const isUnproven = hasMark(image, own, "unproven");
     const nowMs = clock.monotonicMs();
     const differsSinceMs = new Map<number, number>();
     const unreached: number[] = [];
     for (const broker of image.brokers()) {
       const { nodeId, rack } = broker;
-      if (rack === undefined || rack === config.rack || !isServing(broker) || isDown(nodeId)) continue;
+      if (rack === undefined || rack === config.rack) continue;
+      if (isUnproven) unreached.push(nodeId);
+      if (isUnproven || this.#isListForMark || !isServing(broker) || isDown(nodeId)) continue;
       const isNoted = noted.includes(nodeId);
       if (isAnswering(peers.getState(nodeId)) === isNoted) differsSinceMs.set(nodeId, this.#differsSinceMs.get(nodeId) ?? nowMs);
       const isDue = nowMs - (differsSinceMs.get(nodeId) ?? nowMs) >= STEADY_MS;
       if (isNoted !== isDue) unreached.push(nodeId);
     }
     this.#differsSinceMs = differsSinceMs;
-    if (unreached.length === noted.length && unreached.every((nodeId) => noted.includes(nodeId))) return;
+    const isStored = unreached.length === noted.length && unreached.every((nodeId) => noted.includes(nodeId));
+    this.#isListForMark = isUnproven || (this.#isListForMark && !isStored);
+    if (isStored) return;
     // After a failure, the next check tries again.
     const outcomes = await metadata.alterConfigs([changeUnreached(image, own, unreached)], WRITE_DEADLINE_MS).catch(ignoreTrouble);
-    if (outcomes?.[0] === "done") this.#log(unreached);
+    if (outcomes?.[0] === "done" && !this.#isListForMark) this.#log(unreached);
   }
 
   #log(unreached: readonly number[]): void {

@@ -1,5 +1,6 @@
 /** Consumers that were sent to a relay as their preferred read replica, when that relay is withdrawn or lost. */
 import { describe, expect, test } from "bun:test";
+import { readUnreached } from "../../../src/metadata/balance/unreached.ts";
 import { listParts, listValues, NOT_LEADER, ScriptedZones, TOPIC } from "./scripted-zones.ts";
 
 const leaderEpochOf = (cluster: ScriptedZones, partition: number): number =>
@@ -36,5 +37,19 @@ test("when a relay is lost, only the partitions whose consumers were sent there 
   expect(cluster.connect(1).produce(0, "two")()).toBe(1);
   const reader = cluster.connect(1);
   expect([0, 1].map((offset) => listValues(reader.fetch({ 0: offset })())[0])).toEqual(["one", "two"]);
+  cluster.finish();
+});
+
+test("a broker whose address does not work is no relay, by a list that earlier releases obey too", () => {
+  const cluster = new ScriptedZones({ mode: "all" });
+  const host = cluster.add({ kind: "s3", zone: "d" });
+  const mend = cluster.network.breakAddress(host.address, 9092, "refuse");
+  cluster.brokers.startBroker(host);
+  cluster.run(10_000);
+  const describe = () => ({ unreached: readUnreached(cluster.image, cluster.image.getBroker(4)!), leader: cluster.findLeader("d", 0) });
+  expect(describe()).toEqual({ unreached: [1, 2, 3], leader: 1 });
+  mend();
+  cluster.run(3_000);
+  expect(describe()).toEqual({ unreached: [], leader: 4 });
   cluster.finish();
 });
