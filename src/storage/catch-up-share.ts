@@ -28,6 +28,18 @@ interface Behind {
   hasMoved: boolean;
 }
 
+/** Rates are in bytes a millisecond. */
+interface Limits {
+  /** What the network has carried: twice the rate of producers, and that of the consumers that are behind. */
+  readonly capacity: number;
+  readonly read: number;
+  readonly produced: number;
+  /** What each of the two may use. */
+  readonly producers: number;
+  readonly readers: number;
+  readonly readerCount: number;
+}
+
 const PERIOD_MS = 1_000;
 /** Rates are averages of about so many periods. */
 const AVERAGED_PERIODS = 3;
@@ -45,6 +57,8 @@ const SENDING_PAUSE_MS = 300;
 const GAIN = 1.45;
 /** Consumers get a little less than what the least rate of producers leaves, because the measured capacity is rough. */
 const READERS_MARGIN = 0.9;
+/** Producers that get this share of their limit are held by it, and not by the network. */
+const AT_LIMIT = 0.8;
 /** More groups than these share what these would get. */
 const MAX_GROUPS = 3;
 const LONGEST_PAUSE_MS = 2_000;
@@ -59,8 +73,7 @@ export class CatchUpShare {
   readonly #producers: Pace;
   readonly #readers: Pace;
   #period: ReturnType<typeof makePeriod> | undefined;
-  /** In bytes a millisecond. `capacity` is twice the rate of producers, and that of the consumers that are behind. */
-  #limits: { readonly capacity: number; readonly read: number; readonly groupCount: number; readonly readerCount: number } | undefined;
+  #limits: Limits | undefined;
 
   /** When the limits were last renewed. Undefined: the log has their end. */
   #renewedMs: number | undefined;
@@ -68,16 +81,8 @@ export class CatchUpShare {
   constructor({ clock, logger, metrics }: { clock: Pick<Clock, "monotonicMs">; logger: Logger; metrics: Metrics }) {
     this.#clock = clock;
     this.#logger = logger;
-    this.#producers = new Pace(clock, LONGEST_PAUSE_MS, () => {
-      if (this.#limits === undefined) return Number.POSITIVE_INFINITY;
-      const { capacity, read, groupCount } = this.#limits;
-      return Math.max(read / (GAIN * groupCount), capacity / (2 + 2 * groupCount));
-    });
-    this.#readers = new Pace(clock, LONGEST_PAUSE_MS, () => {
-      if (this.#limits === undefined) return Number.POSITIVE_INFINITY;
-      const { capacity, groupCount } = this.#limits;
-      return (READERS_MARGIN * capacity * groupCount) / (1 + groupCount);
-    });
+    this.#producers = new Pace(clock, LONGEST_PAUSE_MS, () => this.#limits?.producers ?? Number.POSITIVE_INFINITY);
+    this.#readers = new Pace(clock, LONGEST_PAUSE_MS, () => this.#limits?.readers ?? Number.POSITIVE_INFINITY);
     const help = "1 while a full network is divided between producers and the consumers that are behind.";
     metrics.observedGauge("weir_network_shared", help, () => Number(this.isInForce));
   }
@@ -147,22 +152,29 @@ export class CatchUpShare {
   }
 
   #judge({ producedBytes, readBytes, looks, sendingLooks, queueLooks }: ReturnType<typeof makePeriod>, tookMs: number): void {
-    const counts = this.#takeCounts();
+    const { groupCount, readerCount } = this.#takeCounts();
     const former = this.#limits;
     if (sendingLooks < looks * (former === undefined ? SENDING_SHARE.toBegin : SENDING_SHARE.toGoOn)) {
       this.#lift();
       return;
     }
-    const [read, carried] = [readBytes / tookMs, (2 * producedBytes + readBytes) / tookMs];
+    const [read, produced] = [readBytes / tookMs, producedBytes / tookMs];
+    const carried = 2 * produced + read;
     const wasFull = 2 * queueLooks >= looks;
     if (former === undefined && !wasFull) return;
     const average = (before: number | undefined, now: number): number =>
       before === undefined ? now : before + (now - before) / AVERAGED_PERIODS;
-    // What a network has carried while it was not full is only a lower bound of its capacity.
-    const capacity = average(former?.capacity, wasFull ? carried : Math.max(carried, former!.capacity));
-    this.#limits = { capacity, read: average(former?.read, read), ...counts };
+    // What a network has carried is only a lower bound of its capacity, unless it has held producers back itself.
+    const isMeasured = former === undefined || (wasFull && produced < AT_LIMIT * former.producers);
+    const capacity = average(former?.capacity, isMeasured ? carried : Math.max(carried, former.capacity));
+    const averageRead = average(former?.read, read);
+    const averageProduced = average(former?.produced, produced);
+    const producers = Math.max(averageRead / (GAIN * groupCount), capacity / (2 + 2 * groupCount));
+    // Producers that need less than their share leave the rest to consumers, apart from room to double.
+    const readers = READERS_MARGIN * Math.max((capacity * groupCount) / (1 + groupCount), capacity - 4 * averageProduced);
+    this.#limits = { capacity, read: averageRead, produced: averageProduced, producers, readers, readerCount };
     const message = "the network is full and consumers are behind, so producers give way until those have caught up";
-    if (this.#renewedMs === undefined) this.#logger.info("catch-up.started", message, { consumers: counts.readerCount });
+    if (this.#renewedMs === undefined) this.#logger.info("catch-up.started", message, { consumers: readerCount });
     this.#renewedMs = this.#clock.monotonicMs();
   }
 

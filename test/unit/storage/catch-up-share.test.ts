@@ -81,3 +81,16 @@ test("a consumer pays for a large response with a short pause, and carries no de
   await run(1_000, STARVED);
   expect(share.findLimit(reader)?.pauseMs).toBe(0);
 });
+
+test("the limit of producers does not lower itself while other traffic keeps the network full", async () => {
+  const { run } = makeShare();
+  await run(30_000, STARVED);
+  expect(await run(10_000, STARVED)).toBeGreaterThan(235);
+});
+
+test("a consumer gets what light producers leave of the network", async () => {
+  const { share, reader, run } = makeShare();
+  await run(3_000, { offered: 10, read: 980, isSending: true, isFull: true });
+  // A response may have what the limit allows in 500 ms.
+  expect(share.findLimit(reader)!.maxBytes / 500).toBeGreaterThan(800);
+});
