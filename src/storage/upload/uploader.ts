@@ -365,7 +365,8 @@ export class Uploader {
       let failures = 0;
       const mayRepeat = (trouble: Trouble): boolean => {
         // The remote side has the same records, and a takeover reads it.
-        if (++failures === MIRROR_READ_ATTEMPTS) this.#wal.sides?.fail(trouble);
+        // A thread that cannot start says nothing about the device.
+        if (trouble.code !== "thread-not-started" && ++failures === MIRROR_READ_ATTEMPTS) this.#wal.sides?.fail(trouble);
         return true;
       };
       const { bytes, hasYielded, reuse } = await walRetry.run("reading the WAL for an upload", signal, mayRepeat, () =>
