@@ -67,6 +67,8 @@ const MARK_WITHIN_MS = 5_000;
 const EVERY_MS = { untried: 100, waiting: 1_000 };
 /** The check is given up if no other broker responds for so long. */
 const TRIED_WITHIN_MS = 5_000;
+/** One failed attempt does not take its partitions from a broker. */
+const SHED_AFTER_MS = 2_500;
 /** Clients pause, so a listener counts as used for so long. */
 const USED_WITHIN_MS = 600_000;
 const LONGEST_WAIT_MS = 300_000;
@@ -152,9 +154,11 @@ export class Arrival {
     return this.#wait?.isMarked === false ? "other brokers are trying its advertised address" : undefined;
   }
 
-  /** Its address does not work, and a broker whose address does work can take its partitions. */
+  /** Its address does not work, no client has come, and a broker whose address does work can take its partitions. */
   get shouldShed(): boolean {
-    return (this.#wait?.failing?.length ?? 0) > 0 && this.#listReached().length > 0;
+    const [wait, { clock, listReached }] = [this.#wait, this.#options];
+    if (wait === undefined || clock.monotonicMs() < wait.sinceMs + SHED_AFTER_MS || listReached().length > 0) return false;
+    return (wait.failing?.length ?? 0) > 0 && this.#listReached().length > 0;
   }
 
   /** Whether the mark `unreachable` only waits for the address. The broker must be ready then, or its load balancer might never serve it. */
