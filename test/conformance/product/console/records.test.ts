@@ -107,7 +107,7 @@ check("a cursor that each broker continues in turn loses and repeats nothing, in
   expect(await read("time=1237")).toEqual([237, 238, 239]);
   expect(await read("time=1003&order=newest")).toEqual([2, 1, 0]);
   expect(await read("time=9999")).toEqual([]);
-  expect(await read("filter=^23.$&filterType=regex&filterIn=key&limit=3")).toEqual(count(240).slice(230));
+  expect(await read("filter=^23.$&filterType=regex&filterIn=key&limit=3&scanMs=10000")).toEqual(count(240).slice(230));
   expect((await http.read("turns", "partitions=2&offset=3&limit=1")).records).toMatchObject([{ partition: 2, offset: "3" }]);
   const miss = await http.read("turns", "filter=absent&scanBytes=100000");
   expect([miss.records.length, miss.scanned.records + Number(miss.remaining), miss.remaining === "0"]).toEqual([0, 240, false]);
