@@ -12,16 +12,17 @@ const { WRITTEN, DEEP, SHARED, FORKED, OPENED, COLLECTED, REPLACED, REPLACED_OPE
 const RUNS = [
   {
     scenario: "pages-crashes",
+    seed: 2,
     minutes: 2,
     reached: [WRITTEN, DEEP, SHARED, FORKED, OPENED, COLLECTED, REPLACED, REPLACED_OPENED, READ, LOOKED_UP, UNDELETED],
   },
-  { scenario: "pages-upgrade", minutes: 1.5, reached: [WRITTEN, READ] },
+  { scenario: "pages-upgrade", seed: 1, minutes: 1.5, reached: [WRITTEN, READ] },
 ];
 
 test.each(RUNS)(
   "in $scenario no live object is deleted, and no dead one stays",
-  ({ scenario, minutes, reached }) => {
-    const result = runSimulation({ seed: 1, minutes, scenario });
+  ({ scenario, seed, minutes, reached }) => {
+    const result = runSimulation({ seed, minutes, scenario });
     expectNothingFound(result, minutes);
     expect(reached.filter((name) => !result.tallies.has(name))).toEqual([]);
   },
