@@ -60,8 +60,8 @@ function catchUpBesideFlood(cluster: LimitedCluster, groupCount: number, options
     };
     cluster.loads.catchUp(0, count, options);
   }
-  const beside = measure(40_000);
-  return { keptShare: beside / alone, gain: Math.min(...readBytes) / 40_000 / beside };
+  const beside = measure(80_000);
+  return { keptShare: beside / alone, gain: Math.min(...readBytes) / 80_000 / beside };
 }
 
 test.each(["s3", "peer"] as const)(
