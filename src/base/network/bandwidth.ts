@@ -9,7 +9,7 @@
  * | `parcels`    | 0.4 s                                                 | no second copies                             |
  * | `uploads`    | 4 s. Producers wait when more than that is waiting    | no more at once than the WAL has             |
  * | `reads`      | 1 s                                                   |                                              |
- * | `background` | 4 s                                                   | the same, and 1/64 of the WAL's rate         |
+ * | `background` | 4 s                                                   | as `uploads`, and 1/64 of the WAL's rate     |
  */
 import type { Clock } from "../clock.ts";
 import { Pace } from "../rates/pace.ts";
