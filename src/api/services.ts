@@ -16,6 +16,7 @@ import type { FetchWaiters } from "../partition/fetch-waiters.ts";
 import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
+import type { ClientsReport } from "../protocol/clients-report.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { RegistryPort } from "../registry/registry.ts";
 import type { StartChecker } from "../schema/decoder/batch-checker.ts";
@@ -73,6 +74,8 @@ export interface ApiServices {
   readonly tokens: TokenStore;
   /** Absent: clients are not asked for their metrics. */
   readonly clientMetrics?: ClientMetrics;
+  /** Reports all applications, whoever asks. Absent: the broker does not record them. */
+  readonly applications?: { report(): ClientsReport } | undefined;
   /** Absent: the broker reports no live stats. */
   readonly stats?: StatsSources | undefined;
   /** Absent: the broker reports no lag in time. */

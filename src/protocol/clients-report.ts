@@ -1,0 +1,95 @@
+/**
+ * What one broker knows about its clients, for `weir cluster clients` and the console. They ask every broker and add the reports up.
+ *
+ * An application is a user and a client id. Clients choose most of these texts, so whoever shows one must escape it.
+ */
+import { checked, json, ownCall } from "./own-tags.ts";
+
+/** Bytes of records, and requests, in a second. They are means over the last minute, or since the application came. */
+export interface ClientRates {
+  readonly producedBytes: number;
+  readonly fetchedBytes: number;
+  readonly requests: number;
+}
+
+/** A topic that the application has written or read through this broker in the last hour. */
+export interface ClientTopicFields {
+  readonly name: string;
+  /** In a second, as in `ClientRates`. Null: the application has not done that. */
+  readonly producedBytes: number | null;
+  readonly fetchedBytes: number | null;
+  /** Wall time. */
+  readonly lastMs: number;
+}
+
+/** Errors with the same API, error and resource. The reason is that of a recent one. */
+export interface ClientErrorFields {
+  /** "Produce". Null: the connection failed outside a request, for example in the TLS handshake. */
+  readonly api: string | null;
+  /** Kafka's name, such as "MESSAGE_TOO_LARGE". Otherwise "TLS_HANDSHAKE_FAILED", "CONNECTION_CLOSED" or "THROTTLED". */
+  readonly error: string;
+  /** These three are stored names, with the prefix of a tenant. */
+  readonly topic: string | null;
+  readonly group: string | null;
+  readonly transactionalId: string | null;
+  /** "a batch of 2.1 MB is above `max.message.bytes` of orders, 1 MB". Settings and commands stand between backticks. */
+  readonly reason: string;
+  /** What to change. Null: the broker cannot know. */
+  readonly remedy: string | null;
+  /** True: the error belongs to normal work, and clients handle it. An example is NOT_LEADER_OR_FOLLOWER during a move. */
+  readonly isRoutine: boolean;
+  readonly count: number;
+  /** Wall times. */
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** A client setting that costs the application or the cluster much. */
+export interface ClientHintFields {
+  /** A fixed name, such as "connection-per-record". Brokers that see the same habit give the same name. */
+  readonly name: string;
+  /** What the broker has measured, and what to change. Settings stand between backticks. */
+  readonly text: string;
+}
+
+export interface ApplicationFields {
+  /** "User:alice". Null: the client has not authenticated. After a wrong password it is the user that was tried, if that user exists. */
+  readonly principal: string | null;
+  /** Null: no request has named one, as after a failed TLS handshake. Such clients are listed by address. */
+  readonly clientId: string | null;
+  /** From ApiVersions, such as "librdkafka 2.3.0". Each of these lists has the latest few values. */
+  readonly software: readonly string[];
+  /** Hosts, without ports. */
+  readonly addresses: readonly string[];
+  readonly listeners: readonly string[];
+  readonly zones: readonly string[];
+  /** Open now. */
+  readonly connections: number;
+  /** Wall times. */
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly rates: ClientRates;
+  /** The share of the last minute for which its connections were throttled, from 0 to 1. An error "THROTTLED" says why. */
+  readonly throttledShare: number;
+  readonly topics: readonly ClientTopicFields[];
+  /** The latest first. */
+  readonly errors: readonly ClientErrorFields[];
+  readonly hints: readonly ClientHintFields[];
+}
+
+export interface ClientsRequest {
+  /** Only the applications that have used this topic, or got an error for it. */
+  readonly topic?: string | undefined;
+}
+
+export interface ClientsReport {
+  readonly applications: readonly ApplicationFields[];
+  /** Applications that the broker has forgotten in the last hour, because it had too many. */
+  readonly forgottenCount: number;
+}
+
+export const CLIENTS_CALL = ownCall(
+  10_190,
+  checked<ClientsRequest>(({ topic }) => ({ topic: typeof topic === "string" ? topic : undefined })),
+  json<ClientsReport>(),
+);
