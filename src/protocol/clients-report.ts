@@ -3,6 +3,7 @@
  *
  * An application is a user and a client id. Clients choose most of these texts, so whoever shows one must escape it.
  */
+import { createHash } from "node:crypto";
 import { checked, json, ownCall } from "./own-tags.ts";
 
 /** Bytes of records, and requests, in a second. They are means over the last minute, or since the application came. */
@@ -80,6 +81,12 @@ export interface ApplicationFields {
 export interface ClientsRequest {
   /** Only the applications that have used this topic, or got an error for it. */
   readonly topic?: string | undefined;
+  readonly principal?: string | undefined;
+  readonly clientId?: string | undefined;
+  /** From `toApplicationId`. */
+  readonly id?: string | undefined;
+  /** Only the applications that have a problem at this broker. */
+  readonly isFailing?: boolean | undefined;
 }
 
 export interface ClientsReport {
@@ -88,8 +95,35 @@ export interface ClientsReport {
   readonly forgottenCount: number;
 }
 
+/** The part of a report that one user has asked for, and may see. */
+export interface ClientsAnswer extends ClientsReport {
+  /** Applications that did not fit into the response. Those with problems are left out last. */
+  readonly omittedCount: number;
+}
+
+const pickText = (value: unknown): string | undefined => (typeof value === "string" ? value : undefined);
+
 export const CLIENTS_CALL = ownCall(
   10_190,
-  checked<ClientsRequest>(({ topic }) => ({ topic: typeof topic === "string" ? topic : undefined })),
-  json<ClientsReport>(),
+  checked<ClientsRequest>(({ topic, principal, clientId, id, isFailing }) => ({
+    topic: pickText(topic),
+    principal: pickText(principal),
+    clientId: pickText(clientId),
+    id: pickText(id),
+    isFailing: isFailing === true,
+  })),
+  json<ClientsAnswer>(),
 );
+
+const PROBLEM_AGE_MAX_MS = 3_600_000;
+
+/** A problem is an error of the last hour that does not belong to normal work. */
+export function isProblem({ isRoutine, lastMs }: ClientErrorFields, nowMs: number): boolean {
+  return !isRoutine && nowMs - lastMs <= PROBLEM_AGE_MAX_MS;
+}
+
+/** It is the same at every broker, and is safe in a URL whatever the client id is. */
+export function toApplicationId({ principal, clientId, addresses }: ApplicationFields): string {
+  const key = JSON.stringify([principal, clientId, clientId === null ? addresses[0] : null]);
+  return createHash("sha256").update(key).digest("hex").slice(0, 16);
+}

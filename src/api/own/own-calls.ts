@@ -5,6 +5,7 @@
 
 import { BALANCE_SERVICE } from "./balance-report.ts";
 import { BROKERS_SERVICE } from "./broker-report.ts";
+import { CLIENTS_SERVICE } from "./clients-report.ts";
 import { COSTS_SERVICE } from "./cost-report.ts";
 import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
 import { EVENTS_SERVICE } from "./event-report.ts";
@@ -37,4 +38,5 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   FORMAT_SERVICE,
   TENANT_SERVICE,
   TENANT_COSTS_SERVICE,
+  CLIENTS_SERVICE,
 ];

@@ -4,6 +4,7 @@ import { type Command, Option } from "commander";
 import { usage } from "../../base/trouble.ts";
 import { PLAIN_DECODERS } from "../../client/records/plain-decoders.ts";
 import type { BrokerFlags } from "./broker-session.ts";
+import type { ClientsOptions } from "./clients/clients-command.ts";
 import type { ForkArguments } from "./fork-command.ts";
 import type { DeleteKeyOptions } from "./records/deletion-commands.ts";
 import { addRemote, collect, type DataLossFlags, parseCount, parseNumber, type Run, withBrokerOptions } from "./subcommand-options.ts";
@@ -62,7 +63,7 @@ export function addTopicSubcommands(program: Command, run: Run): void {
         (await load()).createTopic(session, { ...flags, name, configs: [...flags.config, ...flags.topicConfig] }),
       ),
     );
-  addRemote(topic, "describe [names...]", "show leaders and offsets of all partitions (default: of all topics)").action(
+  addRemote(topic, "describe [names...]", "show the writers, and each partition's leader and offsets (default: of all topics)").action(
     (names: readonly string[], flags: BrokerFlags) => run(flags, async (session) => (await load()).describeTopics(session, names)),
   );
   addRemote(topic, "fork <source> <name>", "create a topic that begins with the log of another one, without copying it")
@@ -240,6 +241,16 @@ export function addClusterSubcommands(program: Command, run: Run): void {
   addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and which failures the WAL survives").action(
     (flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session)),
   );
+  addRemote(cluster, "clients", "show the applications that use the cluster, their errors, and what to change")
+    .option("--user <name>", "only the applications of this user")
+    .option("--client-id <id>", "only the applications with this client id")
+    .option("--topic <name>", "only the applications that use this topic, or got an error for it")
+    .option("--problems", "only the applications with errors in the last hour", false)
+    .option("--detail", "show everything about each application, also its topics and its routine errors", false)
+    .option("--all", "also show Weir's own command line and console", false)
+    .action((flags: BrokerFlags & ClientsOptions) =>
+      run(flags, async (session) => (await import("./clients/clients-command.ts")).listClients(session, flags)),
+    );
   addRemote(cluster, "events", "show broker events: starts, stops, failures and failovers")
     .option("--last <count>", "how many of the newest events to show", parseNumber("--last"), 50)
     .option("--broker <id>", "only the events of this broker", parseNumber("--broker"))

@@ -12,6 +12,7 @@ import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/me
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
+import { readFailingNote } from "./clients/client-notes.ts";
 import { renderAttention } from "./events-command.ts";
 import { readFeatureLevels, renderFeatureLevels } from "./features-command.ts";
 import { renderWalCells, WAL_COLUMNS } from "./wal-cells.ts";
@@ -32,7 +33,7 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
     rack,
     isController: brokerId === cluster.controllerId,
   }));
-  const judgement = await tryJudge(session);
+  const [judgement, failing] = await Promise.all([tryJudge(session), output === "json" ? [] : readFailingNote(client)]);
   if (output === "json") {
     const { health = null, attention = null } = judgement ?? {};
     const features = levels.map(({ name, level, minVersion, maxVersion }) => ({ name, finalized: level, minVersion, maxVersion }));
@@ -57,7 +58,7 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
   ]);
   const brokerRows = brokers.map((each) => [each.id, each.host, each.port, each.rack, each.isController ? "yes" : "no"]);
   await print(`${about}\n${renderTable(["broker", "host", "port", "rack", "controller"], brokerRows)}\n${renderFeatureLevels(levels)}`);
-  if (judgement !== undefined) await print(`\n${renderJudgement(judgement)}`);
+  if (judgement !== undefined) await print(`\n${renderJudgement({ ...judgement, attention: [...judgement.attention, ...failing] })}`);
 }
 
 /** Undefined: the server is no Weir with a console, or the brokers cannot be asked now. The command succeeds all the same. */

@@ -16,6 +16,7 @@ import { EARLIEST, LATEST } from "../../client/consumer.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
+import { readWriters, renderWriters } from "./clients/client-notes.ts";
 import { readKnown } from "./known-answers.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
 
@@ -90,8 +91,9 @@ export async function describeTopics(session: BrokerSession, names: readonly str
       }),
     }));
   });
+  const getWriters = await readWriters(client, names);
   if (output === "json") {
-    await print(renderJson(described));
+    await print(renderJson(described.map((topic) => ({ ...topic, ...getWriters(topic.name) }))));
     return exitCode;
   }
   const header = ["partition", "leader", "epoch", "replicas", "in sync", "start", "end"];
@@ -109,6 +111,7 @@ export async function describeTopics(session: BrokerSession, names: readonly str
       ["topic", topic.name],
       ["id", topic.topicId],
       ["partitions", topic.partitions.length],
+      ...renderWriters(getWriters(topic.name)),
     ]);
     return `${about}${renderTable(header, rows)}`;
   });

@@ -12,7 +12,17 @@ export interface ConsoleUrl {
 const KEY = "console.url";
 
 /** The first segment of every view's path. console/pages/frame/routes.tsx has the views. */
-export const VIEW_NAMES: readonly string[] = ["topics", "schemas", "groups", "connectors", "brokers", "links", "access", "login"];
+export const VIEW_NAMES: readonly string[] = [
+  "topics",
+  "schemas",
+  "groups",
+  "clients",
+  "connectors",
+  "brokers",
+  "links",
+  "access",
+  "login",
+];
 /** Paths are served with and without the prefix, so a prefix cannot begin like one of them. /connectors was a valid prefix before it was a view. */
 const OWN_NAMES = [...VIEW_NAMES.filter((name) => name !== "connectors"), "api", "assets", "registry", "healthz", "readyz", "metrics"];
 

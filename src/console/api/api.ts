@@ -5,6 +5,7 @@ import type { Logins } from "../access/logins.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { UserClients } from "../users/user-clients.ts";
 import { type ApiEnv, type ApiRouter, makeRouter } from "./api-router.ts";
+import { addClientRoutes } from "./clients/client-routes.ts";
 import { addBrokerRoutes } from "./cluster/broker-routes.ts";
 import { addClusterRoutes } from "./cluster/cluster-routes.ts";
 import { addEventRoutes } from "./cluster/event-routes.ts";
@@ -33,6 +34,7 @@ const PARTS: Readonly<Record<string, readonly ((api: ApiRouter, services: Consol
   Tables: [addTableRoutes],
   Schemas: [addSubjectRoutes],
   Groups: [addGroupRoutes],
+  Clients: [addClientRoutes],
   Cluster: [addClusterRoutes, addBrokerRoutes, addEventRoutes],
   Links: [addLinkRoutes],
   "Kafka Connect": [addConnectRoutes],
@@ -55,7 +57,8 @@ export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<A
     info: {
       title: "Weir",
       version: services.version,
-      description: "Topics, records, tables, schemas, groups, brokers, links, connectors, permissions and tenants of a Weir cluster.",
+      description:
+        "Topics, records, tables, schemas, groups, clients, brokers, links, connectors, permissions and tenants of a Weir cluster.",
     },
     servers: [{ url: (readConsoleUrl(services.config)?.prefix ?? "") + API_PATH }],
     security: addSecuritySchemes(api, logins),

@@ -12,6 +12,7 @@ const SECTIONS = [
   { href: "/topics", label: "Topics", icon: "topics" },
   { href: "/schemas", label: "Schemas", icon: "schemas" },
   { href: "/groups", label: "Groups", icon: "groups" },
+  { href: "/clients", label: "Clients", icon: "clients" },
   { href: "/connectors", label: "Connectors", icon: "connectors" },
   { href: "/brokers", label: "Brokers", icon: "brokers" },
   { href: "/links", label: "Links", icon: "links" },

@@ -2,6 +2,8 @@
 import { Route, Router } from "preact-iso/router";
 import { AccessPage } from "../access/access-page.tsx";
 import { BrokersPage } from "../brokers/brokers-page.tsx";
+import { ClientPage } from "../clients/client-page.tsx";
+import { ClientsPage } from "../clients/clients-page.tsx";
 import { ConnectorPage } from "../connect/connector-page.tsx";
 import { ConnectorsPage } from "../connect/connectors-page.tsx";
 import { GroupPage } from "../groups/group-page.tsx";
@@ -49,6 +51,8 @@ export function Routes() {
       <Route path={`${PREFIX}/schemas/ids/:id`} component={SchemaIdPage} />
       <Route path={`${PREFIX}/groups`} component={GroupsPage} />
       <Route path={`${PREFIX}/groups/:group`} component={GroupPage} />
+      <Route path={`${PREFIX}/clients`} component={ClientsPage} />
+      <Route path={`${PREFIX}/clients/:application`} component={ClientPage} />
       <Route path={`${PREFIX}/connectors`} component={ConnectorsPage} />
       <Route path={`${PREFIX}/connectors/:connector`} component={ConnectorPage} />
       <Route path={`${PREFIX}/brokers`} component={BrokersPage} />

@@ -1,8 +1,9 @@
-/** One topic: its stats, its price and its partitions. */
+/** One topic: its stats, its price, its clients and its partitions. */
 
 import { useState } from "preact/hooks";
 import type { History, TopicsEvent } from "../../api/stats/stats-schemas.ts";
 import type { PartitionList, PartitionRow, TopicDetail, TopicPrice } from "../../api/topics/topic-schemas.ts";
+import { TopicClients } from "../clients/topic-clients.tsx";
 import {
   Await,
   Badge,
@@ -125,6 +126,7 @@ export function TopicPage({ topic: name = "" }: { topic?: string }) {
         <>
           <TopicStatsRow topic={topic} />
           <Throughput name={name} />
+          <TopicClients topic={name} />
           <Partitions topic={topic} onChanged={reload} />
         </>
       )}

@@ -13,7 +13,7 @@ const RULES = {
   login: "logIn logOut beginSingleSignOn finishSingleSignOn",
   /** It answers every member, with what is inside the tenant. */
   filtered: `getSession listTopics listTopicSettingKinds listDeletedTopics listTables listSubjects listGroups describeCluster followFigures
-    listOpenTransactions describeAccess listTenants createProducer`,
+    listOpenTransactions listClients describeAccess listTenants createProducer`,
   /** It names a resource, and is refused if that is outside. Inside, ACLs decide. */
   named: `getTopic createTopic forkTopic deleteTopic listPartitions addPartitions deleteRecords emptyTopic getTopicSettings changeTopicSettings
     undeleteTopic purgeDeletedTopic produceRecords readRecords readRecord downloadRecord exportRecords getTopicTable dropTopicTable
@@ -204,7 +204,7 @@ check("a member reads nothing by a name outside its tenant, and cannot tell what
 check("a member changes nothing outside its tenant", async () => {
   const readState = async () =>
     [...(await readAll(ROOT, OTHER)), ...(await readAll(ROOT, ORDINARY))].filter(
-      ({ id }) => !/^(?:listBrokers|followFigures|describeCluster|getTopicPrice|readRecords|exportRecords)$/.test(id),
+      ({ id }) => !/^(?:listBrokers|listClients|followFigures|describeCluster|getTopicPrice|readRecords|exportRecords)$/.test(id),
     );
   const before = await readState();
   const answers: Awaited<ReturnType<typeof call>>[] = [];

@@ -1,6 +1,7 @@
 /** The rule for tenants of each API and of each of Weir's own calls. `boundary.test.ts` fails for one that is served and is missing here. */
 import { BALANCE_CALL } from "../../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL, EVENTS_CALL, FORMAT_CALL } from "../../../../src/protocol/broker-report.ts";
+import { CLIENTS_CALL } from "../../../../src/protocol/clients-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { DELETED_TOPICS_CALL } from "../../../../src/protocol/deleted-topics.ts";
 import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
@@ -71,6 +72,7 @@ export const CALL_RULES = [
   ofCall("findings of lag", LAG_FINDINGS_CALL, "filtered", () => [null]),
   ofCall("open transactions", OPEN_TRANSACTIONS_CALL, "filtered", (topic) => [{ topics: null }, { topics: [topic] }]),
   ofCall("outcome of a transaction", TRANSACTION_OUTCOME_CALL, "filtered", (topic) => [{ topic, partition: 0, firstOffset: 0 }]),
+  ofCall("clients", CLIENTS_CALL, "filtered", (topic) => [{}, { topic }, { isFailing: true }, { principal: "User:bank.app" }]),
   ofCall("costs of tenants", TENANT_COSTS_CALL, "filtered", () => [null]),
   ofCall("tenants", TENANT_CALL, "filtered", () => [
     { verb: "list" as const },

@@ -17,6 +17,7 @@ import { ZERO_UUID } from "../../../../src/protocol/reader.ts";
 import { OpenTransactions } from "../../../../src/transaction/open-transactions.ts";
 import { REQUESTS } from "../../../support/every-request.ts";
 import { type ApiHarness, NO_PEERS } from "../../support/api-harness.ts";
+import { makeApplication, makeClientError, makeClientTopic } from "../../support/applications.ts";
 import { FakeShareOwners } from "../../support/fake-share-ports.ts";
 import { onBug } from "../../support/on-bug.ts";
 import { makeBatch } from "../../support/record-batches.ts";
@@ -55,6 +56,7 @@ export async function startTwin(kind: "crowded" | "lonely", settings: Readonly<R
   });
   const { api } = broker;
   addReports(api);
+  addClients(api, kind);
   for (const coordinator of [api.services.groups, api.services.transactions, api.services.shareCoordinator])
     await coordinator.findCoordinator("any");
   const shop = await addOwner(broker, "shop.");
@@ -130,6 +132,30 @@ async function addOwner({ api, as }: Awaited<ReturnType<typeof startTenants>>, p
   const wanted = newCreateDelegationTokenRequest({ ownerPrincipalType: "User", ownerPrincipalName: user, renewers });
   const { hmac } = await ask(createDelegationTokenApi, 3, wanted);
   return { prefix, topicId, producerId, hmac };
+}
+
+/** A member's application has asked for names outside on both brokers. Only the crowded one has strangers, and has forgotten some. */
+function addClients({ services, clock }: ApiHarness, kind: "crowded" | "lonely"): void {
+  const makeErrors = (prefix: string) =>
+    [{ topic: `${prefix}orders` }, { group: `${prefix}g` }, { transactionalId: `${prefix}x` }].map((names) =>
+      makeClientError({
+        ...names,
+        reason: `about ${Object.values(names)}`,
+        remedy: `change ${Object.values(names)}`,
+        lastMs: clock.wallMs(),
+      }),
+    );
+  const make = (principal: string | null, clientId: string) =>
+    makeApplication({
+      principal,
+      clientId,
+      topics: [makeClientTopic("shop.orders")],
+      errors: ["shop.", "bank.", "plain-"].flatMap(makeErrors),
+    });
+  const others =
+    kind === "crowded" ? [make("User:bank.app", "bank.app"), make("User:plain-app", "plain-app"), make(null, "plain-stranger")] : [];
+  const applications = [make("User:shop.app", "app"), make("User:shop.bob", "bob"), ...others];
+  Object.assign(services, { applications: { report: () => ({ applications, forgottenCount: others.length }) } });
 }
 
 /** Links and tables only have to be there: a member's call is refused before it reaches them, or passes the names that it may see. */

@@ -1,0 +1,95 @@
+/**
+ * Serves the applications of this broker to `weir cluster clients` and the console.
+ *
+ * DESCRIBE on the cluster shows all applications. A tenant's administrator sees those of the tenant's members. Everybody sees those of their
+ * own user. A failed login counts for the user that was tried, because its owner must repair the password or learn of the attempt.
+ *
+ * Names that the asker may not describe are removed before the filters apply, so a filter cannot find them. Denials are not logged.
+ */
+import { tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
+import {
+  type ApplicationFields,
+  CLIENTS_CALL,
+  type ClientErrorFields,
+  type ClientsAnswer,
+  type ClientsRequest,
+  isProblem,
+  toApplicationId,
+} from "../../protocol/clients-report.ts";
+import type { RequestContext } from "../handler.ts";
+import { isAllowed, isAllowedOnCluster, PERMISSIONS, type Right } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
+import type { OwnService } from "./own-service.ts";
+
+/** Of JSON. An application without errors takes about 500. */
+export const ANSWER_CHARACTERS_MAX = 1_000_000;
+const HIDDEN_REASON = "the reason names a topic, group or transactional id that you may not describe";
+
+/** A name that is null stands for no resource, and is allowed. */
+type MayDescribe = (right: Right, name: string | null) => boolean;
+
+export const CLIENTS_SERVICE: OwnService<ClientsRequest, ClientsAnswer> = {
+  call: CLIENTS_CALL,
+  permission: "per-resource",
+  isBare: true,
+  answer(services, request, context) {
+    const report = services.applications?.report();
+    if (report === undefined) return undefined;
+    const seesAll = isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true);
+    const mayDescribe: MayDescribe = (right, name) => name === null || isAllowed(services, context, right, name, true);
+    const nowMs = services.clock.wallMs();
+    const isFailing = ({ errors }: ApplicationFields): boolean => errors.some((error) => isProblem(error, nowMs));
+    const wanted = (seesAll ? report.applications : pickOwn(services, context, report.applications))
+      .filter((application) => isNamed(application, request) && (request.isFailing !== true || isFailing(application)))
+      .map((application) => hideNames(application, mayDescribe))
+      .filter((application) => request.topic === undefined || hasTopic(application, request.topic))
+      .sort((left, right) => Number(isFailing(right)) - Number(isFailing(left)) || right.lastMs - left.lastMs);
+    const applications = takeFitting(wanted);
+    return { applications, omittedCount: wanted.length - applications.length, forgottenCount: seesAll ? report.forgottenCount : 0 };
+  },
+};
+
+function pickOwn({ authorizer }: ApiServices, { connection }: RequestContext, all: readonly ApplicationFields[]): ApplicationFields[] {
+  const administered = new Set<string | undefined>(authorizer.listAdministered(connection).map(({ name }) => name));
+  return all.filter(
+    ({ principal }) => principal !== null && (principal === connection.principal || administered.has(tryReadMemberTenant(principal))),
+  );
+}
+
+function isNamed(application: ApplicationFields, { principal, clientId, id }: ClientsRequest): boolean {
+  return (
+    (principal === undefined || principal === application.principal) &&
+    (clientId === undefined || clientId === application.clientId) &&
+    (id === undefined || id === toApplicationId(application))
+  );
+}
+
+function hasTopic({ topics, errors }: ApplicationFields, wanted: string): boolean {
+  return topics.some(({ name }) => name === wanted) || errors.some(({ topic }) => topic === wanted);
+}
+
+function hideNames(application: ApplicationFields, mayDescribe: MayDescribe): ApplicationFields {
+  return {
+    ...application,
+    topics: application.topics.filter(({ name }) => mayDescribe(PERMISSIONS[60].topic, name)),
+    errors: application.errors.map((error) => hideResources(error, mayDescribe)),
+  };
+}
+
+/** The texts of an error may name each of its resources. The error's name and its count stay. */
+function hideResources(error: ClientErrorFields, mayDescribe: MayDescribe): ClientErrorFields {
+  const topic = mayDescribe(PERMISSIONS[60].topic, error.topic) ? error.topic : null;
+  const group = mayDescribe(PERMISSIONS[60].group, error.group) ? error.group : null;
+  const transactionalId = mayDescribe(PERMISSIONS[65].transaction, error.transactionalId) ? error.transactionalId : null;
+  if (topic === error.topic && group === error.group && transactionalId === error.transactionalId) return error;
+  return { ...error, topic, group, transactionalId, reason: HIDDEN_REASON, remedy: null };
+}
+
+function takeFitting(applications: readonly ApplicationFields[]): readonly ApplicationFields[] {
+  let characters = 0;
+  for (const [index, application] of applications.entries()) {
+    characters += JSON.stringify(application).length;
+    if (characters > ANSWER_CHARACTERS_MAX) return applications.slice(0, index);
+  }
+  return applications;
+}

@@ -1,0 +1,50 @@
+/** What `weir cluster` and `weir topic describe` say about applications. Those commands succeed also if the brokers report none. */
+import { ignoreTrouble } from "../../../base/trouble.ts";
+import type { Attention } from "../../../client/admin/attention.ts";
+import { type Application, isTool, listProblems } from "../../../client/admin/clients/add-applications.ts";
+import { readApplications } from "../../../client/admin/clients/read-applications.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { counted } from "../../output.ts";
+import { nameApplication } from "./render-applications.ts";
+
+const NAMED_WRITERS = 5;
+
+export interface TopicWriters {
+  /** The applications that have written in the last hour. Null: the server does not report them. */
+  readonly writers: readonly Pick<Application, "principal" | "clientId" | "addresses">[] | null;
+  /** The node ids of the brokers whose writers are unknown. */
+  readonly writersMissingFrom: readonly number[];
+}
+
+/** `names` is empty for all topics. */
+export async function readWriters(client: KafkaClient, names: readonly string[]): Promise<(topic: string) => TopicWriters> {
+  const found = await readApplications(client, { topic: names.length === 1 ? names[0] : undefined }).catch(ignoreTrouble);
+  if (found?.isSupported !== true) return () => ({ writers: null, writersMissingFrom: [] });
+  const writes = found.applications.flatMap(({ principal, clientId, addresses, topics }) =>
+    topics.filter(({ producedBytes }) => producedBytes !== null).map(({ name }) => ({ name, writer: { principal, clientId, addresses } })),
+  );
+  const byTopic = Map.groupBy(writes, ({ name }) => name);
+  const writersMissingFrom = found.missing.map(({ id }) => id);
+  return (topic) => ({ writers: byTopic.get(topic)?.map(({ writer }) => writer) ?? [], writersMissingFrom });
+}
+
+/** One field for `renderFields`, or none if there is nothing to say. */
+export function renderWriters({ writers, writersMissingFrom }: TopicWriters): (readonly [string, string])[] {
+  if (writers === null) return [];
+  const parts = [
+    ...writers.slice(0, NAMED_WRITERS).map(nameApplication),
+    ...(writers.length > NAMED_WRITERS ? [`and ${writers.length - NAMED_WRITERS} more`] : []),
+    ...writersMissingFrom.map((id) => `unknown at broker ${id}`),
+  ];
+  return parts.length === 0 ? [] : [["writers", parts.join(", ")]];
+}
+
+/** One note if applications have problems. It does not change the cluster's health. */
+export async function readFailingNote(client: KafkaClient): Promise<Attention[]> {
+  const found = await readApplications(client, { isFailing: true }).catch(ignoreTrouble);
+  const count = found?.applications.filter((application) => !isTool(application) && listProblems(application).length > 0).length ?? 0;
+  if (found === undefined || count === 0) return [];
+  const least = found.missing.length + found.omittedCount > 0 ? "At least " : "";
+  const message = `${least}${counted(count, "application")} got errors in the last hour. Run: weir cluster clients --problems`;
+  return [{ severity: "info", code: "client-errors", message, remedy: null, broker: null }];
+}

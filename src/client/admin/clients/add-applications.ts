@@ -1,0 +1,101 @@
+/** Adds up what several brokers report about the same applications. It does no IO. */
+import {
+  type ApplicationFields,
+  type ClientErrorFields,
+  type ClientTopicFields,
+  isProblem,
+  toApplicationId,
+} from "../../../protocol/clients-report.ts";
+
+export interface ApplicationError extends ClientErrorFields {
+  readonly isProblem: boolean;
+}
+
+export interface Application extends ApplicationFields {
+  readonly id: string;
+  readonly errors: readonly ApplicationError[];
+}
+
+const TOOL_CLIENT_IDS: readonly (string | null)[] = ["weir-cli", "weir-http", "weir-doctor"];
+/** A tool's other errors are the typing mistakes of somebody who has read them already. */
+const APIS_OF_APPLICATIONS: readonly (string | null)[] = ["Produce", "SaslHandshake", "SaslAuthenticate", null];
+
+export const listProblems = ({ errors }: Application): ApplicationError[] => errors.filter((error) => error.isProblem);
+
+/** True for Weir's own command line and console, unless they write records or cannot log in. */
+export function isTool(application: Application): boolean {
+  return (
+    TOOL_CLIENT_IDS.includes(application.clientId) &&
+    application.topics.every(({ producedBytes }) => producedBytes === null) &&
+    !listProblems(application).some(({ api }) => APIS_OF_APPLICATIONS.includes(api))
+  );
+}
+
+/** Applications with problems come first, and then those with hints. Their names order the others, so that a list keeps its order. */
+export function addApplications(reported: readonly ApplicationFields[], nowMs: number): Application[] {
+  const rankOf = (application: Application): number => (listProblems(application).length > 0 ? 0 : application.hints.length > 0 ? 1 : 2);
+  const nameOf = ({ clientId, principal, id }: Application): string => [clientId, principal, id].join("\0");
+  return Array.from(Map.groupBy(reported, toApplicationId), ([id, parts]) => addParts(id, sortLatestFirst(parts), nowMs))
+    .map((application) => ({ application, key: rankOf(application) + nameOf(application) }))
+    .sort((left, right) => (left.key < right.key ? -1 : 1))
+    .map(({ application }) => application);
+}
+
+/** `parts`: one for each broker, the latest first. */
+function addParts(id: string, parts: readonly ApplicationFields[], nowMs: number): Application {
+  const { principal, clientId, lastMs } = parts[0]!;
+  const unite = (list: "software" | "addresses" | "listeners" | "zones"): string[] => [...new Set(parts.flatMap((part) => part[list]))];
+  const [topics, errors, hints] = [
+    parts.flatMap((part) => part.topics),
+    parts.flatMap((part) => part.errors),
+    parts.flatMap((part) => part.hints),
+  ];
+  const kindOf = ({ api, error, topic, group, transactionalId, isRoutine }: ClientErrorFields): string =>
+    JSON.stringify([api, error, topic, group, transactionalId, isRoutine]);
+  return {
+    id,
+    principal,
+    clientId,
+    software: unite("software"),
+    addresses: unite("addresses"),
+    listeners: unite("listeners"),
+    zones: unite("zones"),
+    connections: sum(parts, ({ connections }) => connections),
+    firstMs: Math.min(...parts.map(({ firstMs }) => firstMs)),
+    lastMs,
+    rates: {
+      producedBytes: sum(parts, ({ rates }) => rates.producedBytes),
+      fetchedBytes: sum(parts, ({ rates }) => rates.fetchedBytes),
+      requests: sum(parts, ({ rates }) => rates.requests),
+    },
+    // A quota holds for each broker, and one broker that throttles is enough to slow the application.
+    throttledShare: Math.max(...parts.map(({ throttledShare }) => throttledShare)),
+    topics: Array.from(Map.groupBy(topics, ({ name }) => name).values(), addTopics).sort((left, right) =>
+      left.name < right.name ? -1 : 1,
+    ),
+    errors: Array.from(Map.groupBy(sortLatestFirst(errors), kindOf).values(), (same) => addErrors(same, nowMs)),
+    hints: Array.from(Map.groupBy(hints, ({ name }) => name).values(), (same) => same[0]!),
+  };
+}
+
+function addTopics(same: readonly ClientTopicFields[]): ClientTopicFields {
+  const add = (rate: "producedBytes" | "fetchedBytes"): number | null =>
+    same.every((topic) => topic[rate] === null) ? null : sum(same, (topic) => topic[rate] ?? 0);
+  const lastMs = Math.max(...same.map((topic) => topic.lastMs));
+  return { name: same[0]!.name, producedBytes: add("producedBytes"), fetchedBytes: add("fetchedBytes"), lastMs };
+}
+
+/** `same`: the latest first. */
+function addErrors(same: readonly ClientErrorFields[], nowMs: number): ApplicationError {
+  const latest = same[0]!;
+  const firstMs = Math.min(...same.map((error) => error.firstMs));
+  return { ...latest, count: sum(same, ({ count }) => count), firstMs, isProblem: isProblem(latest, nowMs) };
+}
+
+function sortLatestFirst<Item extends { readonly lastMs: number }>(items: readonly Item[]): Item[] {
+  return items.toSorted((left, right) => right.lastMs - left.lastMs);
+}
+
+function sum<Item>(items: readonly Item[], amountOf: (item: Item) => number): number {
+  return items.reduce((total, item) => total + amountOf(item), 0);
+}

@@ -1,0 +1,41 @@
+/** Asks all running brokers for their applications. A broker that gives no report is named in the result. */
+import { ignoreTrouble } from "../../../base/trouble.ts";
+import { withDeadline } from "../../../base/waits/deadline.ts";
+import { CLIENTS_CALL, type ClientsAnswer, type ClientsRequest } from "../../../protocol/clients-report.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { askBroker } from "../../own-calls.ts";
+import type { MissingBroker } from "../ask-brokers.ts";
+import { type Application, addApplications } from "./add-applications.ts";
+
+const NO_ANSWER = "it does not respond";
+const NO_REPORT = "it runs an earlier release";
+
+export interface ClusterApplications {
+  readonly applications: readonly Application[];
+  readonly missing: MissingBroker[];
+  /** False: every broker has responded, and none knows the request. Apache Kafka is an example. */
+  readonly isSupported: boolean;
+  /** These are sums over the brokers, so an application can count more than once. */
+  readonly forgottenCount: number;
+  readonly omittedCount: number;
+}
+
+/** A filter by topic or by problems leaves out the application's connections and rates at the brokers where it does not apply. */
+export async function readApplications(kafka: KafkaClient, request: ClientsRequest, withinMs = 1_500): Promise<ClusterApplications> {
+  const { clock } = kafka.options;
+  const ask = async (id: number): Promise<ClientsAnswer | MissingBroker> =>
+    (await askBroker(await kafka.broker(id), CLIENTS_CALL, request, "the clients cannot be read")) ?? { id, reason: NO_REPORT };
+  const tryAsk = async (id: number) => (await withDeadline(clock, withinMs, ask(id)).catch(ignoreTrouble)) ?? { id, reason: NO_ANSWER };
+  const nodeIds = await kafka.retrying(() => kafka.listBrokers());
+  const outcomes = await Promise.all(nodeIds.toSorted((left, right) => left - right).map(tryAsk));
+  const answers = outcomes.filter((outcome) => "applications" in outcome);
+  const missing = outcomes.filter((outcome) => "reason" in outcome);
+  const reported = answers.flatMap(({ applications }) => applications);
+  return {
+    applications: addApplications(reported, clock.wallMs()),
+    missing,
+    isSupported: answers.length > 0 || missing.some(({ reason }) => reason === NO_ANSWER),
+    forgottenCount: answers.reduce((total, { forgottenCount }) => total + forgottenCount, 0),
+    omittedCount: answers.reduce((total, { omittedCount }) => total + omittedCount, 0),
+  };
+}

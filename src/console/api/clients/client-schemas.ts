@@ -1,0 +1,80 @@
+/** The schemas of the route for applications. */
+import { z } from "@hono/zod-openapi";
+import { Count, Flag, PageQuery, pageOf, TopicName } from "../api-router.ts";
+import { MissingBroker } from "../stats/stats-schemas.ts";
+
+const Texts = z.array(z.string()).readonly();
+const Time = z.number().describe("Milliseconds since 1970.");
+
+export const ClientQuery = PageQuery.extend({
+  search: z.string().max(1000).optional().describe("A part of the client id, user, library or address. The search ignores case."),
+  topic: TopicName.optional().describe(
+    "Only the applications that use this topic or got an error for it, with their figures at the brokers where they did.",
+  ),
+  application: z.string().max(64).optional().describe("Only the application with this `id`."),
+  problems: Flag.default("false").describe("Only the applications with an error that is a problem."),
+  tools: Flag.default("false").describe("Also Weir's own command line and console. They are always listed if they write or cannot log in."),
+});
+
+export const ClientError = z
+  .object({
+    api: z.string().nullable().describe("The request, such as Produce. Null: the connection failed outside a request."),
+    error: z.string().describe("Kafka's name of the error, or TLS_HANDSHAKE_FAILED, CONNECTION_CLOSED or THROTTLED."),
+    topic: z.string().nullable(),
+    group: z.string().nullable(),
+    transactionalId: z.string().nullable(),
+    reason: z.string().describe("The reason of a recent one. Settings and commands stand between backticks."),
+    remedy: z.string().nullable(),
+    isRoutine: z.boolean().describe("The error belongs to normal work, and clients handle it."),
+    isProblem: z.boolean().describe("The error is not routine, and has occurred in the last hour."),
+    count: Count,
+    firstMs: Time,
+    lastMs: Time,
+  })
+  .openapi("ClientError", { description: "Errors with the same request, error and resource. Names that you may not describe are null." });
+export type ClientError = z.infer<typeof ClientError>;
+
+export const ClientTopic = z
+  .object({
+    name: z.string(),
+    producedBytes: z.number().nullable().describe("Bytes in a second. Null: the application has not written to the topic."),
+    fetchedBytes: z.number().nullable().describe("Bytes in a second. Null: the application has not read the topic."),
+    lastMs: Time,
+  })
+  .openapi("ClientTopic", { description: "A topic that an application has written or read in the last hour." });
+export type ClientTopic = z.infer<typeof ClientTopic>;
+
+export const ClientApplication = z
+  .object({
+    id: z.string().describe("It follows from the user and the client id, and is the same at every broker."),
+    principal: z.string().nullable().describe("Null: not authenticated. After a wrong password, it is the user that was tried."),
+    clientId: z.string().nullable().describe("Null: no request has named one. Such clients are listed by address."),
+    software: Texts.describe("Libraries with their versions."),
+    addresses: Texts,
+    listeners: Texts,
+    zones: Texts,
+    connections: Count.describe("The connections that are open now."),
+    firstMs: Time,
+    lastMs: Time,
+    rates: z
+      .object({ producedBytes: z.number(), fetchedBytes: z.number(), requests: z.number() })
+      .describe("Amounts in a second, as means over the last minute."),
+    throttledShare: z.number().describe("The greatest share of the last minute for which a broker has throttled it, from 0 to 1."),
+    topics: z.array(ClientTopic).readonly(),
+    errors: z.array(ClientError).readonly().describe("The latest first."),
+    hints: z
+      .array(z.object({ name: z.string(), text: z.string() }))
+      .readonly()
+      .describe("Client settings that cost the application or the cluster much."),
+  })
+  .openapi("ClientApplication", { description: "All connections of one user with one client id. Clients choose most of these texts." });
+export type ClientApplication = z.infer<typeof ClientApplication>;
+
+export const ClientList = pageOf(ClientApplication)
+  .extend({
+    missing: z.array(MissingBroker),
+    omittedCount: Count.describe("Applications that did not fit into the brokers' responses, summed over the brokers."),
+    forgottenCount: Count.describe("Applications that brokers have forgotten in the last hour, because they had too many."),
+  })
+  .openapi("ClientList");
+export type ClientList = z.infer<typeof ClientList>;

@@ -1,0 +1,124 @@
+/** One application: its rates, errors, hints, topics and connections. */
+import type { ClientApplication, ClientError, ClientList, ClientTopic } from "../../api/clients/client-schemas.ts";
+import {
+  Await,
+  Card,
+  type Column,
+  Empty,
+  Facts,
+  formatAgo,
+  formatByteRate,
+  formatInteger,
+  formatPercent,
+  formatRate,
+  LinkButton,
+  NameLink,
+  Notice,
+  PageHeader,
+  QuotingText,
+  Stat,
+  Stats,
+  Table,
+  topicUrl,
+  toSentence,
+  UNKNOWN,
+  UserText,
+  useApi,
+} from "../kit/kit.ts";
+import { ErrorItem, GapNotices, keyOfError, listProblems, nameApplication, REFRESH_MS, Status, UserName } from "./client-parts.tsx";
+
+const CRUMBS = [{ href: "/clients", label: "Clients" }];
+
+const TOPIC_COLUMNS: readonly Column<ClientTopic>[] = [
+  { title: "Topic", cell: ({ name }) => <NameLink href={topicUrl(name)} text={name} truncate /> },
+  { title: "Produced", numeric: true, cell: ({ producedBytes }) => formatByteRate(producedBytes) },
+  { title: "Consumed", numeric: true, cell: ({ fetchedBytes }) => formatByteRate(fetchedBytes) },
+  { title: "Last used", numeric: true, wide: true, cell: ({ lastMs }) => formatAgo(lastMs) },
+];
+
+function Errors({ title, description, errors }: { title: string; description: string; errors: readonly ClientError[] }) {
+  if (errors.length === 0) return null;
+  return (
+    <Card flush title={title} description={description}>
+      <ul class="clients-findings" aria-label={title}>
+        {errors.map((error) => (
+          <ErrorItem key={keyOfError(error)} error={error} />
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+const renderAll = (texts: readonly string[]) => (texts.length === 0 ? UNKNOWN : <UserText text={texts.join(", ")} />);
+
+function Application({ application }: { application: ClientApplication }) {
+  const { rates, topics, errors, hints } = application;
+  return (
+    <>
+      <Errors title="Problems" description="The errors of the last hour, the latest first." errors={listProblems(application)} />
+      {hints.map(({ name, text }) => (
+        <Notice key={name} title="Hint">
+          <QuotingText text={toSentence(text)} />
+        </Notice>
+      ))}
+      <Stats>
+        <Stat label="Produced" value={formatByteRate(rates.producedBytes)} hint="In the last minute" />
+        <Stat label="Consumed" value={formatByteRate(rates.fetchedBytes)} hint="In the last minute" />
+        <Stat label="Requests" value={formatRate(rates.requests)} hint="In the last minute" />
+        <Stat label="Throttled" value={formatPercent(application.throttledShare)} hint="Of the last minute" />
+      </Stats>
+      <Card title="Connections">
+        <Facts
+          items={[
+            ["User", <UserName key="user" principal={application.principal} />],
+            ["Library", renderAll(application.software)],
+            ["Open now", formatInteger(application.connections)],
+            ["Addresses", renderAll(application.addresses)],
+            ["Listeners", renderAll(application.listeners)],
+            ["Zones", renderAll(application.zones)],
+            ["First seen", formatAgo(application.firstMs)],
+            ["Last seen", formatAgo(application.lastMs)],
+          ]}
+        />
+      </Card>
+      {topics.length > 0 && (
+        <Card flush title="Topics" description="What it has written or read in the last hour.">
+          <Table label="Topics" columns={TOPIC_COLUMNS} rows={topics} rowKey={({ name }) => name} />
+        </Card>
+      )}
+      <Errors
+        title="Routine and older errors"
+        description="Routine errors belong to normal work, and clients handle them."
+        errors={errors.filter(({ isProblem }) => !isProblem)}
+      />
+    </>
+  );
+}
+
+export function ClientPage({ application: id = "" }: { application?: string }) {
+  const loaded = useApi<ClientList>("/clients", { query: { application: id }, refreshMs: REFRESH_MS });
+  const application = loaded.data?.items[0];
+  return (
+    <>
+      <PageHeader
+        title={application === undefined ? "Application" : nameApplication(application)}
+        crumbs={CRUMBS}
+        badges={application && <Status application={application} />}
+      />
+      <GapNotices list={loaded.data && { ...loaded.data, forgottenCount: 0 }} />
+      <Await loaded={loaded}>
+        {() =>
+          application === undefined ? (
+            <Card>
+              <Empty icon="search" title="No such application" action={<LinkButton href="/clients">Show all applications</LinkButton>}>
+                Brokers forget an application when they restart, and some time after its last connection.
+              </Empty>
+            </Card>
+          ) : (
+            <Application application={application} />
+          )
+        }
+      </Await>
+    </>
+  );
+}

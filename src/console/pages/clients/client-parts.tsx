@@ -1,0 +1,128 @@
+/** The parts that the views of applications share: names, errors, hints and notices. */
+import type { ClientApplication, ClientError, ClientList } from "../../api/clients/client-schemas.ts";
+import {
+  Badge,
+  formatAgo,
+  formatCount,
+  formatPercent,
+  formatTime,
+  groupUrl,
+  NameLink,
+  Notice,
+  QuotingText,
+  topicUrl,
+  toSentence,
+  UNKNOWN,
+  UserText,
+} from "../kit/kit.ts";
+import "./clients.css";
+
+export const REFRESH_MS = 5000;
+
+export const listProblems = ({ errors }: ClientApplication): ClientError[] => errors.filter(({ isProblem }) => isProblem);
+
+export function nameApplication({ clientId, addresses }: ClientApplication): string {
+  return clientId || (clientId === null ? `A client at ${addresses[0] ?? "an unknown address"}` : "(empty client id)");
+}
+
+export function ApplicationLink({ application }: { application: ClientApplication }) {
+  return (
+    <a class="strong clients-name" href={`/clients/${application.id}`}>
+      <UserText text={nameApplication(application)} truncate />
+    </a>
+  );
+}
+
+export function UserName({ principal }: Pick<ClientApplication, "principal">) {
+  return principal === null ? <span class="muted">Not authenticated</span> : <UserText text={principal.replace(/^User:/, "")} truncate />;
+}
+
+/** The first value, and how many others there are. */
+export function FirstOf({ texts: [first, ...others] }: { texts: readonly string[] }) {
+  if (first === undefined) return <span class="muted">{UNKNOWN}</span>;
+  return (
+    <span class="clients-first">
+      <UserText text={first} truncate />
+      {others.length > 0 && <span class="muted">+{others.length}</span>}
+    </span>
+  );
+}
+
+export function Status({ application }: { application: ClientApplication }) {
+  const { throttledShare, hints } = application;
+  const errors = listProblems(application).filter(({ error }) => error !== "THROTTLED" || throttledShare === 0);
+  const count = errors.reduce((total, error) => total + error.count, 0);
+  if (count + throttledShare + hints.length === 0) return <Badge tone="ok">No problems</Badge>;
+  return (
+    <span class="row">
+      {count > 0 && <Badge tone="danger">{formatCount(count, "error")}</Badge>}
+      {throttledShare > 0 && <Badge tone="warning">Throttled {formatPercent(throttledShare)}</Badge>}
+      {hints.length > 0 && <Badge tone="info">{formatCount(hints.length, "hint")}</Badge>}
+    </span>
+  );
+}
+
+export const keyOfError = ({ api, error, topic, group, transactionalId, isRoutine }: ClientError): string =>
+  JSON.stringify([api, error, topic, group, transactionalId, isRoutine]);
+
+/** An item of a list with the class `clients-findings`. With `application`, it says whose error it is. */
+export function ErrorItem({ error, application }: { error: ClientError; application?: ClientApplication }) {
+  const { api, topic, group, transactionalId, reason, remedy, count, firstMs, lastMs } = error;
+  return (
+    <li>
+      <div class="clients-head">
+        {application && <ApplicationLink application={application} />}
+        <Badge tone={!error.isProblem ? "neutral" : error.error === "THROTTLED" ? "warning" : "danger"}>{error.error}</Badge>
+        <time class="muted small" title={`From ${formatTime(firstMs)} to ${formatTime(lastMs)}`}>
+          {formatCount(count, "time")}, last {formatAgo(lastMs)}
+        </time>
+      </div>
+      <p>
+        <QuotingText text={toSentence(reason)} />
+      </p>
+      {remedy !== null && (
+        <p>
+          <span class="strong">Remedy:</span> <QuotingText text={toSentence(remedy)} />
+        </p>
+      )}
+      <p class="clients-about muted small">
+        {application?.principal && (
+          <span>
+            User <UserName principal={application.principal} />
+          </span>
+        )}
+        {api !== null && <span>Request {api}</span>}
+        {topic !== null && (
+          <span>
+            Topic <NameLink href={topicUrl(topic)} text={topic} />
+          </span>
+        )}
+        {group !== null && (
+          <span>
+            Group <NameLink href={groupUrl(group)} text={group} />
+          </span>
+        )}
+        {transactionalId !== null && (
+          <span>
+            Transactional id <UserText text={transactionalId} />
+          </span>
+        )}
+      </p>
+    </li>
+  );
+}
+
+/** Says what the list lacks. */
+export function GapNotices({ list }: { list: ClientList | undefined }) {
+  if (list === undefined) return null;
+  const { missing, omittedCount, forgottenCount } = list;
+  if (missing.length + omittedCount + forgottenCount === 0) return null;
+  return (
+    <Notice tone="warning" title="Some clients are not shown">
+      {missing.map(({ id, reason }) => `The clients of broker ${id} are missing: ${reason}. `)}
+      {omittedCount > 0 && "There are too many applications to show all. Those with problems are left out last. "}
+      {forgottenCount > 0 &&
+        `The brokers had too many client ids, and forgot ${formatCount(forgottenCount, "application")} in the last hour.`}
+    </Notice>
+  );
+}

@@ -1,0 +1,43 @@
+/** What a broker reports about an application, with only the fields that a test names. */
+import type { ApplicationFields, ClientErrorFields, ClientTopicFields } from "../../../src/protocol/clients-report.ts";
+
+export function makeApplication(fields: Partial<ApplicationFields> = {}): ApplicationFields {
+  return {
+    principal: "User:alice",
+    clientId: "checkout",
+    software: [],
+    addresses: ["10.0.0.1"],
+    listeners: [],
+    zones: [],
+    connections: 1,
+    firstMs: 0,
+    lastMs: 0,
+    rates: { producedBytes: 0, fetchedBytes: 0, requests: 0 },
+    throttledShare: 0,
+    topics: [],
+    errors: [],
+    hints: [],
+    ...fields,
+  };
+}
+
+export function makeClientError(fields: Partial<ClientErrorFields> = {}): ClientErrorFields {
+  return {
+    api: "Produce",
+    error: "MESSAGE_TOO_LARGE",
+    topic: null,
+    group: null,
+    transactionalId: null,
+    reason: "a batch is too large",
+    remedy: null,
+    isRoutine: false,
+    count: 1,
+    firstMs: 0,
+    lastMs: 0,
+    ...fields,
+  };
+}
+
+export function makeClientTopic(name: string, fields: Partial<ClientTopicFields> = {}): ClientTopicFields {
+  return { name, producedBytes: 100, fetchedBytes: null, lastMs: 0, ...fields };
+}
