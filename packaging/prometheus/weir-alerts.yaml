@@ -227,6 +227,22 @@ groups:
           summary: "{{ $labels.instance }}: connections are closed because of {{ $labels.reason }}"
           runbook: docs/alerts.md#request-errors
 
+      - alert: WeirClientsRejected
+        expr: sum by (job, api, error) (rate(weir_request_errors_total{cause="client"}[5m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "clients keep getting {{ $labels.error }} for {{ $labels.api }}; `weir cluster clients` names them"
+          runbook: docs/alerts.md#error-responses
+
+      - alert: WeirRequestsFail
+        expr: sum by (job, instance, api, error) (rate(weir_request_errors_total{cause="broker"}[2m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.api }} requests keep failing with {{ $labels.error }}"
+          runbook: docs/alerts.md#error-responses
+
       - alert: WeirCertificateExpires
         expr: weir_certificate_expiry_seconds < 14 * 86400
         for: 5m

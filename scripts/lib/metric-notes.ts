@@ -22,6 +22,7 @@ export const KAFKA_BEANS: Readonly<Record<string, string>> = {
   weir_held_partitions: "kafka.server:type=ReplicaManager,name=OfflineReplicaCount",
   weir_metadata_slot: "kafka.server:type=broker-metadata-metrics last-applied-record-offset",
   weir_network_received_bytes_total: "kafka.server:type=socket-server-metrics incoming-byte-total",
+  weir_request_errors_total: "kafka.network:type=RequestMetrics,name=ErrorsPerSec",
   weir_network_sent_bytes_total: "kafka.server:type=socket-server-metrics outgoing-byte-total",
   weir_produced_bytes_total: "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec",
   weir_request_memory_used_bytes: "kafka.network:type=SocketServer,name=MemoryPoolUsed",
@@ -54,7 +55,8 @@ export const LABELS: Readonly<Record<string, string>> = {
   group:
     "Share groups that read partitions of this broker. A metric has at most about 5,000 series. Dead letters are counted for the last 1,000 pairs of group and topic.",
   by: "retention, compaction.",
-  cause: "delivery_limit, retention.",
+  cause: "delivery_limit, retention. For errors in responses: client, broker, routine.",
+  error: "Kafka's names of errors: MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER, ...",
   consumergroup: "Groups whose coordinator this broker is.",
   api: "The names of the served Kafka APIs: Produce, Fetch, Metadata, ...",
   code: "The error codes of the object store: store-unavailable, store-timeout, store-access-denied, ... and other.",

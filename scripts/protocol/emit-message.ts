@@ -295,6 +295,9 @@ function emitReadTags(context: Context): string {
   ].join("\n");
 }
 
+/** `topicConfigErrorCode` is none of them: the topic is created, and only its settings are left out of the response. */
+const ERROR_FIELDS = ["errorCode", "partitionErrorCode", "acknowledgeErrorCode"];
+
 /** Statements that write the field's data as `version` has it on the wire. */
 function writeStatement(context: Context, field: FieldDefinition, version: number): string {
   const flexible = isFlexible(context, field, version);
@@ -322,6 +325,7 @@ function writeStatement(context: Context, field: FieldDefinition, version: numbe
   if (type.primitive === "string") return `w.write${compact}${nullable ? "Nullable" : ""}String(${short(value)}, ${label});`;
   if (type.primitive === "bytes") return `w.write${compact}${nullable ? "Nullable" : ""}Bytes(${value});`;
   if (type.primitive === "records") return `w.write${compact}Records(${value});`;
+  if (context.message.kind === "response" && ERROR_FIELDS.includes(field.name)) return `w.writeErrorCode(${value}, m);`;
   return `w.write${METHOD[type.primitive]}(${value});`;
 }
 

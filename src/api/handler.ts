@@ -5,6 +5,7 @@ import type { Who } from "../security/authorizer.ts";
 import type { Reader } from "../storage/catch-up-share.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { ApiError } from "./answers.ts";
+import type { ClientActivity } from "./applications/client-activity.ts";
 import type { ApiServices } from "./services.ts";
 
 /** What a step of a login came to. `illegal`: it was not the time for it. After `illegal` and `failed` the connection ends. */
@@ -45,6 +46,8 @@ export interface ConnectionView extends Who, Reader {
   usesStoredNames?: boolean;
   /** Missing where the listener asks for no login. */
   readonly login?: LoginPort | undefined;
+  /** Missing where a relay has the connection. The relay records it. */
+  readonly activity?: ClientActivity | undefined;
   /** Aborts when the connection closes; waits of its requests end with it. */
   readonly closed: AbortSignal;
   /** Requests that arrive are served; nothing more is read for so long. */

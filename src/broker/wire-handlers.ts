@@ -37,6 +37,8 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
   const { storage, partitions, topicRules } = owned;
   const { authorizer, credentials, tokens, quotas } = security;
   const { groups, transactions, gate, markers } = coordinators;
+  const { applications } = inputs.server;
+  applications.topics = { metadata, topicRules };
   return createApiHandlers({
     config,
     metadata,
@@ -54,6 +56,7 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     clientZones: inputs.traffic.clientZones,
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,
+    applications,
     stats: inputs.stats,
     lag: inputs.lag,
     registry: inputs.registry,

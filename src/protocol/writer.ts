@@ -21,6 +21,12 @@ export interface Output {
   readonly sizeBytes: number;
 }
 
+/** An error code other than NONE, and the part of the response that has it. */
+export interface WrittenError {
+  readonly code: number;
+  readonly part: object;
+}
+
 /** Smaller Uint8Arrays are cheaper to copy than to send as a piece of their own. */
 const COPY_BELOW_BYTES = 4096;
 const ASCII_LOOP_CHARS = 48;
@@ -37,6 +43,8 @@ export class Writer {
   #framed = false;
   /** A tenant's prefix. The codecs of responses remove it from the names of topics, groups, transactions and users. */
   namePrefix = "";
+  /** The errors of the response that was written. Undefined: it has none. */
+  errors: WrittenError[] | undefined;
 
   /** `initial`: the size to begin with, or memory to write into. The output then refers to that memory. */
   constructor(initial: number | Buffer = 256) {
@@ -76,6 +84,7 @@ export class Writer {
     this.#cuts = undefined;
     this.#externalBytes = 0;
     this.#framed = false;
+    this.errors = undefined;
   }
 
   get capacityBytes(): number {
@@ -143,6 +152,13 @@ export class Writer {
   writeInt16(value: number): void {
     const at = this.#room(2);
     this.#view.setInt16(at, value);
+  }
+
+  writeErrorCode(code: number, part: object): void {
+    this.writeInt16(code);
+    if (code === 0) return;
+    this.errors ??= [];
+    this.errors.push({ code, part });
   }
 
   writeUint16(value: number): void {

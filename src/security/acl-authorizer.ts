@@ -184,6 +184,7 @@ export class AclAuthorizer implements Authorizer {
     const isLogOnly = settings.isLogOnly && !isOutside;
     if (isQuiet) return isLogOnly;
     this.#refusals.add(1);
+    if (!isLogOnly) who.activity?.noteDenial({ operation, type, name, isOutsideTenant: isOutside });
     // What would be refused is a list of ACLs that are missing: each once. What is refused is paced by the logger, and so seen again later.
     if (isLogOnly && !this.#isNews(JSON.stringify([who.principal, operation, type, name]))) return true;
     const fields = {

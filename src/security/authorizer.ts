@@ -40,6 +40,17 @@ export interface Who {
   readonly host: string;
   /** The groups of its token as principals, such as "Group:kafka-admins". Undefined: its login has none. See also `UNKNOWN_GROUPS`. */
   readonly groups?: readonly string[] | undefined;
+  /** Receives each denial that rejects a request, for `weir cluster clients`. */
+  readonly activity?: { noteDenial(denial: Denial): void } | undefined;
+}
+
+export interface Denial {
+  readonly operation: Operation;
+  readonly type: AclResource;
+  /** Undefined: any resource of the type. */
+  readonly name: string | undefined;
+  /** No ACL can allow it. */
+  readonly isOutsideTenant: boolean;
 }
 
 /** "silent": no ACL speaks of this principal, host and operation. */

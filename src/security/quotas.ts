@@ -24,9 +24,20 @@ import { TenantQuotas } from "./tenants/tenant-quotas.ts";
 /** Who sends a request, and whose connection waits. */
 export interface QuotaClient {
   readonly clientId: string | null;
-  readonly connection: Who & { pauseReading(delayMs: number): void };
+  readonly connection: Who & {
+    pauseReading(delayMs: number): void;
+    readonly activity?: { noteThrottled(throttleMs: number, throttling: Throttling): void } | undefined;
+  };
   /** The broker that has forwarded the request has counted it. */
   readonly relayed?: unknown;
+}
+
+/** Why a client is throttled. */
+export interface Throttling {
+  readonly quota: ClientQuota;
+  /** What the quota allows in a second. */
+  readonly rate: number;
+  readonly isOfTenant: boolean;
 }
 
 export interface QuotasOptions {
@@ -47,6 +58,7 @@ const UNLIMITED: FetchRoom = { maxBytes: Number.POSITIVE_INFINITY, throttleMs: 0
 /** What is limited; the label of metrics. */
 const KINDS = ["produce", "fetch", "request", "mutation", "connection"] as const;
 type Kind = (typeof KINDS)[number];
+type ClientQuota = Exclude<Kind, "connection">;
 
 export class Quotas {
   readonly tenants: TenantQuotas;
@@ -105,7 +117,7 @@ export class Quotas {
     if (limit === undefined) return NO_MUTATION_QUOTA;
     const { clock } = this.#options;
     const meter = this.#meters.mutation.get(keyOf(limit), clock.monotonicMs());
-    const throttle = (delayMs: number): number => this.#throttle(client, delayMs, "mutation");
+    const throttle = (delayMs: number): number => this.#throttle(client, delayMs, "mutation", limit);
     return meterMutations({ clock, meter, rate: limit.rate, windowS: this.#mutationWindowS, isStrict, throttle });
   }
 
@@ -129,7 +141,7 @@ export class Quotas {
     const roomBytes = this.#meters.fetch.get(keyOf(limit), nowMs).getRoom(nowMs, limit.rate, this.#windowS);
     // One sample's worth at least, or a client that is always at its quota would fetch a few bytes at a time.
     if (roomBytes >= 0) return { maxBytes: Math.ceil(Math.max(roomBytes, limit.rate * this.#sampleS)), throttleMs: 0 };
-    return { maxBytes: 0, throttleMs: this.#throttle(client, (-roomBytes / limit.rate) * 1000, "fetch") };
+    return { maxBytes: 0, throttleMs: this.#throttle(client, (-roomBytes / limit.rate) * 1000, "fetch", limit) };
   }
 
   /** A connection has come from `host`. Answers how long before its quota the connection came, in ms; 0: it is welcome. */
@@ -148,13 +160,13 @@ export class Quotas {
     return this.#getLimits(this.#options.metadata.image);
   }
 
-  #count(kind: Kind, limit: ClientLimit | undefined, client: QuotaClient, amount: number, maxThrottleMs?: number): number {
+  #count(kind: ClientQuota, limit: ClientLimit | undefined, client: QuotaClient, amount: number, maxThrottleMs?: number): number {
     if (limit === undefined || client.relayed !== undefined) return 0;
     const nowMs = this.#options.clock.monotonicMs();
     const meter = this.#meters[kind].get(keyOf(limit), nowMs);
     const room = meter.getRoom(nowMs, limit.rate, this.#windowS) - amount;
     meter.count(nowMs, amount);
-    return room >= 0 ? 0 : this.#throttle(client, (-room / limit.rate) * 1000, kind, maxThrottleMs);
+    return room >= 0 ? 0 : this.#throttle(client, (-room / limit.rate) * 1000, kind, limit, maxThrottleMs);
   }
 
   /** No connection is paused, because its next request waits at the pacer. */
@@ -167,15 +179,18 @@ export class Quotas {
     if (quota === "fetch") pacer.count(quota, amount);
     else if (quota === "request") pacer.count(quota, Math.min(amount, (pacer.getRate(quota) ?? 0) * this.#sampleS));
     const throttleMs = Math.min(pacer.getThrottleMs(quota), MAX_THROTTLE_MS);
-    if (throttleMs > 0) counts[quota].throttles += 1;
+    if (throttleMs === 0) return 0;
+    counts[quota].throttles += 1;
     counts[quota].throttleMs += throttleMs;
+    client.connection.activity?.noteThrottled(throttleMs, { quota, rate: pacer.getRate(quota) ?? 0, isOfTenant: true });
     return throttleMs;
   }
 
-  #throttle({ connection }: QuotaClient, delayMs: number, kind: Kind, maxMs = MAX_THROTTLE_MS): number {
+  #throttle({ connection }: QuotaClient, delayMs: number, kind: ClientQuota, { rate }: ClientLimit, maxMs = MAX_THROTTLE_MS): number {
     const throttleMs = Math.min(Math.ceil(delayMs), maxMs);
     this.#throttled[kind].count(throttleMs);
     connection.pauseReading(throttleMs);
+    connection.activity?.noteThrottled(throttleMs, { quota: kind, rate, isOfTenant: false });
     return throttleMs;
   }
 }

@@ -9,6 +9,7 @@
  *
  * Neighbours: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-line` (order of requests), `output-queue` (bytes to send).
  */
+import { ClientActivity } from "../api/applications/client-activity.ts";
 import type { ConnectionView } from "../api/handler.ts";
 import { assert } from "../base/assert.ts";
 import type { BudgetWait } from "../base/byte-budget.ts";
@@ -23,6 +24,7 @@ import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
 import type { Rejection, RoutedRequest } from "./dispatcher.ts";
 import { describeFrameSize } from "./foreign-protocol.ts";
 import { FrameCutter } from "./frame-cutter.ts";
+import { FrameProgress } from "./frame-progress.ts";
 import { type ListenerLogin, LOGIN_MS, Login } from "./login.ts";
 import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
@@ -32,10 +34,6 @@ import { Throttle } from "./throttle.ts";
 
 /** Unsent private bytes above which a connection is not read. */
 const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
-/** In one progress window a begun frame must bring this much, or end; */
-const PROGRESS_BYTES = 16 * 1024;
-/** and be there after so many windows: others may wait for the memory that is kept for it. */
-const PROGRESS_WINDOWS = 20;
 
 /** Why the socket is not read; bits. */
 const PAUSE_PARKED = 1;
@@ -62,6 +60,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   principal = "User:ANONYMOUS";
   groups: readonly string[] | undefined;
   readonly login: Login | undefined;
+  readonly activity: ClientActivity;
   /** The first login is over, one way or the other. */
   private readonly endAttempt: (() => void) | undefined;
   clientSoftwareName = "unknown";
@@ -107,8 +106,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private isClosed = false;
   private servedSinceMs: number;
   private lastActivityMs: number;
-  private progressMarkMs: number;
-  private progressBytes = 0;
+  private readonly progress: FrameProgress;
 
   constructor(
     id: number,
@@ -125,6 +123,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.host = hostOf(transport.remoteAddress);
     this.transport = transport;
     this.shared = shared;
+    this.activity = new ClientActivity(shared.applications, this);
     this.throttle = new Throttle(shared, () => this.readOn());
     this.isHttpUser = identity.principal !== undefined;
     this.usesStoredNames = this.isHttpUser;
@@ -143,6 +142,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
             setGroups: (groups) => (this.groups = groups),
             failed: (reason, user, advice) => {
               this.endAttempt?.();
+              this.activity.noteFailedLogin(reason, user, advice?.remedy);
               logins.failures.note({ remote: this.remoteAddress, listener: listenerName, reason, user, ...advice });
             },
           });
@@ -152,7 +152,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.cutter = new FrameCutter(asked === undefined ? limits.maxFrameBytes : logins.maxFrameBytes, shared.frameBuffers);
     this.lastActivityMs = clock.monotonicMs();
     this.servedSinceMs = this.lastActivityMs;
-    this.progressMarkMs = this.lastActivityMs;
+    this.progress = new FrameProgress(this.lastActivityMs);
     this.output = new OutputQueue(transport, shared.staging, (error) => this.loaded(error));
     this.line = new RequestLine(shared.dispatcher, this, {
       findRefusal: (request) => this.findRefusal(request),
@@ -202,7 +202,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   data(chunk: Uint8Array): void {
     this.lastActivityMs = this.shared.clock.monotonicMs();
     this.shared.noteArrival(this.lastActivityMs);
-    this.progressBytes += chunk.length;
+    this.progress.bytes += chunk.length;
     this.shared.metrics.receivedBytes.add(chunk.length);
     this.meter?.noteReceived(chunk.length);
     if (this.isEnding || this.isClosed || chunk.length === 0) return;
@@ -286,12 +286,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
       return;
     }
     const isReceiving = this.cutter.isInsideFrame && this.pauses === 0;
-    const expectedBytes = Math.max(PROGRESS_BYTES, this.cutter.expectedBytes / PROGRESS_WINDOWS);
-    if (!isReceiving || this.progressBytes >= expectedBytes) {
-      this.progressMarkMs = nowMs;
-      this.progressBytes = 0;
-    } else if (nowMs - this.progressMarkMs > progressTimeoutMs) {
-      const message = `an incomplete request received only ${this.progressBytes} bytes in ${progressTimeoutMs} ms`;
+    if (this.progress.isTooSlow(isReceiving ? this.cutter.expectedBytes : undefined, progressTimeoutMs, nowMs)) {
+      const message = `an incomplete request received only ${this.progress.bytes} bytes in ${progressTimeoutMs} ms`;
       this.endBecause({ reason: "slow", message, clientId: null });
       this.transport.terminate();
     }
@@ -372,8 +368,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private take(request: RoutedRequest | Rejection, lease: MemoryLease): void {
-    this.progressBytes = 0;
-    this.progressMarkMs = this.lastActivityMs;
+    this.progress.beginWindow(this.lastActivityMs);
     this.clientId = request.clientId ?? this.clientId;
     this.isProducing = leavesNothing(request);
     if (request.kind === "routed" && !this.isHttpUser)
@@ -463,8 +458,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.pauses = pauses;
     if (!wasPaused) this.transport.pause();
     else if (pauses === 0) {
-      this.progressMarkMs = this.shared.clock.monotonicMs();
-      this.progressBytes = 0;
+      this.progress.beginWindow(this.shared.clock.monotonicMs());
       this.transport.resume();
     }
   }
@@ -571,6 +565,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (this.isClosed) return;
     this.isClosed = true;
     this.meter?.ended();
+    this.activity.end();
     this.login?.close();
     this.endAttempt?.();
     this.throttle.close();

@@ -13,7 +13,7 @@ import { DecodeError } from "../protocol/codec-error.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newSaslAuthenticateRequest, type SaslAuthenticateResponse, saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { Reader } from "../protocol/reader.ts";
-import { type Output, Writer } from "../protocol/writer.ts";
+import { type Output, Writer, type WrittenError } from "../protocol/writer.ts";
 import type { Who } from "../security/authorizer.ts";
 import { NO_MESSAGE } from "../security/sasl/exchange.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
@@ -41,6 +41,10 @@ export interface RoutedRequest {
   readonly isBare?: boolean;
   /** What `decode` has added to its names, and `encode` removes. */
   namePrefix: string;
+  /** Set by `decode`. */
+  message: unknown;
+  /** Set by `encode`, if the response has any. */
+  errors: readonly WrittenError[] | undefined;
 }
 
 /** Why a connection must be closed; `message` names API and version, `clientId` the client. */
@@ -127,6 +131,8 @@ export class Dispatcher {
         codedVersion: isServed ? apiVersion : 0,
         receivedMs: this.#clock.monotonicMs(),
         namePrefix: "",
+        message: undefined,
+        errors: undefined,
         arrival: handler.kind === "serial" ? handler.noteArrival?.() : undefined,
       };
     } catch (error) {
@@ -152,19 +158,25 @@ export class Dispatcher {
       receivedMs,
       isBare: true,
       namePrefix: "",
+      message: undefined,
+      errors: undefined,
     };
   }
 
-  /** The request's message, or why it cannot be read. Errors that are not the sender's are thrown. */
-  decode(request: RoutedRequest, connection: ConnectionView): { readonly kind: "decoded"; readonly message: unknown } | Rejection {
-    if (request.isBare === true) return { kind: "decoded", message: newSaslAuthenticateRequest({ authBytes: request.frame }) };
+  /** Sets the request's message, or returns why it cannot be read. Errors that are not the sender's are thrown. */
+  decode(request: RoutedRequest, connection: ConnectionView): Rejection | undefined {
+    if (request.isBare === true) {
+      request.message = newSaslAuthenticateRequest({ authBytes: request.frame });
+      return undefined;
+    }
     const reader = new Reader(request.frame, request.bodyAt);
     // The tenant may be created after the login, but is never removed.
     connection.namePrefix = connection.usesStoredNames === true ? "" : connection.namePrefix || this.findTenantPrefix(connection);
     reader.namePrefix = connection.namePrefix;
     request.namePrefix = connection.namePrefix;
     try {
-      return { kind: "decoded", message: request.handler.api.readRequest(reader, request.codedVersion) };
+      request.message = request.handler.api.readRequest(reader, request.codedVersion);
+      return undefined;
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       const { name } = request.handler.api;
@@ -192,17 +204,21 @@ export class Dispatcher {
       writer.writeInt32(request.correlationId);
       if (api.responseHeaderVersion(request.codedVersion) >= 1) writer.writeTagSection(undefined);
       api.writeResponse(writer, response, request.codedVersion);
+      request.errors = writer.errors;
     }
     if (writer.capacityBytes <= KEPT_WRITER_BYTES) return writer.finishCopy();
     this.#writer = new Writer();
     return writer.finish();
   }
 
-  recordAnswered(request: RoutedRequest): void {
+  /** `openCount`: the connection's requests without a sent response, with this one. */
+  recordAnswered(request: RoutedRequest, response: unknown, connection: ConnectionView, openCount: number): void {
     const metrics = this.#handlers.get(request.handler.api.key)?.metrics;
     if (metrics === undefined) return;
+    const nowMs = this.#clock.monotonicMs();
     metrics.requests.add(1);
-    metrics.seconds.observe((this.#clock.monotonicMs() - request.receivedMs) / 1000);
+    metrics.seconds.observe((nowMs - request.receivedMs) / 1000);
+    connection.activity?.noteAnswered(request, response, openCount, nowMs);
   }
 }
 

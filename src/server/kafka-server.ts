@@ -3,6 +3,7 @@
  * nothing.
  */
 
+import { Applications } from "../api/applications/applications.ts";
 import type { ApiHandler } from "../api/handler.ts";
 import { HTTP_USER_LISTENER } from "../api/http-user-addresses.ts";
 import { AssertionFailure } from "../base/assert.ts";
@@ -80,6 +81,7 @@ export class KafkaServer {
   private readonly accepting: AcceptControl;
   /** The certificates of all TLS listeners; the HTTP listener's may be added. */
   readonly certificates: CertificateWatch;
+  readonly applications: Applications;
   /** Also of logins by HTTP. */
   readonly failures: LoginFailures;
   /** For listeners with TLS or logins. */
@@ -114,6 +116,7 @@ export class KafkaServer {
     this.gate = new MemoryGate(options.requestMemoryBytes);
     this.#memoryWaits = watchMemoryWaits(this.gate, clock, options.logger);
     this.dispatcher = new Dispatcher(clock, metrics);
+    this.applications = new Applications({ ...options, zones: options.traffic?.clientZones });
     this.accepting = new AcceptControl({
       clock,
       limits: options.acceptLimits,
@@ -167,6 +170,7 @@ export class KafkaServer {
       gate: this.gate,
       traffic: options.traffic,
       dispatcher: this.dispatcher,
+      applications: this.applications,
       isServing: false,
       reached: new ReachedListeners(clock),
       noteArrival: (nowMs) => this.noteStandstill(nowMs),
@@ -398,14 +402,9 @@ export class KafkaServer {
     if (earlyMs > 0) return this.refuseLater(listenerName, socket, earlyMs);
     if (!this.accepting.opened(listenerName, socket.remoteAddress)) {
       this.closes.get("per-address")?.add(1);
-      this.options.logger.warn(
-        "connection.refused",
-        "a connection was rejected: the client's address already has max.connections.per.ip connections",
-        {
-          remote: socket.remoteAddress,
-          listener: listenerName,
-        },
-      );
+      const message = "a connection was rejected: the client's address already has max.connections.per.ip connections";
+      this.options.logger.warn("connection.refused", message, { remote: socket.remoteAddress, listener: listenerName });
+      this.applications.noteRefused("CONNECTION_CLOSED", message, listenerName, socket.remoteAddress);
       return refuse(socket);
     }
     const connection = new Connection(this.nextConnectionId++, listenerName, socket, this.shared, identity);
@@ -427,6 +426,7 @@ export class KafkaServer {
     this.closes.get("quota")?.add(1);
     const message = "a client's address opens more connections than its quota connection_creation_rate allows";
     logger.warn("connection.throttled", message, { remote: socket.remoteAddress, listener });
+    this.applications.noteRefused("CONNECTION_CLOSED", message, listener, socket.remoteAddress);
     socket.pause();
     const timer = clock.schedule(Math.min(delayMs, MAX_REFUSAL_DELAY_MS), () => socket.terminate());
     return { data: () => {}, drained: () => {}, ended: () => timer.cancel() };
@@ -435,6 +435,7 @@ export class KafkaServer {
   private refusedByTls(listener: string, remote: string, reason: string): void {
     this.closes.get("tls")?.add(1);
     this.failures.remember(remote, listener);
+    this.applications.noteRefused("TLS_HANDSHAKE_FAILED", reason, listener, remote);
     this.options.logger.warn("connection.tls-refused", "the TLS handshake with a client has failed", { reason, remote, listener });
   }
 
@@ -491,6 +492,7 @@ export class KafkaServer {
 
   private logClosed(connection: Connection, { reason, message, clientId, api }: CloseCause): void {
     this.closes.get(reason)?.add(1);
+    if (connection.login?.isFailureTold !== true) connection.activity.noteClosedByBroker(message);
     if (connection.login?.isDone === false) {
       const failure = { remote: connection.remoteAddress, listener: connection.listenerName, reason, message };
       if (!connection.login.isFailureTold) this.failures.note(failure);

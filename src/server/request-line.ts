@@ -134,20 +134,20 @@ export class RequestLine {
       return false;
     }
     if (request.handler.kind === "serial" && !isAlone) return false;
-    const decoded = this.#events.findRefusal(request) ?? this.#dispatcher.decode(request, this.#view);
-    if (decoded.kind === "rejected") {
-      turn.request = decoded;
-      if (isAlone) this.#events.rejected(decoded);
+    const rejection = this.#events.findRefusal(request) ?? this.#dispatcher.decode(request, this.#view);
+    if (rejection !== undefined) {
+      turn.request = rejection;
+      if (isAlone) this.#events.rejected(rejection);
       return false;
     }
     turn.state = "running";
     this.#nextToBegin++;
-    this.#begin(turn, request, decoded.message);
+    this.#begin(turn, request);
     return true;
   }
 
-  #begin(turn: Turn, request: RoutedRequest, message: unknown): void {
-    const { handler } = request;
+  #begin(turn: Turn, request: RoutedRequest): void {
+    const { handler, message } = request;
     const isFetch = handler.api.key === fetchApi.key;
     if (isFetch) this.#view.rack = (message as FetchRequest).rackId;
     const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getHurry() : undefined);
@@ -190,9 +190,9 @@ export class RequestLine {
 
   #answered(turn: Turn, request: RoutedRequest, response: unknown): void {
     const output = response === undefined ? undefined : this.#dispatcher.encode(request, response);
+    this.#dispatcher.recordAnswered(request, response, this.#view, this.#turns.length);
     turn.state = "answered";
     turn.lease.release();
-    this.#dispatcher.recordAnswered(request);
     if (this.#isClosed) {
       for (const piece of output?.pieces ?? []) releasePiece(piece);
       return;

@@ -1,4 +1,5 @@
 /** The state that all Kafka connections of a broker share. */
+import type { Applications } from "../api/applications/applications.ts";
 import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import type { TenantQuotas } from "../security/tenants/tenant-quotas.ts";
@@ -61,11 +62,12 @@ export interface ServerShared<Connection> {
   noteMemoryWait(): void;
   readonly clock: Clock;
   readonly dispatcher: Dispatcher;
+  readonly applications: Applications;
   readonly reached: ReachedListeners;
   readonly gate: MemoryGate;
   readonly limits: ConnectionLimits;
   readonly logins: LoginRules;
-  readonly traffic?: Pick<ZoneTraffic, "meterClient"> | undefined;
+  readonly traffic?: Pick<ZoneTraffic, "meterClient" | "clientZones"> | undefined;
   /** Undefined until the broker has read the metadata log. */
   tenants?: Pick<TenantQuotas, "findPacer"> | undefined;
   /** For frames that span chunks. */

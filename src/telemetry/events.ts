@@ -207,6 +207,8 @@ export const EVENTS = {
   "user.altered": "A client has set or deleted a credential of a user.",
   "user.alter-failed":
     "A credential could not be changed, because the metadata log could not be written in time. The client receives a retriable error.",
+  "request.error":
+    "A sample of the errors that clients received, with the reason. It has one line a minute for each client, API, error and resource.",
   "request.failed": "A request failed with an unexpected error. Its connection was closed.",
   "group.loaded": "The groups of a partition of `__consumer_offsets` are loaded and served.",
   "group.unloaded": "The groups of a partition are no longer served here, because the partition has moved or could not be written.",

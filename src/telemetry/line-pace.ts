@@ -94,6 +94,7 @@ const PACES: ReadonlyMap<string, LinePace> = new Map([
   ["connection.tls-refused", ONCE_A_MINUTE],
   ["connection.throttled", ONCE_A_MINUTE],
   ["schema.value-invalid", ONCE_A_MINUTE],
+  ["request.error", ONCE_A_MINUTE],
   ["login.failed", ONCE_A_MINUTE],
   ["console.sso-failed", ONCE_A_MINUTE],
   ["console.login", ADMINISTRATION],

@@ -169,6 +169,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     const response = newProduceResponse({ responses: topics, throttleTimeMs: quotas.countProduced(context, context.requestBytes) });
     const { acks, transactionalId } = request;
     const produce: Produce = {
+      request,
       context,
       arrivedMs: this.#services.clock.latestWallMs(),
       acks,

@@ -38,6 +38,7 @@ import {
 import { streamKey } from "../../storage/types.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import { listNodeEndpoints, toOffset } from "../answers.ts";
+import { attachCause } from "../applications/error-causes.ts";
 import { type FetchRead, type FetchReadOptions, type FetchTarget, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
 import { FetchSessions, NO_SESSION, type OpenFetch } from "../fetch/fetch-sessions.ts";
 import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
@@ -267,6 +268,15 @@ function listForgotten(request: FetchRequest): { topicName: string; topicId: str
   );
 }
 
+/** A relay does not know the ends of a partition that has an error. */
+function describeRange({ target: { fetchOffset, partition }, log }: TargetRead): string {
+  const asked = `the consumer asked for offset ${fetchOffset} of partition ${partition}`;
+  if (log === undefined) return `${asked}, which does not have it`;
+  if (fetchOffset >= 0 && fetchOffset < log.logStartOffset)
+    return `${asked}, whose records before offset ${log.logStartOffset} are deleted`;
+  return `${asked}, which begins at offset ${log.logStartOffset} and ends at ${log.highWatermark}`;
+}
+
 function describePartition(one: TargetRead, apiVersion: number, isReadCommitted: boolean): PartitionData {
   const { errorCode, slice, divergingEpoch } = one;
   const ends = one.ends ?? one.log;
@@ -281,6 +291,7 @@ function describePartition(one: TargetRead, apiVersion: number, isReadCommitted:
     const isUnknownToClient = errorCode === ErrorCodes.KAFKA_STORAGE_ERROR && apiVersion <= 5;
     data.errorCode = isUnknownToClient ? ErrorCodes.NOT_LEADER_OR_FOLLOWER : errorCode;
     if (EARLY_CODES.includes(errorCode)) data.abortedTransactions = [];
+    if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) attachCause(data, describeRange(one));
     return data;
   }
   data.highWatermark = BigInt(ends.highWatermark);

@@ -7,8 +7,14 @@ import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { BatchRefusal, RefusalReason } from "../../partition/batch/batch-validation.ts";
 import type { AppendOutcome, PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { newPartitionProduceResponse, type PartitionProduceResponse, type ProduceResponse } from "../../protocol/messages/produce.ts";
+import {
+  newPartitionProduceResponse,
+  type PartitionProduceResponse,
+  type ProduceRequest,
+  type ProduceResponse,
+} from "../../protocol/messages/produce.ts";
 import { listNodeEndpoints } from "../answers.ts";
+import { attachCause } from "../applications/error-causes.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices, Fencing } from "../services.ts";
 import { lateAppendCode, type VerifiedAppend } from "./produce-verification.ts";
@@ -30,6 +36,7 @@ export type RefusedAppend = VerifiedAppend & { readonly refusal: BatchRefusal; l
 
 /** One request on its way. */
 export interface Produce {
+  readonly request: ProduceRequest;
   readonly context: RequestContext;
   /** Wall time. */
   readonly arrivedMs: number;
@@ -54,6 +61,7 @@ export function describeRefusal(answer: PartitionProduceResponse, refusal: Batch
   const { stage } = refusal;
   answer.errorCode = REFUSAL_CODES[refusal.reason];
   if (stage === "framing" || stage === "records") answer.errorMessage = refusal.message;
+  else attachCause(answer, refusal.message);
   if (stage === "log" || stage === "records") answer.logStartOffset = BigInt(logStartOffset);
   answer.recordErrors = refusal.recordErrors.map(({ batchIndex, message }) => ({ batchIndex, batchIndexErrorMessage: message }));
 }
@@ -166,6 +174,7 @@ function finishUnacknowledged(produce: Produce): Promise<undefined> {
   for (const topic of produce.response.responses) {
     for (const { index, errorCode } of topic.partitionResponses) {
       if (errorCode === ErrorCodes.NONE) continue;
+      produce.context.connection.activity?.noteUnsent(produce.request, produce.response);
       const message = `Closing the connection: error ${errorCode} for ${topic.name || topic.topicId}-${index} in a produce request with acks=0.`;
       return Promise.reject(new Trouble({ code: "produce-unacknowledged-error", message, retryable: true }));
     }

@@ -130,8 +130,9 @@ export class ProduceWaits {
       return undefined;
     } finally {
       timeout.dispose();
-      const { response } = produce;
-      response.throttleTimeMs = Math.max(response.throttleTimeMs, storage.admission.throttle(clock.monotonicMs() - beganMs));
+      const throttleMs = storage.admission.throttle(clock.monotonicMs() - beganMs);
+      produce.response.throttleTimeMs = Math.max(produce.response.throttleTimeMs, throttleMs);
+      if (throttleMs > 0) produce.context.connection.activity?.noteThrottled(throttleMs);
     }
   }
 }

@@ -80,7 +80,7 @@ export function readAddOffsetsToTxnResponse(r: Reader, v: number): AddOffsetsToT
 
 export function writeAddOffsetsToTxnResponse(w: Writer, m: AddOffsetsToTxnResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("AddOffsetsToTxnResponse.unknownTaggedFields", v); }
 }

@@ -195,7 +195,7 @@ export function readAddPartitionsToTxnResponse(r: Reader, v: number): AddPartiti
 
 export function writeAddPartitionsToTxnResponse(w: Writer, m: AddPartitionsToTxnResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  if (v >= 4) { w.writeInt16(m.errorCode); }
+  if (v >= 4) { w.writeErrorCode(m.errorCode, m); }
   if (v >= 4) { w.writeCompactArrayLength(m.resultsByTransaction.length); for (const e of m.resultsByTransaction) writeAddPartitionsToTxnResult(w, e, v); }
   else { if (m.resultsByTransaction.length !== 0) throw unsupportedField("AddPartitionsToTxnResponse.resultsByTransaction", v); }
   if (v >= 4) { if (m.resultsByTopicV3AndBelow.length !== 0) throw unsupportedField("AddPartitionsToTxnResponse.resultsByTopicV3AndBelow", v); }
@@ -322,7 +322,7 @@ function readAddPartitionsToTxnPartitionResultArray(r: Reader, v: number, length
 
 export function writeAddPartitionsToTxnPartitionResult(w: Writer, m: AddPartitionsToTxnPartitionResult, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.partitionErrorCode);
+  w.writeErrorCode(m.partitionErrorCode, m);
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("AddPartitionsToTxnPartitionResult.unknownTaggedFields", v); }
 }

@@ -137,7 +137,7 @@ export function readAddRaftVoterResponse(r: Reader, _v: number): AddRaftVoterRes
 
 export function writeAddRaftVoterResponse(w: Writer, m: AddRaftVoterResponse, _v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "AddRaftVoterResponse.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -247,7 +247,7 @@ function readAlterClientQuotasResponseEntryDataArray(r: Reader, v: number, lengt
 }
 
 export function writeAlterClientQuotasResponseEntryData(w: Writer, m: AlterClientQuotasResponseEntryData, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 1) { w.writeCompactNullableString(m.errorMessage, "AlterClientQuotasResponseEntryData.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "AlterClientQuotasResponseEntryData.errorMessage"); }
   if (v >= 1) { w.writeCompactArrayLength(m.entity.length); for (const e of m.entity) writeAlterClientQuotasResponseEntityData(w, e, v); }

@@ -209,7 +209,7 @@ function readAlterConfigsResourceResponseArray(r: Reader, v: number, length: num
 }
 
 export function writeAlterConfigsResourceResponse(w: Writer, m: AlterConfigsResourceResponse, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "AlterConfigsResourceResponse.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "AlterConfigsResourceResponse.errorMessage"); }
   w.writeInt8(m.resourceType);

@@ -167,7 +167,7 @@ export function readAlterPartitionReassignmentsResponse(r: Reader, v: number): A
 export function writeAlterPartitionReassignmentsResponse(w: Writer, m: AlterPartitionReassignmentsResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
   if (v >= 1) { w.writeBool(m.allowReplicationFactorChange); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "AlterPartitionReassignmentsResponse.errorMessage");
   w.writeCompactArrayLength(m.responses.length); for (const e of m.responses) writeReassignableTopicResponse(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
@@ -253,7 +253,7 @@ function readReassignablePartitionResponseArray(r: Reader, v: number, length: nu
 
 export function writeReassignablePartitionResponse(w: Writer, m: ReassignablePartitionResponse, _v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "ReassignablePartitionResponse.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -235,7 +235,7 @@ function readAlterReplicaLogDirPartitionResultArray(r: Reader, v: number, length
 
 export function writeAlterReplicaLogDirPartitionResult(w: Writer, m: AlterReplicaLogDirPartitionResult, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("AlterReplicaLogDirPartitionResult.unknownTaggedFields", v); }
 }

@@ -154,7 +154,7 @@ export function readAlterShareGroupOffsetsResponse(r: Reader, v: number): AlterS
 
 export function writeAlterShareGroupOffsetsResponse(w: Writer, m: AlterShareGroupOffsetsResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "AlterShareGroupOffsetsResponse.errorMessage");
   w.writeCompactArrayLength(m.responses.length); for (const e of m.responses) writeAlterShareGroupOffsetsResponseTopic(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
@@ -243,7 +243,7 @@ function readAlterShareGroupOffsetsResponsePartitionArray(r: Reader, v: number, 
 
 export function writeAlterShareGroupOffsetsResponsePartition(w: Writer, m: AlterShareGroupOffsetsResponsePartition, _v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "AlterShareGroupOffsetsResponsePartition.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -205,7 +205,7 @@ function readAlterUserScramCredentialsResultArray(r: Reader, v: number, length: 
 
 export function writeAlterUserScramCredentialsResult(w: Writer, m: AlterUserScramCredentialsResult, _v: number): void {
   w.writeCompactString(w.toShortName(m.user), "AlterUserScramCredentialsResult.user");
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "AlterUserScramCredentialsResult.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

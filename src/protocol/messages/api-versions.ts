@@ -105,7 +105,7 @@ export function readApiVersionsResponse(r: Reader, v: number): ApiVersionsRespon
 }
 
 export function writeApiVersionsResponse(w: Writer, m: ApiVersionsResponse, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 3) { w.writeCompactArrayLength(m.apiKeys.length); for (const e of m.apiKeys) writeApiVersion(w, e, v); }
   else { w.writeArrayLength(m.apiKeys.length); for (const e of m.apiKeys) writeApiVersion(w, e, v); }
   if (v >= 1) { w.writeInt32(m.throttleTimeMs); }

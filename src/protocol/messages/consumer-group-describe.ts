@@ -133,7 +133,7 @@ function readDescribedGroupArray(r: Reader, v: number, length: number): Describe
 }
 
 export function writeDescribedGroup(w: Writer, m: DescribedGroup, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "DescribedGroup.errorMessage");
   w.writeCompactString(w.toShortName(m.groupId), "DescribedGroup.groupId");
   w.writeCompactString(m.groupState, "DescribedGroup.groupState");

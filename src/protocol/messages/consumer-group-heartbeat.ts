@@ -169,7 +169,7 @@ export function readConsumerGroupHeartbeatResponse(r: Reader, v: number): Consum
 
 export function writeConsumerGroupHeartbeatResponse(w: Writer, m: ConsumerGroupHeartbeatResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "ConsumerGroupHeartbeatResponse.errorMessage");
   w.writeCompactNullableString(m.memberId, "ConsumerGroupHeartbeatResponse.memberId");
   w.writeInt32(m.memberEpoch);

@@ -174,7 +174,7 @@ function readAclCreationResultArray(r: Reader, v: number, length: number): AclCr
 }
 
 export function writeAclCreationResult(w: Writer, m: AclCreationResult, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "AclCreationResult.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "AclCreationResult.errorMessage"); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

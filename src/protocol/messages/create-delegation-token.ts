@@ -159,7 +159,7 @@ export function readCreateDelegationTokenResponse(r: Reader, v: number): CreateD
 }
 
 export function writeCreateDelegationTokenResponse(w: Writer, m: CreateDelegationTokenResponse, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactString(m.principalType, "CreateDelegationTokenResponse.principalType"); }
   else { w.writeString(m.principalType, "CreateDelegationTokenResponse.principalType"); }
   if (v >= 2) { w.writeCompactString(m.principalName, "CreateDelegationTokenResponse.principalName"); }

@@ -207,7 +207,7 @@ function readCreatePartitionsTopicResultArray(r: Reader, v: number, length: numb
 export function writeCreatePartitionsTopicResult(w: Writer, m: CreatePartitionsTopicResult, v: number): void {
   if (v >= 2) { w.writeCompactString(w.toShortName(m.name), "CreatePartitionsTopicResult.name"); }
   else { w.writeString(w.toShortName(m.name), "CreatePartitionsTopicResult.name"); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "CreatePartitionsTopicResult.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "CreatePartitionsTopicResult.errorMessage"); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

@@ -292,7 +292,7 @@ export function writeCreatableTopicResult(w: Writer, m: CreatableTopicResult, v:
   if (v >= 5) { w.writeCompactString(w.toShortName(m.name), "CreatableTopicResult.name"); }
   else { w.writeString(w.toShortName(m.name), "CreatableTopicResult.name"); }
   if (v >= 7) { w.writeUuid(m.topicId); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 5) { w.writeCompactNullableString(m.errorMessage, "CreatableTopicResult.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "CreatableTopicResult.errorMessage"); }
   if (v >= 5) { w.writeInt32(m.numPartitions); }

@@ -178,7 +178,7 @@ function readDeleteAclsFilterResultArray(r: Reader, v: number, length: number): 
 }
 
 export function writeDeleteAclsFilterResult(w: Writer, m: DeleteAclsFilterResult, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "DeleteAclsFilterResult.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "DeleteAclsFilterResult.errorMessage"); }
   if (v >= 2) { w.writeCompactArrayLength(m.matchingAcls.length); for (const e of m.matchingAcls) writeDeleteAclsMatchingAcl(w, e, v); }
@@ -250,7 +250,7 @@ function readDeleteAclsMatchingAclArray(r: Reader, v: number, length: number): D
 }
 
 export function writeDeleteAclsMatchingAcl(w: Writer, m: DeleteAclsMatchingAcl, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "DeleteAclsMatchingAcl.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "DeleteAclsMatchingAcl.errorMessage"); }
   w.writeInt8(m.resourceType);

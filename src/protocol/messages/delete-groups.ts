@@ -111,7 +111,7 @@ function readDeletableGroupResultArray(r: Reader, v: number, length: number): De
 export function writeDeletableGroupResult(w: Writer, m: DeletableGroupResult, v: number): void {
   if (v >= 2) { w.writeCompactString(w.toShortName(m.groupId), "DeletableGroupResult.groupId"); }
   else { w.writeString(w.toShortName(m.groupId), "DeletableGroupResult.groupId"); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 3) { w.writeCompactNullableString(m.errorMessage, "DeletableGroupResult.errorMessage"); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("DeletableGroupResult.unknownTaggedFields", v); }

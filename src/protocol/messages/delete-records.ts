@@ -243,7 +243,7 @@ function readDeleteRecordsPartitionResultArray(r: Reader, v: number, length: num
 export function writeDeleteRecordsPartitionResult(w: Writer, m: DeleteRecordsPartitionResult, v: number): void {
   w.writeInt32(m.partitionIndex);
   w.writeInt64(m.lowWatermark);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("DeleteRecordsPartitionResult.unknownTaggedFields", v); }
 }

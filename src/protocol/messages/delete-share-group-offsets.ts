@@ -109,7 +109,7 @@ export function readDeleteShareGroupOffsetsResponse(r: Reader, v: number): Delet
 
 export function writeDeleteShareGroupOffsetsResponse(w: Writer, m: DeleteShareGroupOffsetsResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "DeleteShareGroupOffsetsResponse.errorMessage");
   w.writeCompactArrayLength(m.responses.length); for (const e of m.responses) writeDeleteShareGroupOffsetsResponseTopic(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
@@ -160,7 +160,7 @@ function readDeleteShareGroupOffsetsResponseTopicArray(r: Reader, v: number, len
 export function writeDeleteShareGroupOffsetsResponseTopic(w: Writer, m: DeleteShareGroupOffsetsResponseTopic, _v: number): void {
   w.writeCompactString(w.toShortName(m.topicName), "DeleteShareGroupOffsetsResponseTopic.topicName");
   w.writeUuid(m.topicId);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "DeleteShareGroupOffsetsResponseTopic.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

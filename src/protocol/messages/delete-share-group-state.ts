@@ -220,7 +220,7 @@ function readPartitionResultArray(r: Reader, v: number, length: number): Partiti
 
 export function writePartitionResult(w: Writer, m: PartitionResult, _v: number): void {
   w.writeInt32(m.partition);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "PartitionResult.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -168,7 +168,7 @@ export function writeDeletableTopicResult(w: Writer, m: DeletableTopicResult, v:
   else if (v >= 4) { w.writeCompactString(w.toShortName(requireNonNull(m.name, "DeletableTopicResult.name")), "DeletableTopicResult.name"); }
   else { w.writeString(w.toShortName(requireNonNull(m.name, "DeletableTopicResult.name")), "DeletableTopicResult.name"); }
   if (v >= 6) { w.writeUuid(m.topicId); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 5) { w.writeCompactNullableString(m.errorMessage, "DeletableTopicResult.errorMessage"); }
   if (v >= 4) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("DeletableTopicResult.unknownTaggedFields", v); }

@@ -104,7 +104,7 @@ export function readDescribeAclsResponse(r: Reader, v: number): DescribeAclsResp
 
 export function writeDescribeAclsResponse(w: Writer, m: DescribeAclsResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "DescribeAclsResponse.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "DescribeAclsResponse.errorMessage"); }
   if (v >= 2) { w.writeCompactArrayLength(m.resources.length); for (const e of m.resources) writeDescribeAclsResource(w, e, v); }

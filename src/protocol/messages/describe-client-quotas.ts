@@ -126,7 +126,7 @@ export function readDescribeClientQuotasResponse(r: Reader, v: number): Describe
 
 export function writeDescribeClientQuotasResponse(w: Writer, m: DescribeClientQuotasResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 1) { w.writeCompactNullableString(m.errorMessage, "DescribeClientQuotasResponse.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "DescribeClientQuotasResponse.errorMessage"); }
   if (v >= 1) { if (m.entries === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.entries.length); for (const e of m.entries) writeEntryData(w, e, v); } }

@@ -98,7 +98,7 @@ export function readDescribeClusterResponse(r: Reader, v: number): DescribeClust
 
 export function writeDescribeClusterResponse(w: Writer, m: DescribeClusterResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "DescribeClusterResponse.errorMessage");
   if (v >= 1) { w.writeInt8(m.endpointType); }
   else { if (m.endpointType !== 1) throw unsupportedField("DescribeClusterResponse.endpointType", v); }

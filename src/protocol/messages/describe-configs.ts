@@ -177,7 +177,7 @@ function readDescribeConfigsResultArray(r: Reader, v: number, length: number): D
 }
 
 export function writeDescribeConfigsResult(w: Writer, m: DescribeConfigsResult, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 4) { w.writeCompactNullableString(m.errorMessage, "DescribeConfigsResult.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "DescribeConfigsResult.errorMessage"); }
   w.writeInt8(m.resourceType);

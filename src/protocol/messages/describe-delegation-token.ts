@@ -111,7 +111,7 @@ export function readDescribeDelegationTokenResponse(r: Reader, v: number): Descr
 }
 
 export function writeDescribeDelegationTokenResponse(w: Writer, m: DescribeDelegationTokenResponse, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactArrayLength(m.tokens.length); for (const e of m.tokens) writeDescribedDelegationToken(w, e, v); }
   else { w.writeArrayLength(m.tokens.length); for (const e of m.tokens) writeDescribedDelegationToken(w, e, v); }
   w.writeInt32(m.throttleTimeMs);

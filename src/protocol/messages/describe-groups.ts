@@ -135,7 +135,7 @@ function readDescribedGroupArray(r: Reader, v: number, length: number): Describe
 }
 
 export function writeDescribedGroup(w: Writer, m: DescribedGroup, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 6) { w.writeCompactNullableString(m.errorMessage, "DescribedGroup.errorMessage"); }
   else { if (m.errorMessage !== null) throw unsupportedField("DescribedGroup.errorMessage", v); }
   if (v >= 5) { w.writeCompactString(w.toShortName(m.groupId), "DescribedGroup.groupId"); }

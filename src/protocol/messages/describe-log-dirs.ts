@@ -112,7 +112,7 @@ export function readDescribeLogDirsResponse(r: Reader, v: number): DescribeLogDi
 
 export function writeDescribeLogDirsResponse(w: Writer, m: DescribeLogDirsResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  if (v >= 3) { w.writeInt16(m.errorCode); }
+  if (v >= 3) { w.writeErrorCode(m.errorCode, m); }
   if (v >= 2) { w.writeCompactArrayLength(m.results.length); for (const e of m.results) writeDescribeLogDirsResult(w, e, v); }
   else { w.writeArrayLength(m.results.length); for (const e of m.results) writeDescribeLogDirsResult(w, e, v); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
@@ -170,7 +170,7 @@ function readDescribeLogDirsResultArray(r: Reader, v: number, length: number): D
 }
 
 export function writeDescribeLogDirsResult(w: Writer, m: DescribeLogDirsResult, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactString(m.logDir, "DescribeLogDirsResult.logDir"); }
   else { w.writeString(m.logDir, "DescribeLogDirsResult.logDir"); }
   if (v >= 2) { w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeDescribeLogDirsTopic(w, e, v); }

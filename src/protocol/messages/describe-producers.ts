@@ -189,7 +189,7 @@ function readPartitionResponseArray(r: Reader, v: number, length: number): Parti
 
 export function writePartitionResponse(w: Writer, m: PartitionResponse, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "PartitionResponse.errorMessage");
   w.writeCompactArrayLength(m.activeProducers.length); for (const e of m.activeProducers) writeProducerState(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);

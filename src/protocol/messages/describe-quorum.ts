@@ -144,7 +144,7 @@ export function readDescribeQuorumResponse(r: Reader, v: number): DescribeQuorum
 }
 
 export function writeDescribeQuorumResponse(w: Writer, m: DescribeQuorumResponse, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "DescribeQuorumResponse.errorMessage"); }
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeDescribeQuorumResponseTopicData(w, e, v);
   if (v >= 2) { w.writeCompactArrayLength(m.nodes.length); for (const e of m.nodes) writeNode(w, e, v); }
@@ -337,7 +337,7 @@ function readDescribeQuorumResponsePartitionDataArray(r: Reader, v: number, leng
 
 export function writeDescribeQuorumResponsePartitionData(w: Writer, m: DescribeQuorumResponsePartitionData, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "DescribeQuorumResponsePartitionData.errorMessage"); }
   w.writeInt32(m.leaderId);
   w.writeInt32(m.leaderEpoch);

@@ -191,7 +191,7 @@ function readDescribeShareGroupOffsetsResponseGroupArray(r: Reader, v: number, l
 export function writeDescribeShareGroupOffsetsResponseGroup(w: Writer, m: DescribeShareGroupOffsetsResponseGroup, v: number): void {
   w.writeCompactString(w.toShortName(m.groupId), "DescribeShareGroupOffsetsResponseGroup.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeDescribeShareGroupOffsetsResponseTopic(w, e, v);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "DescribeShareGroupOffsetsResponseGroup.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -294,7 +294,7 @@ export function writeDescribeShareGroupOffsetsResponsePartition(w: Writer, m: De
   w.writeInt64(m.startOffset);
   w.writeInt32(m.leaderEpoch);
   if (v >= 1) { w.writeInt64(m.lag); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "DescribeShareGroupOffsetsResponsePartition.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

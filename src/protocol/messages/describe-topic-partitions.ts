@@ -234,7 +234,7 @@ function readDescribeTopicPartitionsResponseTopicArray(r: Reader, v: number, len
 }
 
 export function writeDescribeTopicPartitionsResponseTopic(w: Writer, m: DescribeTopicPartitionsResponseTopic, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(w.toShortName(m.name), "DescribeTopicPartitionsResponseTopic.name");
   w.writeUuid(m.topicId);
   w.writeBool(m.isInternal);
@@ -307,7 +307,7 @@ function readDescribeTopicPartitionsResponsePartitionArray(r: Reader, v: number,
 }
 
 export function writeDescribeTopicPartitionsResponsePartition(w: Writer, m: DescribeTopicPartitionsResponsePartition, _v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt32(m.partitionIndex);
   w.writeInt32(m.leaderId);
   w.writeInt32(m.leaderEpoch);

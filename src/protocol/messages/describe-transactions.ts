@@ -124,7 +124,7 @@ function readTransactionStateArray(r: Reader, v: number, length: number): Transa
 }
 
 export function writeTransactionState(w: Writer, m: TransactionState, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactString(w.toShortName(m.transactionalId), "TransactionState.transactionalId");
   w.writeCompactString(m.transactionState, "TransactionState.transactionState");
   w.writeInt32(m.transactionTimeoutMs);

@@ -105,7 +105,7 @@ export function readDescribeUserScramCredentialsResponse(r: Reader, v: number): 
 
 export function writeDescribeUserScramCredentialsResponse(w: Writer, m: DescribeUserScramCredentialsResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "DescribeUserScramCredentialsResponse.errorMessage");
   w.writeCompactArrayLength(m.results.length); for (const e of m.results) writeDescribeUserScramCredentialsResult(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
@@ -155,7 +155,7 @@ function readDescribeUserScramCredentialsResultArray(r: Reader, v: number, lengt
 
 export function writeDescribeUserScramCredentialsResult(w: Writer, m: DescribeUserScramCredentialsResult, v: number): void {
   w.writeCompactString(w.toShortName(m.user), "DescribeUserScramCredentialsResult.user");
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "DescribeUserScramCredentialsResult.errorMessage");
   w.writeCompactArrayLength(m.credentialInfos.length); for (const e of m.credentialInfos) writeCredentialInfo(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);

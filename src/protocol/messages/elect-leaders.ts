@@ -123,7 +123,7 @@ export function readElectLeadersResponse(r: Reader, v: number): ElectLeadersResp
 
 export function writeElectLeadersResponse(w: Writer, m: ElectLeadersResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  if (v >= 1) { w.writeInt16(m.errorCode); }
+  if (v >= 1) { w.writeErrorCode(m.errorCode, m); }
   else { if (m.errorCode !== 0) throw unsupportedField("ElectLeadersResponse.errorCode", v); }
   if (v >= 2) { w.writeCompactArrayLength(m.replicaElectionResults.length); for (const e of m.replicaElectionResults) writeReplicaElectionResult(w, e, v); }
   else { w.writeArrayLength(m.replicaElectionResults.length); for (const e of m.replicaElectionResults) writeReplicaElectionResult(w, e, v); }
@@ -214,7 +214,7 @@ function readPartitionResultArray(r: Reader, v: number, length: number): Partiti
 
 export function writePartitionResult(w: Writer, m: PartitionResult, v: number): void {
   w.writeInt32(m.partitionId);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "PartitionResult.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "PartitionResult.errorMessage"); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

@@ -87,7 +87,7 @@ export function readEndTxnResponse(r: Reader, v: number): EndTxnResponse {
 
 export function writeEndTxnResponse(w: Writer, m: EndTxnResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 5) { w.writeInt64(m.producerId); }
   if (v >= 5) { w.writeInt16(m.producerEpoch); }
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }

@@ -72,7 +72,7 @@ export function readExpireDelegationTokenResponse(r: Reader, v: number): ExpireD
 }
 
 export function writeExpireDelegationTokenResponse(w: Writer, m: ExpireDelegationTokenResponse, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt64(m.expiryTimestampMs);
   w.writeInt32(m.throttleTimeMs);
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

@@ -369,7 +369,7 @@ export function readFetchResponse(r: Reader, v: number): FetchResponse {
 
 export function writeFetchResponse(w: Writer, m: FetchResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  if (v >= 7) { w.writeInt16(m.errorCode); }
+  if (v >= 7) { w.writeErrorCode(m.errorCode, m); }
   if (v >= 7) { w.writeInt32(m.sessionId); }
   else { if (m.sessionId !== 0) throw unsupportedField("FetchResponse.sessionId", v); }
   if (v >= 12) { w.writeCompactArrayLength(m.responses.length); for (const e of m.responses) writeFetchableTopicResponse(w, e, v); }
@@ -562,7 +562,7 @@ function readPartitionDataArray(r: Reader, v: number, length: number): Partition
 
 export function writePartitionData(w: Writer, m: PartitionData, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt64(m.highWatermark);
   w.writeInt64(m.lastStableOffset);
   if (v >= 5) { w.writeInt64(m.logStartOffset); }

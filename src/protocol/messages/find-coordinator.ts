@@ -98,7 +98,7 @@ export function readFindCoordinatorResponse(r: Reader, v: number): FindCoordinat
 export function writeFindCoordinatorResponse(w: Writer, m: FindCoordinatorResponse, v: number): void {
   if (v >= 1) { w.writeInt32(m.throttleTimeMs); }
   if (v >= 4) { if (m.errorCode !== 0) throw unsupportedField("FindCoordinatorResponse.errorCode", v); }
-  else { w.writeInt16(m.errorCode); }
+  else { w.writeErrorCode(m.errorCode, m); }
   if (v >= 3 && v < 4) { w.writeCompactNullableString(m.errorMessage, "FindCoordinatorResponse.errorMessage"); }
   else if (v >= 1 && v < 3) { w.writeNullableString(m.errorMessage, "FindCoordinatorResponse.errorMessage"); }
   if (v >= 4) { if (m.nodeId !== 0) throw unsupportedField("FindCoordinatorResponse.nodeId", v); }
@@ -169,7 +169,7 @@ export function writeCoordinator(w: Writer, m: Coordinator, _v: number): void {
   w.writeInt32(m.nodeId);
   w.writeCompactString(m.host, "Coordinator.host");
   w.writeInt32(m.port);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "Coordinator.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -89,7 +89,7 @@ export function readGetTelemetrySubscriptionsResponse(r: Reader, _v: number): Ge
 
 export function writeGetTelemetrySubscriptionsResponse(w: Writer, m: GetTelemetrySubscriptionsResponse, _v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeUuid(m.clientInstanceId);
   w.writeInt32(m.subscriptionId);
   w.writeCompactArrayLength(m.acceptedCompressionTypes.length); for (const e of m.acceptedCompressionTypes) w.writeInt8(e);

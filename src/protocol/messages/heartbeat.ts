@@ -82,7 +82,7 @@ export function readHeartbeatResponse(r: Reader, v: number): HeartbeatResponse {
 
 export function writeHeartbeatResponse(w: Writer, m: HeartbeatResponse, v: number): void {
   if (v >= 1) { w.writeInt32(m.throttleTimeMs); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 4) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("HeartbeatResponse.unknownTaggedFields", v); }
 }

@@ -109,7 +109,7 @@ export function readInitProducerIdResponse(r: Reader, v: number): InitProducerId
 
 export function writeInitProducerIdResponse(w: Writer, m: InitProducerIdResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt64(m.producerId);
   w.writeInt16(m.producerEpoch);
   if (v >= 6) { w.writeInt64(m.ongoingTxnProducerId); }

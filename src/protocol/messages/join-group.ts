@@ -175,7 +175,7 @@ export function readJoinGroupResponse(r: Reader, v: number): JoinGroupResponse {
 
 export function writeJoinGroupResponse(w: Writer, m: JoinGroupResponse, v: number): void {
   if (v >= 2) { w.writeInt32(m.throttleTimeMs); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt32(m.generationId);
   if (v >= 7) { w.writeCompactNullableString(m.protocolType, "JoinGroupResponse.protocolType"); }
   if (v >= 7) { w.writeCompactNullableString(m.protocolName, "JoinGroupResponse.protocolName"); }

@@ -129,7 +129,7 @@ export function readLeaveGroupResponse(r: Reader, v: number): LeaveGroupResponse
 
 export function writeLeaveGroupResponse(w: Writer, m: LeaveGroupResponse, v: number): void {
   if (v >= 1) { w.writeInt32(m.throttleTimeMs); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 4) { w.writeCompactArrayLength(m.members.length); for (const e of m.members) writeMemberResponse(w, e, v); }
   else if (v >= 3) { w.writeArrayLength(m.members.length); for (const e of m.members) writeMemberResponse(w, e, v); }
   else { if (m.members.length !== 0) throw unsupportedField("LeaveGroupResponse.members", v); }
@@ -180,7 +180,7 @@ export function writeMemberResponse(w: Writer, m: MemberResponse, v: number): vo
   else { w.writeString(m.memberId, "MemberResponse.memberId"); }
   if (v >= 4) { w.writeCompactNullableString(m.groupInstanceId, "MemberResponse.groupInstanceId"); }
   else { w.writeNullableString(m.groupInstanceId, "MemberResponse.groupInstanceId"); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 4) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("MemberResponse.unknownTaggedFields", v); }
 }

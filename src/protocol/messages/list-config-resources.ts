@@ -67,7 +67,7 @@ export function readListConfigResourcesResponse(r: Reader, v: number): ListConfi
 
 export function writeListConfigResourcesResponse(w: Writer, m: ListConfigResourcesResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactArrayLength(m.configResources.length); for (const e of m.configResources) writeConfigResource(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -74,7 +74,7 @@ export function readListGroupsResponse(r: Reader, v: number): ListGroupsResponse
 
 export function writeListGroupsResponse(w: Writer, m: ListGroupsResponse, v: number): void {
   if (v >= 1) { w.writeInt32(m.throttleTimeMs); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 3) { w.writeCompactArrayLength(m.groups.length); for (const e of m.groups) writeListedGroup(w, e, v); }
   else { w.writeArrayLength(m.groups.length); for (const e of m.groups) writeListedGroup(w, e, v); }
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }

@@ -266,7 +266,7 @@ function readListOffsetsPartitionResponseArray(r: Reader, v: number, length: num
 
 export function writeListOffsetsPartitionResponse(w: Writer, m: ListOffsetsPartitionResponse, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt64(m.timestamp);
   w.writeInt64(m.offset);
   if (v >= 4) { w.writeInt32(m.leaderEpoch); }

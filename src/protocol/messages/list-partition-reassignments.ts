@@ -115,7 +115,7 @@ export function readListPartitionReassignmentsResponse(r: Reader, v: number): Li
 
 export function writeListPartitionReassignmentsResponse(w: Writer, m: ListPartitionReassignmentsResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "ListPartitionReassignmentsResponse.errorMessage");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeOngoingTopicReassignment(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);

@@ -87,7 +87,7 @@ export function readListTransactionsResponse(r: Reader, v: number): ListTransact
 
 export function writeListTransactionsResponse(w: Writer, m: ListTransactionsResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactArrayLength(m.unknownStateFilters.length); for (const e of m.unknownStateFilters) w.writeCompactString(e, "ListTransactionsResponse.unknownStateFilters");
   w.writeCompactArrayLength(m.transactionStates.length); for (const e of m.transactionStates) writeTransactionState(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);

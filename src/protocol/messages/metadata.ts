@@ -158,7 +158,7 @@ export function writeMetadataResponse(w: Writer, m: MetadataResponse, v: number)
   if (v >= 11) { if (m.clusterAuthorizedOperations !== -2147483648) throw unsupportedField("MetadataResponse.clusterAuthorizedOperations", v); }
   else if (v >= 8) { w.writeInt32(m.clusterAuthorizedOperations); }
   else { if (m.clusterAuthorizedOperations !== -2147483648) throw unsupportedField("MetadataResponse.clusterAuthorizedOperations", v); }
-  if (v >= 13) { w.writeInt16(m.errorCode); }
+  if (v >= 13) { w.writeErrorCode(m.errorCode, m); }
   if (v >= 9) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("MetadataResponse.unknownTaggedFields", v); }
 }
@@ -214,7 +214,7 @@ function readMetadataResponseTopicArray(r: Reader, v: number, length: number): M
 }
 
 export function writeMetadataResponseTopic(w: Writer, m: MetadataResponseTopic, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 12) { w.writeCompactNullableString(w.toShortName(m.name), "MetadataResponseTopic.name"); }
   else if (v >= 9) { w.writeCompactString(w.toShortName(requireNonNull(m.name, "MetadataResponseTopic.name")), "MetadataResponseTopic.name"); }
   else { w.writeString(w.toShortName(requireNonNull(m.name, "MetadataResponseTopic.name")), "MetadataResponseTopic.name"); }
@@ -283,7 +283,7 @@ function readMetadataResponsePartitionArray(r: Reader, v: number, length: number
 }
 
 export function writeMetadataResponsePartition(w: Writer, m: MetadataResponsePartition, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt32(m.partitionIndex);
   w.writeInt32(m.leaderId);
   if (v >= 7) { w.writeInt32(m.leaderEpoch); }

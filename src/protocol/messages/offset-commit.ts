@@ -283,7 +283,7 @@ function readOffsetCommitResponsePartitionArray(r: Reader, v: number, length: nu
 
 export function writeOffsetCommitResponsePartition(w: Writer, m: OffsetCommitResponsePartition, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 8) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("OffsetCommitResponsePartition.unknownTaggedFields", v); }
 }

@@ -120,7 +120,7 @@ export function readOffsetDeleteResponse(r: Reader, v: number): OffsetDeleteResp
 }
 
 export function writeOffsetDeleteResponse(w: Writer, m: OffsetDeleteResponse, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt32(m.throttleTimeMs);
   w.writeArrayLength(m.topics.length); for (const e of m.topics) writeOffsetDeleteResponseTopic(w, e, v);
 }
@@ -190,7 +190,7 @@ function readOffsetDeleteResponsePartitionArray(r: Reader, v: number, length: nu
 
 export function writeOffsetDeleteResponsePartition(w: Writer, m: OffsetDeleteResponsePartition, _v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
 }
 
 export const offsetDeleteApi: ApiDefinition<OffsetDeleteRequest, OffsetDeleteResponse> = {

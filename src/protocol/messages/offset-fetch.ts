@@ -236,7 +236,7 @@ export function writeOffsetFetchResponse(w: Writer, m: OffsetFetchResponse, v: n
   if (v >= 8) { if (m.topics.length !== 0) throw unsupportedField("OffsetFetchResponse.topics", v); }
   else if (v >= 6) { w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeOffsetFetchResponseTopic(w, e, v); }
   else { w.writeArrayLength(m.topics.length); for (const e of m.topics) writeOffsetFetchResponseTopic(w, e, v); }
-  if (v >= 2 && v < 8) { w.writeInt16(m.errorCode); }
+  if (v >= 2 && v < 8) { w.writeErrorCode(m.errorCode, m); }
   if (v >= 8) { w.writeCompactArrayLength(m.groups.length); for (const e of m.groups) writeOffsetFetchResponseGroup(w, e, v); }
   else { if (m.groups.length !== 0) throw unsupportedField("OffsetFetchResponse.groups", v); }
   if (v >= 6) { w.writeTagSection(m.unknownTaggedFields); }
@@ -284,7 +284,7 @@ function readOffsetFetchResponseGroupArray(r: Reader, v: number, length: number)
 export function writeOffsetFetchResponseGroup(w: Writer, m: OffsetFetchResponseGroup, v: number): void {
   w.writeCompactString(w.toShortName(m.groupId), "OffsetFetchResponseGroup.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeOffsetFetchResponseTopics(w, e, v);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeTagSection(m.unknownTaggedFields);
 }
 
@@ -384,7 +384,7 @@ export function writeOffsetFetchResponsePartitions(w: Writer, m: OffsetFetchResp
   w.writeInt64(m.committedOffset);
   w.writeInt32(m.committedLeaderEpoch);
   w.writeCompactNullableString(m.metadata, "OffsetFetchResponsePartitions.metadata");
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeTagSection(m.unknownTaggedFields);
 }
 
@@ -483,7 +483,7 @@ export function writeOffsetFetchResponsePartition(w: Writer, m: OffsetFetchRespo
   if (v >= 5) { w.writeInt32(m.committedLeaderEpoch); }
   if (v >= 6) { w.writeCompactNullableString(m.metadata, "OffsetFetchResponsePartition.metadata"); }
   else { w.writeNullableString(m.metadata, "OffsetFetchResponsePartition.metadata"); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 6) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("OffsetFetchResponsePartition.unknownTaggedFields", v); }
 }

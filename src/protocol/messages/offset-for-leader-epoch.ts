@@ -250,7 +250,7 @@ function readEpochEndOffsetArray(r: Reader, v: number, length: number): EpochEnd
 }
 
 export function writeEpochEndOffset(w: Writer, m: EpochEndOffset, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt32(m.partition);
   w.writeInt32(m.leaderEpoch);
   w.writeInt64(m.endOffset);

@@ -354,7 +354,7 @@ function readPartitionProduceResponseArray(r: Reader, v: number, length: number)
 
 export function writePartitionProduceResponse(w: Writer, m: PartitionProduceResponse, v: number): void {
   w.writeInt32(m.index);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeInt64(m.baseOffset);
   w.writeInt64(m.logAppendTimeMs);
   if (v >= 5) { w.writeInt64(m.logStartOffset); }

@@ -81,7 +81,7 @@ export function readPushTelemetryResponse(r: Reader, _v: number): PushTelemetryR
 
 export function writePushTelemetryResponse(w: Writer, m: PushTelemetryResponse, _v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeTagSection(m.unknownTaggedFields);
 }
 

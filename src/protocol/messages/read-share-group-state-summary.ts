@@ -241,7 +241,7 @@ function readPartitionResultArray(r: Reader, v: number, length: number): Partiti
 
 export function writePartitionResult(w: Writer, m: PartitionResult, v: number): void {
   w.writeInt32(m.partition);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "PartitionResult.errorMessage");
   w.writeInt32(m.stateEpoch);
   w.writeInt32(m.leaderEpoch);

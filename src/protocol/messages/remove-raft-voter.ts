@@ -75,7 +75,7 @@ export function readRemoveRaftVoterResponse(r: Reader, _v: number): RemoveRaftVo
 
 export function writeRemoveRaftVoterResponse(w: Writer, m: RemoveRaftVoterResponse, _v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "RemoveRaftVoterResponse.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -71,7 +71,7 @@ export function readSaslAuthenticateResponse(r: Reader, v: number): SaslAuthenti
 }
 
 export function writeSaslAuthenticateResponse(w: Writer, m: SaslAuthenticateResponse, v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "SaslAuthenticateResponse.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "SaslAuthenticateResponse.errorMessage"); }
   if (v >= 2) { w.writeCompactBytes(m.authBytes); }

@@ -48,7 +48,7 @@ export function readSaslHandshakeResponse(r: Reader, _v: number): SaslHandshakeR
 }
 
 export function writeSaslHandshakeResponse(w: Writer, m: SaslHandshakeResponse, _v: number): void {
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeArrayLength(m.mechanisms.length); for (const e of m.mechanisms) w.writeString(e, "SaslHandshakeResponse.mechanisms");
 }
 

@@ -224,7 +224,7 @@ export function readShareAcknowledgeResponse(r: Reader, v: number): ShareAcknowl
 
 export function writeShareAcknowledgeResponse(w: Writer, m: ShareAcknowledgeResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "ShareAcknowledgeResponse.errorMessage");
   if (v >= 2) { w.writeInt32(m.acquisitionLockTimeoutMs); }
   w.writeCompactArrayLength(m.responses.length); for (const e of m.responses) writeShareAcknowledgeTopicResponse(w, e, v);
@@ -366,7 +366,7 @@ function readPartitionDataArray(r: Reader, v: number, length: number): Partition
 
 export function writePartitionData(w: Writer, m: PartitionData, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "PartitionData.errorMessage");
   writeLeaderIdAndEpoch(w, m.currentLeader, v);
   w.writeTagSection(m.unknownTaggedFields);

@@ -299,7 +299,7 @@ export function readShareFetchResponse(r: Reader, v: number): ShareFetchResponse
 
 export function writeShareFetchResponse(w: Writer, m: ShareFetchResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "ShareFetchResponse.errorMessage");
   w.writeInt32(m.acquisitionLockTimeoutMs);
   w.writeCompactArrayLength(m.responses.length); for (const e of m.responses) writeShareFetchableTopicResponse(w, e, v);
@@ -457,9 +457,9 @@ function readPartitionDataArray(r: Reader, v: number, length: number): Partition
 
 export function writePartitionData(w: Writer, m: PartitionData, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "PartitionData.errorMessage");
-  w.writeInt16(m.acknowledgeErrorCode);
+  w.writeErrorCode(m.acknowledgeErrorCode, m);
   w.writeCompactNullableString(m.acknowledgeErrorMessage, "PartitionData.acknowledgeErrorMessage");
   writeLeaderIdAndEpoch(w, m.currentLeader, v);
   w.writeCompactRecords(requireNonNull(m.records, "PartitionData.records"));

@@ -102,7 +102,7 @@ export function readShareGroupHeartbeatResponse(r: Reader, v: number): ShareGrou
 
 export function writeShareGroupHeartbeatResponse(w: Writer, m: ShareGroupHeartbeatResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "ShareGroupHeartbeatResponse.errorMessage");
   w.writeCompactNullableString(m.memberId, "ShareGroupHeartbeatResponse.memberId");
   w.writeInt32(m.memberEpoch);

@@ -548,7 +548,7 @@ export function readStreamsGroupHeartbeatResponse(r: Reader, v: number): Streams
 
 export function writeStreamsGroupHeartbeatResponse(w: Writer, m: StreamsGroupHeartbeatResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "StreamsGroupHeartbeatResponse.errorMessage");
   w.writeCompactString(m.memberId, "StreamsGroupHeartbeatResponse.memberId");
   w.writeInt32(m.memberEpoch);

@@ -250,7 +250,7 @@ export function readStreamsGroupTopologyDescriptionUpdateResponse(r: Reader, _v:
 
 export function writeStreamsGroupTopologyDescriptionUpdateResponse(w: Writer, m: StreamsGroupTopologyDescriptionUpdateResponse, _v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "StreamsGroupTopologyDescriptionUpdateResponse.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -153,7 +153,7 @@ export function readSyncGroupResponse(r: Reader, v: number): SyncGroupResponse {
 
 export function writeSyncGroupResponse(w: Writer, m: SyncGroupResponse, v: number): void {
   if (v >= 1) { w.writeInt32(m.throttleTimeMs); }
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 5) { w.writeCompactNullableString(m.protocolType, "SyncGroupResponse.protocolType"); }
   if (v >= 5) { w.writeCompactNullableString(m.protocolName, "SyncGroupResponse.protocolName"); }
   if (v >= 4) { w.writeCompactBytes(m.assignment); }

@@ -294,7 +294,7 @@ function readTxnOffsetCommitResponsePartitionArray(r: Reader, v: number, length:
 
 export function writeTxnOffsetCommitResponsePartition(w: Writer, m: TxnOffsetCommitResponsePartition, v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("TxnOffsetCommitResponsePartition.unknownTaggedFields", v); }
 }

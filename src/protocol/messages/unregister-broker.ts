@@ -65,7 +65,7 @@ export function readUnregisterBrokerResponse(r: Reader, _v: number): UnregisterB
 
 export function writeUnregisterBrokerResponse(w: Writer, m: UnregisterBrokerResponse, _v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "UnregisterBrokerResponse.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -65,7 +65,7 @@ export function readUnregisterControllerResponse(r: Reader, _v: number): Unregis
 
 export function writeUnregisterControllerResponse(w: Writer, m: UnregisterControllerResponse, _v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "UnregisterControllerResponse.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

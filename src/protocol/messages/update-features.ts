@@ -133,7 +133,7 @@ export function readUpdateFeaturesResponse(r: Reader, v: number): UpdateFeatures
 
 export function writeUpdateFeaturesResponse(w: Writer, m: UpdateFeaturesResponse, v: number): void {
   w.writeInt32(m.throttleTimeMs);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "UpdateFeaturesResponse.errorMessage");
   if (v < 2) { w.writeCompactArrayLength(m.results.length); for (const e of m.results) writeUpdatableFeatureResult(w, e, v); }
   w.writeTagSection(m.unknownTaggedFields);
@@ -179,7 +179,7 @@ function readUpdatableFeatureResultArray(r: Reader, v: number, length: number): 
 
 export function writeUpdatableFeatureResult(w: Writer, m: UpdatableFeatureResult, _v: number): void {
   w.writeCompactString(m.feature, "UpdatableFeatureResult.feature");
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeCompactNullableString(m.errorMessage, "UpdatableFeatureResult.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);
 }

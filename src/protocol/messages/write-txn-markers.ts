@@ -276,7 +276,7 @@ function readWritableTxnMarkerPartitionResultArray(r: Reader, v: number, length:
 
 export function writeWritableTxnMarkerPartitionResult(w: Writer, m: WritableTxnMarkerPartitionResult, _v: number): void {
   w.writeInt32(m.partitionIndex);
-  w.writeInt16(m.errorCode);
+  w.writeErrorCode(m.errorCode, m);
   w.writeTagSection(m.unknownTaggedFields);
 }
 

@@ -1,5 +1,6 @@
 /** A virtual world for the server's tests: a clock that moves by hand, sockets without a network, two small APIs. */
 
+import { Applications } from "../../../src/api/applications/applications.ts";
 import type { ApiHandler, PipelinedHandler, SerialHandler } from "../../../src/api/handler.ts";
 import { BufferPool, POISON_BYTE } from "../../../src/base/buffer-pool.ts";
 import type { ByteSource } from "../../../src/base/byte-source.ts";
@@ -208,6 +209,7 @@ export function makeServer(
   };
   const shared: ServerShared<Connection> = {
     clock,
+    applications: new Applications({ clock, logger, metrics }),
     reached: new ReachedListeners(clock),
     gate,
     dispatcher,

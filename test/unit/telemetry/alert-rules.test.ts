@@ -27,6 +27,7 @@ const mark = (name: string): string => `weir_broker_mark{mark="${name}"}`;
 const moves = (reason: string): string => `weir_balance_moves_total{reason="${reason}"}`;
 const relayed = (way: string): string => `weir_relay_bytes_total{way="${way}"}`;
 const letters = (result: string): string => `weir_share_dead_letters_total{result="${result}"}`;
+const errors = (cause: string): string => `weir_request_errors_total{api="Produce",error="ANY",cause="${cause}"}`;
 const link = (metric: string): string => `weir_link_${metric}{link="east"}`;
 const table = (lagSeconds: number | string, intervalSeconds = 60, stopped: number | string = 0): Broker => ({
   weir_table_lag_seconds: lagSeconds,
@@ -129,6 +130,11 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "another gap in a table": [first({ weir_table_gap_offsets_total: "3+0x144 70+0x5" }), "WeirTableGap"],
   "a gap before the first scrape": [first({ weir_table_gap_offsets_total: "_x145 70+0x5" }), "WeirTableGap"],
   "a gap of an hour ago": [first({ weir_table_gap_offsets_total: "0+0x90 70+0x59" })],
+  "a client that is rejected every minute": [first({ [errors("client")]: `0+1x${MINUTES}` }), "WeirClientsRejected"],
+  "a client that was rejected a moment ago": [first({ [errors("client")]: "0+0x144 500+0x5" })],
+  "requests that time out": [first({ [errors("broker")]: `0+1x${MINUTES}` }), "WeirRequestsFail a"],
+  "requests that timed out during a takeover": [first({ [errors("broker")]: "0+0x148 900+0x1" })],
+  "partitions that move all the time": [all({ [errors("routine")]: `0+1000x${MINUTES}` })],
   "nothing is relayed": [all({ [relayed("parcel")]: 0 })],
 };
 

@@ -1,0 +1,247 @@
+/**
+ * What a broker remembers about one application, which is a user and a client id. Every list here is short, and every text is cut.
+ *
+ * Rates need no timer. Time is divided into periods of 30 s, and a rate is the mean of the last period and the current one. The next request
+ * or report ends a period that is over.
+ */
+import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import type { ApplicationFields, ClientErrorFields, ClientHintFields, ClientTopicFields } from "../../protocol/clients-report.ts";
+import type { Explanation } from "./error-reasons.ts";
+import { Habits } from "./hints.ts";
+
+const PERIOD_MS = 30_000;
+export const REMEMBERED_MS = 3_600_000;
+/** A hint stays for so long after the habit has last shown. */
+const HINT_MS = 300_000;
+const MAX_ERRORS = 10;
+const MAX_TOPICS = 50;
+const MAX_VALUES = 5;
+const MAX_NAME_CHARS = 255;
+const MAX_TEXT_CHARS = 500;
+/** An error that repeats is explained again after so long. */
+const EXPLAIN_EVERY_MS = 1_000;
+
+export type ErrorKey = Pick<ClientErrorFields, "api" | "error" | "topic" | "group" | "transactionalId" | "isRoutine">;
+
+interface RememberedError {
+  readonly key: ErrorKey;
+  explanation: Explanation;
+  explainedMs: number;
+  count: number;
+  readonly firstMs: number;
+  lastMs: number;
+}
+
+/** An amount in the current period and in the one before. */
+class Amount {
+  current = 0;
+  previous = 0;
+
+  endPeriod(keepsCurrent: boolean): void {
+    this.previous = keepsCurrent ? this.current : 0;
+    this.current = 0;
+  }
+}
+
+export class TopicUse {
+  produced: Amount | undefined;
+  fetched: Amount | undefined;
+  lastMs = 0;
+}
+
+/** Returns a copy, because a slice would keep the client's whole text in memory. */
+export function cutText(text: string, maxChars = MAX_NAME_CHARS): string {
+  return text.length <= maxChars ? text : `${Buffer.from(text.slice(0, maxChars)).toString()}…`;
+}
+
+const cutName = (name: string | null): string | null => name && cutText(name);
+
+/** All times are by the monotonic clock. */
+export class Application {
+  readonly principal: string | null;
+  readonly clientId: string | null;
+  readonly software: string[] = [];
+  readonly addresses: string[] = [];
+  readonly listeners: string[] = [];
+  readonly zones: string[] = [];
+  connections = 0;
+  lastMs: number;
+  habits = new Habits();
+  readonly #firstMs: number;
+  readonly #requests = new Amount();
+  readonly #producedBytes = new Amount();
+  readonly #fetchedBytes = new Amount();
+  readonly #throttledMs = new Amount();
+  #periodMs: number;
+  #previousPeriodMs: number;
+  /** The time up to `countedMs` is in `#throttledMs`. */
+  #throttle: { countedMs: number; untilMs: number } | undefined;
+  /** By the topic's name or id, whichever the request has. */
+  #topics: Map<string, TopicUse> | undefined;
+  /** The latest last. */
+  #errors: RememberedError[] | undefined;
+  #hints: Map<string, ClientHintFields & { readonly atMs: number }> | undefined;
+
+  constructor(principal: string | null, clientId: string | null, nowMs: number) {
+    this.principal = principal;
+    this.clientId = clientId;
+    this.lastMs = this.#firstMs = this.#periodMs = this.#previousPeriodMs = nowMs;
+  }
+
+  get hasProblems(): boolean {
+    return this.#hints !== undefined || this.#errors?.some(({ key }) => !key.isRoutine) === true;
+  }
+
+  /** Adds a value to `software`, `addresses`, `listeners` or `zones`. */
+  remember(list: string[], value: string | undefined): void {
+    if (value === undefined || list.includes(cutText(value))) return;
+    if (list.push(cutText(value)) > MAX_VALUES) list.shift();
+  }
+
+  countRequest(nowMs: number): void {
+    this.advance(nowMs);
+    this.lastMs = nowMs;
+    this.#requests.current++;
+  }
+
+  countRecords(topicKey: string, bytes: number, isProduced: boolean): void {
+    this.#topics ??= new BoundedMap(MAX_TOPICS);
+    let use = this.#topics.get(topicKey);
+    if (use === undefined) {
+      use = new TopicUse();
+      this.#topics.set(topicKey, use);
+    }
+    use.lastMs = this.lastMs;
+    if (isProduced) {
+      use.produced ??= new Amount();
+      use.produced.current += bytes;
+      this.#producedBytes.current += bytes;
+    } else {
+      use.fetched ??= new Amount();
+      use.fetched.current += bytes;
+      this.#fetchedBytes.current += bytes;
+    }
+  }
+
+  countThrottle(throttleMs: number, nowMs: number): void {
+    this.advance(nowMs);
+    this.#settleThrottle(nowMs);
+    this.#throttle = { countedMs: nowMs, untilMs: Math.max(this.#throttle?.untilMs ?? 0, nowMs + throttleMs) };
+    this.habits.isThrottled = true;
+  }
+
+  /** Returns the explanation if a new one was made. A routine error never pushes out one that needs attention. */
+  noteError(given: ErrorKey, count: number, nowMs: number, explain: () => Explanation): Explanation | undefined {
+    const key = { ...given, topic: cutName(given.topic), group: cutName(given.group), transactionalId: cutName(given.transactionalId) };
+    this.lastMs = Math.max(this.lastMs, nowMs);
+    this.#errors ??= [];
+    const errors = this.#errors;
+    const index = errors.findIndex((each) => isSameError(each.key, key));
+    if (index < 0 && errors.length >= MAX_ERRORS) {
+      const spare = errors.findIndex((each) => each.key.isRoutine || nowMs - each.lastMs > REMEMBERED_MS);
+      if (spare < 0 && key.isRoutine) return undefined;
+      errors.splice(Math.max(0, spare), 1);
+    }
+    const known = index < 0 ? undefined : errors.splice(index, 1)[0];
+    const isDue = known === undefined || nowMs - known.explainedMs >= EXPLAIN_EVERY_MS;
+    const explanation = isDue ? cutExplanation(explain()) : known.explanation;
+    const explainedMs = isDue ? nowMs : known.explainedMs;
+    errors.push({ key, explanation, explainedMs, count: (known?.count ?? 0) + count, firstMs: known?.firstMs ?? nowMs, lastMs: nowMs });
+    return isDue ? explanation : undefined;
+  }
+
+  /** Ends the current period if it is over. */
+  advance(nowMs: number): void {
+    if (nowMs - this.#periodMs >= PERIOD_MS) this.#endPeriod(nowMs);
+  }
+
+  /** `toWallMs` converts a time. `findTopicName` returns undefined for the id of a deleted topic. */
+  report(nowMs: number, toWallMs: (atMs: number) => number, findTopicName: (key: string) => string | undefined): ApplicationFields {
+    this.advance(nowMs);
+    this.#settleThrottle(nowMs);
+    this.#collectHints(nowMs);
+    const spanMs = Math.max(1_000, nowMs - this.#previousPeriodMs);
+    const toRate = ({ current, previous }: Amount): number => (1000 * (current + previous)) / spanMs;
+    const topics = new Map<string, ClientTopicFields>();
+    for (const [key, use] of this.#topics ?? []) {
+      const name = nowMs - use.lastMs > REMEMBERED_MS ? undefined : findTopicName(key);
+      if (name === undefined) continue;
+      // A client may produce by name and fetch by id.
+      const same = topics.get(name);
+      const add = (rate: number | null = null, amount?: Amount): number | null =>
+        amount === undefined ? rate : (rate ?? 0) + toRate(amount);
+      const lastMs = Math.max(same?.lastMs ?? 0, toWallMs(use.lastMs));
+      topics.set(name, {
+        name,
+        producedBytes: add(same?.producedBytes, use.produced),
+        fetchedBytes: add(same?.fetchedBytes, use.fetched),
+        lastMs,
+      });
+    }
+    const errors = (this.#errors ?? []).filter(({ lastMs }) => nowMs - lastMs <= REMEMBERED_MS).toReversed();
+    return {
+      principal: this.principal,
+      clientId: this.clientId,
+      software: [...this.software],
+      addresses: [...this.addresses],
+      listeners: [...this.listeners],
+      zones: [...this.zones],
+      connections: this.connections,
+      firstMs: toWallMs(this.#firstMs),
+      lastMs: toWallMs(this.lastMs),
+      rates: { producedBytes: toRate(this.#producedBytes), fetchedBytes: toRate(this.#fetchedBytes), requests: toRate(this.#requests) },
+      throttledShare: Math.min(1, toRate(this.#throttledMs) / 1000),
+      topics: [...topics.values()],
+      errors: errors.map(({ key, explanation: { reason, remedy = null }, count, firstMs, lastMs }) => ({
+        ...key,
+        reason,
+        remedy,
+        count,
+        firstMs: toWallMs(firstMs),
+        lastMs: toWallMs(lastMs),
+      })),
+      hints: Array.from(this.#hints?.values() ?? [], ({ name, text }) => ({ name, text })),
+    };
+  }
+
+  /** After a silence of more than a period, the period before the new one was empty. */
+  #endPeriod(nowMs: number): void {
+    const isRecent = nowMs - this.#periodMs < 2 * PERIOD_MS;
+    const beginsMs = isRecent ? this.#periodMs + PERIOD_MS : nowMs - PERIOD_MS;
+    this.#settleThrottle(beginsMs);
+    this.#collectHints(this.lastMs);
+    this.habits = new Habits();
+    for (const amount of [this.#requests, this.#producedBytes, this.#fetchedBytes, this.#throttledMs]) amount.endPeriod(isRecent);
+    for (const { produced, fetched } of this.#topics?.values() ?? []) {
+      produced?.endPeriod(isRecent);
+      fetched?.endPeriod(isRecent);
+    }
+    this.#previousPeriodMs = isRecent ? this.#periodMs : beginsMs;
+    this.#periodMs = isRecent ? beginsMs : nowMs;
+  }
+
+  #settleThrottle(nowMs: number): void {
+    const throttle = this.#throttle;
+    if (throttle === undefined || nowMs <= throttle.countedMs) return;
+    this.#throttledMs.current += Math.max(0, Math.min(nowMs, throttle.untilMs) - throttle.countedMs);
+    throttle.countedMs = nowMs;
+  }
+
+  #collectHints(nowMs: number): void {
+    for (const hint of this.habits.listHints()) {
+      this.#hints ??= new Map();
+      this.#hints.set(hint.name, { ...hint, atMs: this.lastMs });
+    }
+    for (const [name, { atMs }] of this.#hints ?? []) if (nowMs - atMs > HINT_MS) this.#hints?.delete(name);
+    if (this.#hints?.size === 0) this.#hints = undefined;
+  }
+}
+
+function isSameError(left: ErrorKey, right: ErrorKey): boolean {
+  const isSameResource = left.topic === right.topic && left.group === right.group && left.transactionalId === right.transactionalId;
+  return left.api === right.api && left.error === right.error && isSameResource;
+}
+
+function cutExplanation({ reason, remedy }: Explanation): Explanation {
+  return { reason: cutText(reason, MAX_TEXT_CHARS), remedy: remedy && cutText(remedy, MAX_TEXT_CHARS) };
+}

@@ -1,0 +1,171 @@
+/**
+ * The applications of one broker, and its count of error responses.
+ *
+ * At most `MAX_APPLICATIONS` are remembered. An application without connections makes room for a new one, first those without problems.
+ * If all have connections, further clients are added up in one entry. So a program that invents a client id for each connection pushes out
+ * neither a running application nor, while there are others to forget, one that has failed.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import { hostOf } from "../../base/ip-address.ts";
+import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import type { ClientsReport } from "../../protocol/clients-report.ts";
+import { errorInfo } from "../../protocol/error-codes.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
+import type { ClientZones } from "../../zones/client-zones.ts";
+import { Application, cutText, type ErrorKey, REMEMBERED_MS } from "./application.ts";
+import { explainConnectionFailure } from "./connection-reasons.ts";
+import { getErrorKind } from "./error-kinds.ts";
+import type { Explanation, TransactionalClaim } from "./error-reasons.ts";
+
+export const MAX_APPLICATIONS = 2_000;
+/** The client id of the entry for all further clients. */
+export const OTHER_CLIENTS = "(further clients)";
+const MAX_CLAIMS = 1_000;
+
+export interface ApplicationsOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly zones?: Pick<ClientZones, "find"> | undefined;
+}
+
+export interface TopicSource {
+  readonly metadata: { readonly image: Pick<ImageView, "getTopic" | "getTopicById"> };
+  readonly topicRules: { get(topic: TopicView): { readonly maxMessageBytes: number } };
+}
+
+export const getErrorName = (code: number): string => errorInfo(code)?.name ?? String(code);
+
+export class Applications {
+  readonly options: ApplicationsOptions;
+  /** Undefined until the broker has read the metadata log. */
+  topics: TopicSource | undefined;
+  /** By transactional id. */
+  readonly claims = new BoundedMap<string, TransactionalClaim>(MAX_CLAIMS);
+  readonly #all = new Map<string, Application>();
+  /** The keys of the applications without connections, in the order in which they have left. */
+  readonly #gone = { quiet: new Map<Application, string>(), troubled: new Map<Application, string>() };
+  #others: Application | undefined;
+  #forgotten = { count: 0, lastMs: 0 };
+  /** By API and error code. Both come from fixed sets. */
+  readonly #errorCounts = new Map<string, Map<number, number>>();
+
+  constructor(options: ApplicationsOptions) {
+    this.options = options;
+    options.metrics.observedSeries(
+      "weir_request_errors_total",
+      "Errors in responses, one for each partition or other part that has one. A series appears with its first error. `weir cluster clients` says who got them.",
+      ["api", "error", "cause"],
+      () =>
+        [...this.#errorCounts].flatMap(([api, counts]) =>
+          Array.from(counts, ([code, value]) => ({ labels: { api, error: getErrorName(code), cause: getErrorKind(api, code) }, value })),
+        ),
+    );
+  }
+
+  countError(apiName: string, code: number): void {
+    const counts = this.#errorCounts.getOrInsertComputed(apiName, () => new Map());
+    counts.set(code, (counts.get(code) ?? 0) + 1);
+  }
+
+  /** A connection now belongs to this application, until `leave`. */
+  join(principal: string | null, clientId: string | null, host: string, nowMs: number): Application {
+    const key = toKey(principal, clientId, host);
+    const application = this.#all.get(key) ?? this.#add(key, principal, clientId, nowMs);
+    this.#gone.quiet.delete(application);
+    this.#gone.troubled.delete(application);
+    application.connections++;
+    application.remember(application.addresses, host);
+    return application;
+  }
+
+  leave(application: Application, host: string): void {
+    if (--application.connections > 0 || application === this.#others) return;
+    const gone = application.hasProblems ? this.#gone.troubled : this.#gone.quiet;
+    gone.set(application, toKey(application.principal, application.clientId, host));
+  }
+
+  /** Also writes the sample of errors that the level `debug` has. */
+  noteError(application: Application, key: ErrorKey, count: number, nowMs: number, explain: () => Explanation): void {
+    const explanation = application.noteError(key, count, nowMs, explain);
+    if (explanation === undefined || key.api === null) return;
+    this.options.logger.debug("request.error", explanation.reason, {
+      api: key.api,
+      reason: key.error,
+      principal: application.principal,
+      client: application.clientId,
+      topic: key.topic ?? undefined,
+      group: key.group ?? undefined,
+      transactionalId: key.transactionalId ?? undefined,
+    });
+  }
+
+  /** A connection was turned away before it could say who it is. */
+  noteRefused(error: "TLS_HANDSHAKE_FAILED" | "CONNECTION_CLOSED", reason: string, listener: string, remote: string): void {
+    const [host, nowMs] = [hostOf(remote), this.options.clock.monotonicMs()];
+    const application = this.join(null, null, host, nowMs);
+    application.remember(application.listeners, listener);
+    this.noteError(application, toConnectionError(error), 1, nowMs, () => explainConnectionFailure(reason, listener));
+    this.leave(application, host);
+  }
+
+  /** `key` is a topic's name or id. */
+  findTopic(key: string): TopicView | undefined {
+    const image = this.topics?.metadata.image;
+    return image?.getTopicById(key) ?? image?.getTopic(key);
+  }
+
+  report(): ClientsReport {
+    const { clock } = this.options;
+    const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
+    const isOver = ({ connections, lastMs }: Application): boolean => connections === 0 && nowMs - lastMs > REMEMBERED_MS;
+    for (const gone of Object.values(this.#gone)) {
+      for (const application of gone.keys()) if (isOver(application)) this.#forget(gone, application);
+    }
+    if (this.#others !== undefined && isOver(this.#others)) this.#others = undefined;
+    const applications = [...this.#all.values(), ...(this.#others === undefined ? [] : [this.#others])];
+    const toWallMs = (atMs: number): number => Math.round(wallMs - (nowMs - atMs));
+    return {
+      applications: applications.map((each) => each.report(nowMs, toWallMs, (key) => this.findTopic(key)?.name)),
+      forgottenCount: nowMs - this.#forgotten.lastMs > REMEMBERED_MS ? 0 : this.#forgotten.count,
+    };
+  }
+
+  #add(key: string, principal: string | null, clientId: string | null, nowMs: number): Application {
+    if (this.#all.size >= MAX_APPLICATIONS && !this.#tryMakeRoom(nowMs)) {
+      this.#others ??= new Application(null, OTHER_CLIENTS, nowMs);
+      return this.#others;
+    }
+    const application = new Application(principal && cutText(principal), clientId && cutText(clientId), nowMs);
+    this.#all.set(key, application);
+    return application;
+  }
+
+  #tryMakeRoom(nowMs: number): boolean {
+    const { quiet, troubled } = this.#gone;
+    // Old problems would otherwise fill the table in the end.
+    const gone = quiet.size === 0 || troubled.size > MAX_APPLICATIONS / 2 ? troubled : quiet;
+    const oldest = gone.keys().next().value;
+    if (oldest !== undefined) this.#forget(gone, oldest);
+    if (oldest === undefined || nowMs - oldest.lastMs <= REMEMBERED_MS) {
+      const before = nowMs - this.#forgotten.lastMs > REMEMBERED_MS ? 0 : this.#forgotten.count;
+      this.#forgotten = { count: before + 1, lastMs: nowMs };
+    }
+    return oldest !== undefined;
+  }
+
+  #forget(gone: Map<Application, string>, application: Application): void {
+    this.#all.delete(gone.get(application)!);
+    gone.delete(application);
+  }
+}
+
+export function toConnectionError(error: string): ErrorKey {
+  return { api: null, error, topic: null, group: null, transactionalId: null, isRoutine: false };
+}
+
+/** Clients without a client id are told apart by their address. */
+function toKey(principal: string | null, clientId: string | null, host: string): string {
+  return JSON.stringify([principal && cutText(principal), clientId && cutText(clientId), clientId === null ? host : ""]);
+}

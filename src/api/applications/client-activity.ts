@@ -1,0 +1,313 @@
+/**
+ * Records what one connection does in the entry of its application. It looks only at requests and responses, so a client is recorded at the
+ * broker that it talks to, also if that broker relays its requests.
+ *
+ * A response without errors costs a few comparisons and additions, and allocates nothing.
+ */
+
+import { readBatchProducer } from "../../partition/batch/batch-validation.ts";
+import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { Records } from "../../protocol/field-types.ts";
+import { type FetchRequest, type FetchResponse, fetchApi } from "../../protocol/messages/fetch.ts";
+import { type InitProducerIdRequest, type InitProducerIdResponse, initProducerIdApi } from "../../protocol/messages/init-producer-id.ts";
+import { type ProduceRequest, type ProduceResponse, produceApi } from "../../protocol/messages/produce.ts";
+import { type ShareFetchResponse, shareFetchApi } from "../../protocol/messages/share-fetch.ts";
+import { BASE_SEQUENCE_AT, BATCH_HEADER_BYTES, PRODUCER_ID_AT, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
+import type { WrittenError } from "../../protocol/writer.ts";
+import { AclResource, type Denial } from "../../security/authorizer.ts";
+import type { Throttling } from "../../security/quotas.ts";
+import { type Application, cutText } from "./application.ts";
+import { type Applications, getErrorName, toConnectionError } from "./applications.ts";
+import { explainConnectionFailure, explainThrottling } from "./connection-reasons.ts";
+import { getErrorKind } from "./error-kinds.ts";
+import { type Explanation, explainError, type TransactionalClaim } from "./error-reasons.ts";
+import { type FoundError, findErrorSubjects } from "./error-subjects.ts";
+import { MAX_IN_FLIGHT, SHORT_WAIT_MS } from "./hints.ts";
+
+/** Further errors of one response are only counted. */
+const MAX_ERRORS_OF_RESPONSE = 10;
+
+/** What a connection has said about itself so far. */
+export interface ObservedClient {
+  readonly principal: string;
+  readonly host: string;
+  readonly listenerName: string;
+  readonly clientId: string | null;
+  readonly clientSoftwareName: string;
+  readonly clientSoftwareVersion: string;
+  readonly rack?: string | undefined;
+  readonly login?: { readonly isDone: boolean } | undefined;
+}
+
+/** A request whose response is ready. */
+export interface AnsweredRequest {
+  readonly handler: { readonly api: { readonly name: string } };
+  readonly clientId: string | null;
+  readonly frame: Uint8Array;
+  readonly receivedMs: number;
+  /** The decoded request. */
+  readonly message: unknown;
+  readonly errors: readonly WrittenError[] | undefined;
+}
+
+export class ClientActivity {
+  readonly #applications: Applications;
+  readonly #client: ObservedClient;
+  #application: Application | undefined;
+  /** What the connection was called when it joined `#application`. */
+  #principal = "";
+  #clientId: string | null = null;
+  #rack: string | undefined;
+  #softwareName = "";
+  #denial: Denial | undefined;
+  #produceCount = 0;
+  /** Of the last batch with the sequence number 0. */
+  #producerId = -1;
+  #isEnded = false;
+
+  constructor(applications: Applications, client: ObservedClient) {
+    this.#applications = applications;
+    this.#client = client;
+  }
+
+  /** The request's frame must still be valid. `openCount`: the connection's requests without a sent response, with this one. */
+  noteAnswered(request: AnsweredRequest, response: unknown, openCount: number, nowMs: number): void {
+    const { errors, message, handler } = request;
+    if (errors !== undefined) for (const { code } of errors) this.#applications.countError(handler.api.name, code);
+    const application = this.#findApplication(request.clientId, nowMs);
+    if (application === undefined) return;
+    application.countRequest(nowMs);
+    switch (handler.api) {
+      case produceApi:
+        this.#noteProduce(application, request, response as ProduceResponse | undefined, openCount, nowMs);
+        break;
+      case fetchApi:
+        if (response !== undefined) this.#noteFetch(application, message as FetchRequest, response as FetchResponse);
+        break;
+      case shareFetchApi:
+        for (const { topicId, partitions } of (response as ShareFetchResponse | undefined)?.responses ?? [])
+          countFetched(application, topicId, partitions);
+        break;
+      case initProducerIdApi:
+        this.#noteClaim(message as InitProducerIdRequest, response as InitProducerIdResponse, nowMs);
+        break;
+      default:
+        if (this.#softwareName !== this.#client.clientSoftwareName) this.#describeClient(application);
+    }
+    if (errors !== undefined) this.#noteErrors(application, handler.api.name, message, response, errors, nowMs);
+    this.#leaveIfEnded();
+  }
+
+  /** For a Produce with acks=0, whose errors reach nobody else. */
+  noteUnsent(request: ProduceRequest, response: ProduceResponse): void {
+    const parts = response.responses.flatMap(({ partitionResponses }) => partitionResponses);
+    const errors = parts.filter(({ errorCode }) => errorCode !== ErrorCodes.NONE).map((part) => ({ code: part.errorCode, part }));
+    for (const { code } of errors) this.#applications.countError(produceApi.name, code);
+    const nowMs = this.#now();
+    const application = this.#findApplication(this.#client.clientId, nowMs);
+    if (application !== undefined) this.#noteErrors(application, produceApi.name, request, response, errors, nowMs);
+    this.#leaveIfEnded();
+  }
+
+  /** The response's error then says which permission is missing. */
+  noteDenial(denial: Denial): void {
+    this.#denial = denial;
+  }
+
+  /** `throttling` undefined: the broker is overloaded. */
+  noteThrottled(throttleMs: number, throttling?: Throttling): void {
+    const nowMs = this.#now();
+    const application = this.#findApplication(this.#client.clientId, nowMs);
+    if (application === undefined) return;
+    application.countThrottle(throttleMs, nowMs);
+    this.#applications.noteError(application, toConnectionError("THROTTLED"), 1, nowMs, () => explainThrottling(throttling));
+    this.#leaveIfEnded();
+  }
+
+  /** `user`: the name that was tried, if that user exists. Any other name may be a password in the wrong field. */
+  noteFailedLogin(reason: string, user: string | undefined, remedy: string | undefined): void {
+    const principal = this.#client.login?.isDone === true ? this.#client.principal : user === undefined ? null : `User:${user}`;
+    this.#noteFailure(principal, "SASL_AUTHENTICATION_FAILED", reason, remedy);
+  }
+
+  /** The broker closes the connection because of something that the client did. */
+  noteClosedByBroker(reason: string): void {
+    const { principal, login, clientId } = this.#client;
+    const isKnown = login === undefined ? clientId !== null : login.isDone;
+    this.#noteFailure(isKnown ? principal : null, "CONNECTION_CLOSED", reason, undefined);
+  }
+
+  end(): void {
+    this.#isEnded = true;
+    const application = this.#application;
+    if (application !== undefined && this.#produceCount > 0 && this.#produceCount <= 2) {
+      application.advance(this.#now());
+      application.habits.shortConnectionCount++;
+      application.habits.shortConnectionRequests += this.#produceCount;
+      if (this.#producerId >= 0) application.habits.shortProducerCount++;
+    }
+    this.#leaveIfEnded();
+  }
+
+  #now(): number {
+    return this.#applications.options.clock.monotonicMs();
+  }
+
+  /** Undefined until the client has authenticated. */
+  #findApplication(clientId: string | null, nowMs: number): Application | undefined {
+    const { principal, login } = this.#client;
+    if (this.#application !== undefined && clientId === this.#clientId && principal === this.#principal) return this.#application;
+    if (login?.isDone === false) return undefined;
+    if (this.#application !== undefined) this.#applications.leave(this.#application, this.#client.host);
+    this.#principal = principal;
+    this.#clientId = clientId;
+    this.#application = this.#applications.join(principal, clientId, this.#client.host, nowMs);
+    this.#describeClient(this.#application);
+    return this.#application;
+  }
+
+  /** A request may end after its connection. It then joins its application once more. */
+  #leaveIfEnded(): void {
+    if (!this.#isEnded || this.#application === undefined) return;
+    this.#applications.leave(this.#application, this.#client.host);
+    this.#application = undefined;
+  }
+
+  #describeClient(application: Application): void {
+    const client = this.#client;
+    const { clientSoftwareName, clientSoftwareVersion, clientId, rack } = client;
+    this.#softwareName = clientSoftwareName;
+    this.#rack = rack;
+    if (clientSoftwareName !== "unknown") application.remember(application.software, `${clientSoftwareName} ${clientSoftwareVersion}`);
+    application.remember(application.listeners, client.listenerName);
+    application.remember(application.zones, this.#applications.options.zones?.find({ clientId, connection: client }, rack));
+  }
+
+  #noteFailure(principal: string | null, error: string, reason: string, remedy: string | undefined): void {
+    const { clientId, host, listenerName } = this.#client;
+    const nowMs = this.#now();
+    const application = this.#applications.join(principal, clientId, host, nowMs);
+    this.#describeClient(application);
+    const explain = (): Explanation => explainConnectionFailure(reason, listenerName, remedy);
+    this.#applications.noteError(application, toConnectionError(error), 1, nowMs, explain);
+    this.#applications.leave(application, host);
+  }
+
+  #noteProduce(
+    application: Application,
+    request: AnsweredRequest,
+    response: ProduceResponse | undefined,
+    openCount: number,
+    nowMs: number,
+  ): void {
+    const { topicData, transactionalId } = request.message as ProduceRequest;
+    for (let topicAt = 0; topicAt < topicData.length; topicAt++) {
+      const { name, topicId, partitionData } = topicData[topicAt]!;
+      const answers = request.errors === undefined ? undefined : response?.responses[topicAt]?.partitionResponses;
+      let bytes = 0;
+      for (let at = 0; at < partitionData.length; at++) {
+        if (answers === undefined || answers[at]?.errorCode === ErrorCodes.NONE) bytes += measure(partitionData[at]!.records);
+      }
+      if (bytes > 0) application.countRecords(name === "" ? topicId : name, bytes, true);
+    }
+    const { habits } = application;
+    this.#produceCount++;
+    habits.produceCount++;
+    habits.produceMs += nowMs - request.receivedMs;
+    if (openCount >= MAX_IN_FLIGHT) habits.crowdedCount++;
+    // The first batch stands for all.
+    const batch = topicData[0]?.partitionData[0]?.records;
+    if (!(batch instanceof Uint8Array) || batch.length < BATCH_HEADER_BYTES) return;
+    habits.noteBatch(batch.length, getInt32(batch, RECORD_COUNT_AT), request.frame.length);
+    if (getInt32(batch, BASE_SEQUENCE_AT) !== 0 || transactionalId !== null) return;
+    const producerId = getInt64Number(batch, PRODUCER_ID_AT);
+    if (this.#producerId >= 0 && producerId !== this.#producerId) habits.producerChangeCount++;
+    this.#producerId = producerId;
+  }
+
+  #noteFetch(application: Application, { maxWaitMs, minBytes }: FetchRequest, { responses, throttleTimeMs }: FetchResponse): void {
+    let bytes = 0;
+    for (const { topic, topicId, partitions } of responses) bytes += countFetched(application, topic === "" ? topicId : topic, partitions);
+    if (bytes === 0 && throttleTimeMs === 0 && (maxWaitMs < SHORT_WAIT_MS || minBytes <= 0)) application.habits.emptyFetchCount++;
+    if (this.#rack !== this.#client.rack) this.#describeClient(application);
+  }
+
+  /** A producer that only raises its own epoch sends its id. */
+  #noteClaim({ transactionalId, producerId }: InitProducerIdRequest, response: InitProducerIdResponse, nowMs: number): void {
+    if (transactionalId === null || producerId !== -1n) return;
+    // With an open transaction, the earlier producer is fenced at once, and the new one must ask again.
+    if (response.errorCode !== ErrorCodes.NONE && response.errorCode !== ErrorCodes.CONCURRENT_TRANSACTIONS) return;
+    const { principal, clientId } = this.#application!;
+    const producerEpoch = response.errorCode === ErrorCodes.NONE ? response.producerEpoch : Number.POSITIVE_INFINITY;
+    const claim = { principal: principal ?? "", clientId, host: this.#client.host, producerEpoch, atMs: nowMs };
+    this.#applications.claims.set(cutText(transactionalId), claim);
+  }
+
+  #noteErrors(
+    application: Application,
+    apiName: string,
+    request: unknown,
+    response: unknown,
+    errors: readonly WrittenError[],
+    nowMs: number,
+  ): void {
+    const applications = this.#applications;
+    for (const error of findErrorSubjects(request, response, errors, MAX_ERRORS_OF_RESPONSE)) {
+      const { subject, code } = error;
+      // A failed authentication has its reason already.
+      if (code === ErrorCodes.SASL_AUTHENTICATION_FAILED) continue;
+      const image = applications.topics?.metadata.image;
+      const view = subject.topic === undefined ? image?.getTopicById(subject.topicId ?? "") : image?.getTopic(subject.topic);
+      const isTopicDenied = code === ErrorCodes.TOPIC_AUTHORIZATION_FAILED && this.#denial?.type === AclResource.TOPIC;
+      const topicName = view?.name ?? subject.topic ?? (isTopicDenied ? this.#denial?.name : undefined);
+      const key = {
+        api: apiName,
+        error: getErrorName(code),
+        topic: topicName ?? null,
+        group: subject.group ?? null,
+        transactionalId: subject.transactionalId ?? null,
+        isRoutine: getErrorKind(apiName, code) === "routine",
+      };
+      applications.noteError(application, key, error.count, nowMs, () =>
+        explainError({
+          ...{ apiName, request, error, topicName, nowMs },
+          principal: this.#client.principal,
+          topic: view && { ...view, maxMessageBytes: applications.topics!.topicRules.get(view).maxMessageBytes },
+          denial: this.#denial,
+          successor: this.#findSuccessor(apiName, request, error),
+        }),
+      );
+    }
+  }
+
+  /** Only the transaction's coordinator knows it. */
+  #findSuccessor(apiName: string, request: unknown, { subject }: FoundError): TransactionalClaim | undefined {
+    const claim = subject.transactionalId === undefined ? undefined : this.#applications.claims.get(cutText(subject.transactionalId));
+    if (claim === undefined) return undefined;
+    const batch = apiName === produceApi.name ? (request as ProduceRequest).topicData[0]?.partitionData[0]?.records : undefined;
+    const isBatch = batch instanceof Uint8Array && batch.length >= BATCH_HEADER_BYTES;
+    const { producerEpoch } = isBatch ? readBatchProducer(batch) : (request as { readonly producerEpoch?: number });
+    return producerEpoch !== undefined && producerEpoch < claim.producerEpoch ? claim : undefined;
+  }
+}
+
+function measure(records: Records | null): number {
+  return records === null ? 0 : records instanceof Uint8Array ? records.length : records.sizeBytes;
+}
+
+/** Returns the bytes. A topic counts as read also without records, unless all its partitions have errors. */
+function countFetched(
+  application: Application,
+  topicKey: string,
+  partitions: readonly { readonly errorCode: number; readonly records: Records | null }[],
+): number {
+  let bytes = 0;
+  let isRead = false;
+  for (const { errorCode, records } of partitions) {
+    isRead ||= errorCode === ErrorCodes.NONE;
+    bytes += measure(records);
+  }
+  if (isRead) application.countRecords(topicKey, bytes, false);
+  return bytes;
+}

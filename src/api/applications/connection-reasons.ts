@@ -1,0 +1,57 @@
+/** Says what to change when a connection fails outside a request, or when a client is throttled. */
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import type { Throttling } from "../../security/quotas.ts";
+import type { Explanation } from "./error-reasons.ts";
+
+/** By the beginning of the reason that `server/` or `security/sasl/` has given, which is also in the log. */
+const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
+  [/^wrong password/, "Correct the password in the client, or set a new one with `weir user set-password`."],
+  [/^unknown user/, "Correct the user name in the client, or create the user with `weir user create`."],
+  [/^the client requests a SASL mechanism/, "Set the client's `sasl.mechanism` to one of `sasl.enabled.mechanisms`."],
+  [
+    /^the client sent a request before it had authenticated/,
+    "Set the client's `security.protocol` to SASL_SSL or SASL_PLAINTEXT, and give it credentials.",
+  ],
+  [/^the client does not speak TLS/, "Set the client's `security.protocol` to SSL or SASL_SSL, or use the port of a listener without TLS."],
+  [/^the client speaks TLS/, "Set the client's `security.protocol` to PLAINTEXT or SASL_PLAINTEXT, or use the port of a TLS listener."],
+  [/^the client speaks HTTP/, "Use the port of `http.listener` for HTTP."],
+  [
+    /does not accept this broker's certificate/,
+    "Give the client the certificate of the broker's authority, and a host name that the broker's certificate has.",
+  ],
+  [/^the client has no certificate/, "Give the client a certificate and its key."],
+  [/^no trusted authority/, "Give the client another certificate, or add its authority to the listener's trust store."],
+  [/^the client's certificate has expired/, "Renew the client's certificate."],
+  [/^a request of \d+ bytes is too large/, "Lower the producer's `max.request.size`, or raise `socket.request.max.bytes`."],
+  [/max\.connections\.per\.ip/, "Share clients within the application, or raise `max.connections.per.ip`."],
+  [/connection_creation_rate/, "Keep connections open, or raise the quota."],
+];
+
+export function explainConnectionFailure(reason: string, listener: string, remedy?: string): Explanation {
+  return { reason: `${reason} (listener ${listener})`, remedy: remedy ?? REMEDIES.find(([pattern]) => pattern.test(reason))?.[1] };
+}
+
+const QUOTAS: Readonly<Record<Throttling["quota"], { readonly name: string; show(rate: number): string }>> = {
+  produce: { name: "producer_byte_rate", show: (rate) => `${renderBytes(rate)}/s` },
+  fetch: { name: "consumer_byte_rate", show: (rate) => `${renderBytes(rate)}/s` },
+  request: { name: "request_percentage", show: (rate) => `${rate} %` },
+  mutation: { name: "controller_mutation_rate", show: (rate) => `${rate} partitions a second` },
+};
+
+/** Undefined: no quota is the cause. The broker is overloaded. */
+export function explainThrottling(throttling: Throttling | undefined): Explanation {
+  if (throttling === undefined) {
+    return {
+      reason: "the broker's network or WAL volume is full, so producers wait",
+      remedy: "Run `weir cluster` to see what is full. Add brokers, or compress the records.",
+    };
+  }
+  const { name, show } = QUOTAS[throttling.quota];
+  const quota = `\`${name}\`, ${show(throttling.rate)} on this broker`;
+  return throttling.isOfTenant
+    ? { reason: `the client's tenant is above its limit ${quota}`, remedy: "Send less, or ask the operator to raise the tenant's limit." }
+    : {
+        reason: `the client is above its quota ${quota}`,
+        remedy: "Send less, or raise the quota of its user or client id in the console or with `kafka-configs.sh`.",
+      };
+}

@@ -1,0 +1,231 @@
+/**
+ * Says in an operator's words why a client got an error, and what to change.
+ *
+ * No text quotes a record or the value of a setting that a client has sent. People who may not read a topic see these texts, and so do the
+ * readers of a bug report. A text names only the error's own topic, group and transactional id, so that it can be hidden with them.
+ */
+import { showElapsed } from "../../base/text/elapsed.ts";
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import { toShellWord } from "../../base/text/shell-word.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { type ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
+import type { ProduceRequest } from "../../protocol/messages/produce.ts";
+import { AclResource, type Denial, nameOf, Operation } from "../../security/authorizer.ts";
+import { findCause } from "./error-causes.ts";
+import type { FoundError } from "./error-subjects.ts";
+
+export interface Explanation {
+  readonly reason: string;
+  readonly remedy?: string | undefined;
+}
+
+/** The producer that has last taken a transactional id at this broker. */
+export interface TransactionalClaim {
+  readonly principal: string;
+  readonly clientId: string | null;
+  readonly host: string;
+  readonly producerEpoch: number;
+  /** By the monotonic clock. */
+  readonly atMs: number;
+}
+
+export interface Circumstances {
+  readonly apiName: string;
+  readonly request: unknown;
+  readonly error: FoundError;
+  readonly principal: string;
+  /** Also if the request has only the topic's id. */
+  readonly topicName: string | undefined;
+  /** Undefined: the topic does not exist, or the error is about none. */
+  readonly topic: (TopicView & { readonly maxMessageBytes: number }) | undefined;
+  /** The last one of the connection. */
+  readonly denial: Denial | undefined;
+  /** Set if a later producer has taken the transactional id. */
+  readonly successor: TransactionalClaim | undefined;
+  readonly nowMs: number;
+}
+
+type Explain = (circumstances: Circumstances) => Explanation;
+
+/** The messages of their responses may repeat a password or a URL that the client has sent. */
+const APIS_WITH_SECRETS = /^(DescribeCluster|(Incremental)?AlterConfigs|CreateTopics|AlterUserScramCredentials|Sasl.*|.*DelegationToken)$/;
+
+const LOOK_AT_CLUSTER = "Run `weir cluster`, and read the broker's log.";
+
+const fixed =
+  (reason: string, remedy?: string): Explain =>
+  () => ({ reason, remedy });
+
+const EXPLAINERS: Partial<Record<keyof typeof ErrorCodes, Explain>> = {
+  MESSAGE_TOO_LARGE: explainTooLarge,
+  INVALID_RECORD: explainInvalidRecord,
+  UNKNOWN_TOPIC_OR_PARTITION: explainUnknownTopic,
+  PRODUCER_FENCED: explainFenced,
+  INVALID_PRODUCER_EPOCH: explainFenced,
+  TOPIC_AUTHORIZATION_FAILED: (each) => explainDenial(each, AclResource.TOPIC, each.topicName),
+  GROUP_AUTHORIZATION_FAILED: (each) => explainDenial(each, AclResource.GROUP, each.error.subject.group),
+  CLUSTER_AUTHORIZATION_FAILED: (each) => explainDenial(each, AclResource.CLUSTER, undefined),
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: (each) => explainDenial(each, AclResource.TRANSACTIONAL_ID, each.error.subject.transactionalId),
+  OFFSET_OUT_OF_RANGE: (each) => ({
+    reason: findCause(each.error.part) ?? "the offset is outside the partition's records",
+    remedy:
+      "The consumer continues where its `auto.offset.reset` says, and may skip or repeat records. Correct its position, for example with `weir group reset`. If records were deleted before it read them, raise `retention.ms`.",
+  }),
+  INVALID_TIMESTAMP: fixed(
+    "a record's timestamp is further from the broker's time than the topic allows",
+    "Correct the producer's clock, and give timestamps in milliseconds. The limits are `message.timestamp.before.max.ms` and `message.timestamp.after.max.ms`.",
+  ),
+  UNKNOWN_MEMBER_ID: fixed(
+    "the member was removed from its group, usually because it was silent for too long",
+    "It joins again by itself. If this repeats, raise `session.timeout.ms` or `max.poll.interval.ms`, or lower `max.poll.records`.",
+  ),
+  FENCED_INSTANCE_ID: fixed(
+    "another member has joined with the same `group.instance.id`",
+    "Give each instance its own `group.instance.id`.",
+  ),
+  UNRELEASED_INSTANCE_ID: fixed("another member still has the same `group.instance.id`", "Give each instance its own `group.instance.id`."),
+  INCONSISTENT_GROUP_PROTOCOL: fixed(
+    "the member has no assignor in common with its group, or the group is of another type",
+    "Give all members a common `partition.assignment.strategy`, or use another `group.id`.",
+  ),
+  INVALID_SESSION_TIMEOUT: fixed(
+    "`session.timeout.ms` is outside the broker's limits",
+    "Choose a value between `group.min.session.timeout.ms` and `group.max.session.timeout.ms`.",
+  ),
+  INVALID_TRANSACTION_TIMEOUT: fixed(
+    "`transaction.timeout.ms` is above the broker's `transaction.max.timeout.ms`",
+    "Lower the first setting, or raise the second.",
+  ),
+  OUT_OF_ORDER_SEQUENCE_NUMBER: fixed(
+    "a batch arrived without the batch before it, which was rejected or has timed out",
+    "Look for an earlier error of this producer. If there is none, raise its `delivery.timeout.ms`.",
+  ),
+  THROTTLING_QUOTA_EXCEEDED: fixed(
+    "the client is above a quota, such as `controller_mutation_rate`",
+    "Send such requests more slowly, or raise the quota.",
+  ),
+  REQUEST_TIMED_OUT: (each) => ({ reason: describeByMessage(each), remedy: LOOK_AT_CLUSTER }),
+  KAFKA_STORAGE_ERROR: fixed("the broker could not read or write its WAL or its bucket", LOOK_AT_CLUSTER),
+  NOT_LEADER_OR_FOLLOWER: fixed("the partition has moved, or its leader could not serve it at that moment"),
+  NOT_COORDINATOR: fixed("the coordinator has moved to another broker"),
+};
+
+export function explainError(circumstances: Circumstances): Explanation {
+  const explain = EXPLAINERS[errorInfo(circumstances.error.code)?.name as keyof typeof ErrorCodes];
+  return explain?.(circumstances) ?? { reason: describeByMessage(circumstances) };
+}
+
+/** The handler's cause, else the message that the client has received, else Kafka's text for the code. */
+function describeByMessage({ apiName, error: { code, part } }: Circumstances): string {
+  const { errorMessage } = part as { readonly errorMessage?: string | null };
+  const told = APIS_WITH_SECRETS.test(apiName) ? undefined : errorMessage;
+  return findCause(part) ?? (told || errorInfo(code)?.message) ?? `error code ${code}`;
+}
+
+function explainTooLarge(circumstances: Circumstances): Explanation {
+  const { apiName, request, error, topic } = circumstances;
+  if (apiName !== "Produce" || topic === undefined) return { reason: describeByMessage(circumstances) };
+  const data = (request as ProduceRequest).topicData.find(({ name, topicId }) => name === topic.name || topicId === topic.topicId);
+  const sent = data?.partitionData.find(({ index }) => index === error.subject.partition)?.records;
+  const sizeBytes = sent instanceof Uint8Array ? sent.length : 0;
+  const [size, limit] = [sizeBytes, topic.maxMessageBytes].map(renderBytes);
+  const ofLimit = `\`max.message.bytes\` of ${topic.name}, ${size === limit ? `${topic.maxMessageBytes} bytes` : limit}`;
+  return {
+    reason:
+      sizeBytes > topic.maxMessageBytes
+        ? `a batch of ${size === limit ? `${sizeBytes} bytes` : size} is above ${ofLimit}`
+        : `a batch of ${size} is above ${ofLimit}, once it is stored with the topic's \`compression.type\``,
+    remedy: `Send smaller records, or lower the producer's \`batch.size\`. Or raise the limit with \`weir config set topic ${topic.name} max.message.bytes=SIZE\`.`,
+  };
+}
+
+/** A relay has only the message that the partition's leader gave the client, so the cause is read from that. */
+function explainInvalidRecord(circumstances: Circumstances): Explanation {
+  const { topicName, error } = circumstances;
+  const message = findCause(error.part) ?? (error.part as { readonly errorMessage?: string | null }).errorMessage ?? "";
+  if (message.includes("Compacted topic cannot accept message without key")) {
+    return {
+      reason: `a record has no key, and ${topicName} is compacted`,
+      remedy: "Give each record a key. If the topic should not be compacted, set its `cleanup.policy` to delete.",
+    };
+  }
+  if (!message.startsWith("Record ") || !message.includes(" of the batch is invalid. "))
+    return { reason: message || describeByMessage(circumstances) };
+  // What follows the first sentence about a value may quote that value.
+  const ofValue = /The value (.*?does not match (?:schema \d+|the latest JSON Schema))\./.exec(message)?.[1];
+  if (ofValue !== undefined) {
+    return {
+      reason: `a value ${ofValue}, and ${topicName} has \`weir.schema.check=refuse\``,
+      remedy: "Correct the values, or register a schema that they match. The producer's own error says which part of a value is wrong.",
+    };
+  }
+  return {
+    reason: `${topicName} accepts only records with a registered schema. ${message.slice(message.indexOf(". ") + 2)}`,
+    remedy: "Write the records with a serializer for a schema registry, and register the schema under the topic's subject.",
+  };
+}
+
+function explainUnknownTopic(circumstances: Circumstances): Explanation {
+  const { topicName, topic, error } = circumstances;
+  const { partition } = error.subject;
+  if (topicName === undefined) return { reason: describeByMessage(circumstances) };
+  if (topic === undefined) {
+    return {
+      reason: `the topic ${topicName} does not exist`,
+      remedy: `Correct the name in the application, or create the topic with \`weir topic create ${toShellWord(topicName)}\`.`,
+    };
+  }
+  if (partition === undefined || (partition >= 0 && partition < topic.partitionCount)) return { reason: `${topicName} did not exist yet` };
+  return {
+    reason: `${topicName} has no partition ${partition}, only 0 to ${topic.partitionCount - 1}`,
+    remedy: "Let the client choose the partition, or add partitions to the topic.",
+  };
+}
+
+function explainFenced({ error, principal, successor, nowMs }: Circumstances): Explanation {
+  const { transactionalId } = error.subject;
+  if (transactionalId === undefined) return { reason: "the producer has a newer epoch than this batch, which it sent earlier" };
+  const remedy = "Give each producer that runs at the same time its own `transactional.id`.";
+  if (successor === undefined) {
+    return {
+      reason: `another producer has taken the transactional id ${transactionalId}, or the transaction has timed out`,
+      remedy: `${remedy} If there is only one, raise its \`transaction.timeout.ms\`.`,
+    };
+  }
+  const who =
+    successor.principal === principal ? `the client ${successor.clientId ?? "without an id"} at ${successor.host}` : "another user";
+  const ago = showElapsed(nowMs - successor.atMs);
+  return { reason: `two producers use the transactional id ${transactionalId}: ${who} took it ${ago} before this error`, remedy };
+}
+
+const RESOURCES: Readonly<Record<number, { readonly noun: string; readonly flag: string }>> = {
+  [AclResource.TOPIC]: { noun: "the topic", flag: "--topic" },
+  [AclResource.GROUP]: { noun: "the group", flag: "--group" },
+  [AclResource.TRANSACTIONAL_ID]: { noun: "the transactional id", flag: "--transactional-id" },
+  [AclResource.CLUSTER]: { noun: "the cluster", flag: "--cluster" },
+};
+
+function explainDenial(circumstances: Circumstances, type: AclResource, subjectName: string | undefined): Explanation {
+  const { principal, denial, apiName } = circumstances;
+  // A relay and a partition's leader may disagree for a moment after a change of ACLs. Then this broker has denied nothing.
+  if (denial === undefined)
+    return { reason: describeByMessage(circumstances), remedy: "Compare `weir acl list` with what the client does." };
+  const operation = nameOf(Operation, denial.operation);
+  const { noun, flag } = RESOURCES[denial.type] ?? RESOURCES[type]!;
+  const isCluster = denial.type === AclResource.CLUSTER;
+  const name = denial.type === type ? subjectName : undefined;
+  const resource = isCluster ? noun : name === undefined ? `any ${noun.slice("the ".length)}` : `${noun} ${name}`;
+  if (denial.isOutsideTenant) {
+    return { reason: `${principal} is a member of a tenant, which does not allow ${operation} on ${resource}` };
+  }
+  // Metadata comes first for producers and consumers alike, and DESCRIBE alone would only lead to the next denial.
+  const isFirstStep = denial.operation === Operation.DESCRIBE && (apiName === "Metadata" || apiName === "FindCoordinator");
+  const granted = !isFirstStep ? operation : denial.type === AclResource.GROUP ? "READ" : "WRITE";
+  const target = isCluster ? flag : `${flag} ${name === undefined ? "NAME" : toShellWord(name)}`;
+  const command = `weir acl add --allow-principal ${toShellWord(principal)} --operation ${granted} ${target}`;
+  const forConsumer = isFirstStep && denial.type === AclResource.TOPIC ? " A consumer needs READ instead." : "";
+  return {
+    reason: `no ACL allows ${principal} the operation ${operation} on ${resource}, or an ACL denies it`,
+    remedy: `If it should have that permission, run \`${command}\`.${forConsumer}`,
+  };
+}

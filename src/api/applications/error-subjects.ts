@@ -1,0 +1,66 @@
+/**
+ * Finds the topic, partition, group or transactional id that each error of a response is about. The codecs note the parts of a response
+ * that have an error (`Writer.errors`), so a response without errors is never walked.
+ */
+import { ConfigResourceType } from "../../protocol/config-resource.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import type { WrittenError } from "../../protocol/writer.ts";
+
+export interface ErrorSubject {
+  readonly topic?: string | undefined;
+  readonly topicId?: string | undefined;
+  readonly partition?: number | undefined;
+  readonly group?: string | undefined;
+  readonly transactionalId?: string | undefined;
+}
+
+export interface FoundError extends WrittenError {
+  readonly subject: ErrorSubject;
+  /** How many parts of the response have this code for this topic, group and transactional id. The other fields are those of the first. */
+  count: number;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** The `keyType` of FindCoordinator for a transactional id. */
+const TRANSACTION_KEY = 1;
+
+const toName = (value: unknown): string | undefined => (typeof value === "string" && value !== "" ? value : undefined);
+const toNumber = (value: unknown): number | undefined => (typeof value === "number" ? value : undefined);
+
+/** Returns at most `maxCount` different errors. Kafka's messages use the same few field names for each kind of resource. */
+export function findErrorSubjects(request: unknown, response: unknown, errors: readonly WrittenError[], maxCount: number): FoundError[] {
+  const byPart = Map.groupBy(errors, ({ part }) => part);
+  const found = new Map<string, FoundError>();
+  const { groupId, transactionalId, key, keyType } = request as Fields;
+
+  const visit = (part: Fields, outer: ErrorSubject): void => {
+    const subject = narrow(outer, part, keyType === TRANSACTION_KEY);
+    for (const error of byPart.get(part) ?? []) {
+      const id = JSON.stringify([error.code, subject.topic ?? subject.topicId, subject.group, subject.transactionalId]);
+      const same = found.get(id);
+      if (same !== undefined) same.count++;
+      else if (found.size < maxCount) found.set(id, { ...error, subject, count: 1 });
+    }
+    for (const value of Object.values(part)) {
+      if (Array.isArray(value) && typeof value[0] === "object") for (const inner of value) visit(inner, subject);
+    }
+  };
+
+  visit(response as Fields, narrow({}, { groupId, transactionalId, key }, keyType === TRANSACTION_KEY));
+  return [...found.values()];
+}
+
+/** A part of a response is about what it names, and otherwise about what the parts around it name. */
+function narrow(outer: ErrorSubject, part: Fields, isKeyTransactional: boolean): ErrorSubject {
+  const resourceName = toName(part.resourceName);
+  const ofResource = (type: number): string | undefined => (part.resourceType === type ? resourceName : undefined);
+  const key = toName(part.key);
+  return {
+    topic: toName(part.name ?? part.topic ?? part.topicName) ?? ofResource(ConfigResourceType.TOPIC) ?? outer.topic,
+    topicId: part.topicId === ZERO_UUID ? outer.topicId : (toName(part.topicId) ?? outer.topicId),
+    partition: toNumber(part.partitionIndex ?? part.partition ?? part.index) ?? outer.partition,
+    group: toName(part.groupId) ?? ofResource(ConfigResourceType.GROUP) ?? (isKeyTransactional ? undefined : key) ?? outer.group,
+    transactionalId: toName(part.transactionalId) ?? (isKeyTransactional ? key : undefined) ?? outer.transactionalId,
+  };
+}

@@ -1,0 +1,92 @@
+/**
+ * Finds client settings that cost much, from what an application has done in about half a minute. A hint needs many requests that all show
+ * the same habit. A client with default settings and a light load gets none.
+ */
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import type { ClientHintFields } from "../../protocol/clients-report.ts";
+
+/** A habit must show so often. */
+const MIN_COUNT = 20;
+/** The values of `batch.size` that are recognized. Java's default is the first. Above the last, a larger one gains little. */
+const BATCH_SIZES = [16_384, 32_768, 65_536, 131_072];
+/** A producer estimates how well records compress, so its full batches stay a little below `batch.size`. */
+const FULL_SHARE = 0.85;
+/** An idempotent producer has so many requests in flight at most. */
+export const MAX_IN_FLIGHT = 5;
+/** Responses from a WAL on a device come sooner, and then five small batches in flight carry enough. */
+const SLOW_MS = 15;
+/** A request of this size has full batches of many partitions. `max.request.size` limits it then. */
+const LARGE_REQUEST_BYTES = 512 * 1024;
+/** A consumer with a `fetch.max.wait.ms` of 10 would need half a minute for so many. */
+const MIN_EMPTY_FETCHES = 3_000;
+export const SHORT_WAIT_MS = 10;
+
+export class Habits {
+  produceCount = 0;
+  produceMs = 0;
+  /** Connections that have ended after one or two Produce requests, and their requests. */
+  shortConnectionCount = 0;
+  shortConnectionRequests = 0;
+  /** Those of them whose producer had a new id. */
+  shortProducerCount = 0;
+  /** How often a connection went on with another producer id. */
+  producerChangeCount = 0;
+  /** Produce responses for which the producer had all its requests in flight. */
+  crowdedCount = 0;
+  isThrottled = false;
+  /** Fetches that asked not to wait, and got nothing. */
+  emptyFetchCount = 0;
+  /** By the index in `BATCH_SIZES`. */
+  #fullBatchCounts: number[] | undefined;
+
+  /** A batch is full if one more record would not have fitted. */
+  noteBatch(batchBytes: number, recordCount: number, requestBytes: number): void {
+    if (recordCount < 2 || requestBytes > LARGE_REQUEST_BYTES) return;
+    const index = BATCH_SIZES.findIndex((size) => batchBytes <= size);
+    const size = BATCH_SIZES[index];
+    if (size === undefined || (batchBytes < FULL_SHARE * size && batchBytes + batchBytes / recordCount <= size)) return;
+    this.#fullBatchCounts ??= BATCH_SIZES.map(() => 0);
+    this.#fullBatchCounts[index]!++;
+  }
+
+  listHints(): ClientHintFields[] {
+    return [this.#findNewClients(), this.#findSmallBatches(), this.#findBusyPolling()].filter((hint) => hint !== undefined);
+  }
+
+  #findNewClients(): ClientHintFields | undefined {
+    const isUsual = (count: number): boolean => count >= MIN_COUNT && 2 * count >= this.produceCount;
+    const isShortLived = this.shortConnectionCount >= MIN_COUNT && isUsual(this.shortConnectionRequests);
+    if (isUsual(this.producerChangeCount) || (isShortLived && 2 * this.shortProducerCount >= this.shortConnectionCount)) {
+      return {
+        name: "producer-per-record",
+        text: "The application gets a new producer id for almost every request, and brokers remember each id for `producer.id.expiration.ms`. Create one producer and keep it. If it cannot be kept, set `enable.idempotence=false`.",
+      };
+    }
+    if (!isShortLived) return undefined;
+    return {
+      name: "connection-per-record",
+      text: "The application opens a new connection for almost every request. Create one producer and keep it. If it does that already, raise its `connections.max.idle.ms`.",
+    };
+  }
+
+  #findSmallBatches(): ClientHintFields | undefined {
+    const { produceCount } = this;
+    const meanMs = this.produceMs / produceCount;
+    // Five requests often get their responses together, and only the first of them counts as crowded.
+    if (produceCount < 5 * MIN_COUNT || this.crowdedCount < produceCount / 10 || meanMs < SLOW_MS || this.isThrottled) return undefined;
+    const size = BATCH_SIZES[this.#fullBatchCounts?.findIndex((count) => count >= 0.8 * produceCount) ?? -1];
+    if (size === undefined) return undefined;
+    return {
+      name: "small-batches",
+      text: `The producer's batches are full at ${renderBytes(size)}, and each of its ${MAX_IN_FLIGHT} requests in flight waits ${Math.round(meanMs)} ms until it is durable. That limits its throughput. Set \`batch.size=1000000\`.`,
+    };
+  }
+
+  #findBusyPolling(): ClientHintFields | undefined {
+    if (this.emptyFetchCount < MIN_EMPTY_FETCHES) return undefined;
+    return {
+      name: "busy-polling",
+      text: "The consumer sends more than 100 fetches a second that get no records. Set `fetch.max.wait.ms=500` (`fetch.wait.max.ms` in librdkafka) and `fetch.min.bytes=1`. New records still arrive at once.",
+    };
+  }
+}

@@ -1,0 +1,83 @@
+import { expect, test } from "bun:test";
+import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import {
+  consumerGroupHeartbeatApi,
+  newConsumerGroupHeartbeatRequest,
+  newConsumerGroupHeartbeatResponse,
+} from "../../../../src/protocol/messages/consumer-group-heartbeat.ts";
+import { endTxnApi, newEndTxnRequest, newEndTxnResponse } from "../../../../src/protocol/messages/end-txn.ts";
+import {
+  fetchApi,
+  newFetchableTopicResponse,
+  newFetchRequest,
+  newFetchResponse,
+  newPartitionData,
+} from "../../../../src/protocol/messages/fetch.ts";
+import {
+  incrementalAlterConfigsApi,
+  newIncrementalAlterConfigsRequest,
+  newIncrementalAlterConfigsResponse,
+} from "../../../../src/protocol/messages/incremental-alter-configs.ts";
+import {
+  initProducerIdApi,
+  newInitProducerIdRequest,
+  newInitProducerIdResponse,
+} from "../../../../src/protocol/messages/init-producer-id.ts";
+import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
+import { ORDERS, Rig } from "./rig.ts";
+
+const latestError = (rig: Rig) => rig.find("shop").errors[0]!;
+
+test("a topic that a Fetch gives by its id is named, and so is the partition that it lacks", () => {
+  const rig = new Rig();
+  const partitions = [newPartitionData({ partitionIndex: 7, errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION })];
+  const response = newFetchResponse({ responses: [newFetchableTopicResponse({ topicId: ORDERS.topicId, partitions })] });
+  rig.connect("shop").answer(fetchApi, newFetchRequest(), response);
+  expect(rig.find("shop")).toMatchObject({ topics: [], errors: [{ topic: "orders", reason: "orders has no partition 7, only 0 to 2" }] });
+});
+
+test("a batch just above the limit gets both sizes in bytes", () => {
+  const rig = new Rig();
+  rig.applications.topics!.topicRules.get = () => ({ maxMessageBytes: 1_048_588 });
+  rig.connect("shop").produce({ records: new Uint8Array(1_048_600), codes: [ErrorCodes.MESSAGE_TOO_LARGE] });
+  expect(latestError(rig).reason).toBe("a batch of 1048600 bytes is above `max.message.bytes` of orders, 1048588 bytes");
+});
+
+test("the checker's words about a value are left out, because they may quote it", () => {
+  const rig = new Rig();
+  const errorMessage = 'Record 0 of the batch is invalid. The value does not match schema 3. "4111" is not a number';
+  rig.connect("shop").produce({ codes: [ErrorCodes.INVALID_RECORD], errorMessage });
+  expect(latestError(rig).reason).toBe("a value does not match schema 3, and orders has `weir.schema.check=refuse`");
+});
+
+test("the message about a rejected setting is left out, because it may repeat the value", () => {
+  const rig = new Rig();
+  const responses = [{ errorCode: ErrorCodes.INVALID_CONFIG, errorMessage: "hunter2 is invalid", resourceType: 2, resourceName: "orders" }];
+  rig
+    .connect("shop")
+    .answer(incrementalAlterConfigsApi, newIncrementalAlterConfigsRequest(), newIncrementalAlterConfigsResponse({ responses }));
+  expect(latestError(rig)).toMatchObject({ topic: "orders", reason: "Configuration is invalid." });
+});
+
+test("a denial names its topic although the response does not, and quotes names for the shell", () => {
+  const rig = new Rig();
+  const client = rig.connect("shop", { principal: "User:CN=a b" });
+  client.activity.noteDenial({ operation: Operation.DESCRIBE, type: AclResource.TOPIC, name: "a;b", isOutsideTenant: false });
+  const response = newConsumerGroupHeartbeatResponse({ errorCode: ErrorCodes.TOPIC_AUTHORIZATION_FAILED });
+  client.answer(consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest({ groupId: "billing" }), response);
+  expect(latestError(rig)).toMatchObject({ topic: "a;b", group: "billing" });
+  expect(latestError(rig).remedy).toContain("--allow-principal 'User:CN=a b' --operation DESCRIBE --topic 'a;b'");
+});
+
+test.each([
+  ["the same user", { principal: "User:alice" }, 1, "the client other at 10.0.0.1 took it"],
+  ["another user, who is not named", { principal: "User:bob" }, 1, "ledger: another user took it"],
+  ["no later producer", {}, 0, "or the transaction has timed out"],
+])("a fenced producer's reason with %s", (_, other, producerEpoch, words) => {
+  const rig = new Rig();
+  const request = newInitProducerIdRequest({ transactionalId: "ledger" });
+  rig.connect("other", other).answer(initProducerIdApi, request, newInitProducerIdResponse({ producerEpoch }));
+  const response = newEndTxnResponse({ errorCode: ErrorCodes.PRODUCER_FENCED });
+  rig.connect("shop").answer(endTxnApi, newEndTxnRequest({ transactionalId: "ledger", producerEpoch: 0 }), response);
+  expect(latestError(rig).reason).toContain(words);
+});
