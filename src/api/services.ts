@@ -16,7 +16,7 @@ import type { FetchWaiters } from "../partition/fetch-waiters.ts";
 import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
-import type { ClientsReport } from "../protocol/clients-report.ts";
+import type { ClientsReport } from "../protocol/clients/clients-report.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { RegistryPort } from "../registry/registry.ts";
 import type { StartChecker } from "../schema/decoder/batch-checker.ts";

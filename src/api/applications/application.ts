@@ -5,7 +5,7 @@
  * or report ends a period that is over.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
-import type { ApplicationFields, ClientErrorFields, ClientHintFields, ClientTopicFields } from "../../protocol/clients-report.ts";
+import type { ApplicationFields, ClientErrorFields, ClientHintFields, ClientTopicFields } from "../../protocol/clients/clients-report.ts";
 import type { Explanation } from "./error-reasons.ts";
 import { Habits } from "./hints.ts";
 

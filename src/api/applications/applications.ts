@@ -9,7 +9,7 @@ import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { hostOf } from "../../base/ip-address.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
-import type { ClientsReport } from "../../protocol/clients-report.ts";
+import type { ClientsReport } from "../../protocol/clients/clients-report.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { ClientZones } from "../../zones/client-zones.ts";

@@ -3,7 +3,7 @@
  * the same habit. A client with default settings and a light load gets none.
  */
 import { renderBytes } from "../../base/text/render-bytes.ts";
-import type { ClientHintFields } from "../../protocol/clients-report.ts";
+import type { ClientHintFields } from "../../protocol/clients/clients-report.ts";
 
 /** A habit must show so often. */
 const MIN_COUNT = 20;

@@ -15,7 +15,7 @@ import {
   type ClientsRequest,
   isProblem,
   toApplicationId,
-} from "../../protocol/clients-report.ts";
+} from "../../protocol/clients/clients-report.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";

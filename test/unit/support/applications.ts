@@ -1,5 +1,5 @@
 /** What a broker reports about an application, with only the fields that a test names. */
-import type { ApplicationFields, ClientErrorFields, ClientTopicFields } from "../../../src/protocol/clients-report.ts";
+import type { ApplicationFields, ClientErrorFields, ClientTopicFields } from "../../../src/protocol/clients/clients-report.ts";
 
 export function makeApplication(fields: Partial<ApplicationFields> = {}): ApplicationFields {
   return {

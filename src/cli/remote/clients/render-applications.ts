@@ -3,7 +3,7 @@ import { showElapsed } from "../../../base/text/elapsed.ts";
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls } from "../../../base/trouble.ts";
 import { type Application, type ApplicationError, listProblems } from "../../../client/admin/clients/add-applications.ts";
-import { counted, renderFields, renderTable } from "../../output.ts";
+import { renderFields, renderTable } from "../../output.ts";
 
 /** Directional marks, line separators and spaces without width. They could reorder a line, or make two names look the same. */
 const INVISIBLE = /[\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff]/g;
@@ -100,7 +100,11 @@ function renderErrors(errors: readonly ApplicationError[], nowMs: number): strin
     const resources = Object.entries({ topic, group, "transactional id": transactionalId }).flatMap(([kind, name]) =>
       name === null ? [] : `${kind} ${showText(name, NAME_CHARACTERS)}`,
     );
-    const facts = [api === null ? error : `${error} in ${api}`, ...resources, counted(count, "time"), `last ${showAgo(lastMs, nowMs)}`];
+    const facts = [
+      api === null ? error : `${error} in ${api}`,
+      ...resources,
+      `${count === 1 ? "once," : `${count} times, last`} ${showAgo(lastMs, nowMs)}`,
+    ];
     return (
       renderLine(isRoutine ? "routine" : "error", facts.join(", ")) +
       renderLine("  reason", showText(reason, SENTENCE_CHARACTERS)) +

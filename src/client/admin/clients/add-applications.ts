@@ -5,7 +5,7 @@ import {
   type ClientTopicFields,
   isProblem,
   toApplicationId,
-} from "../../../protocol/clients-report.ts";
+} from "../../../protocol/clients/clients-report.ts";
 
 export interface ApplicationError extends ClientErrorFields {
   readonly isProblem: boolean;

@@ -1,7 +1,7 @@
 /** Asks all running brokers for their applications. A broker that gives no report is named in the result. */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
-import { CLIENTS_CALL, type ClientsAnswer, type ClientsRequest } from "../../../protocol/clients-report.ts";
+import { CLIENTS_CALL, type ClientsAnswer, type ClientsRequest } from "../../../protocol/clients/clients-report.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 import type { MissingBroker } from "../ask-brokers.ts";

@@ -68,18 +68,20 @@ function Application({ application }: { application: ClientApplication }) {
         <Stat label="Throttled" value={formatPercent(application.throttledShare)} hint="Of the last minute" />
       </Stats>
       <Card title="Connections">
-        <Facts
-          items={[
-            ["User", <UserName key="user" principal={application.principal} />],
-            ["Library", renderAll(application.software)],
-            ["Open now", formatInteger(application.connections)],
-            ["Addresses", renderAll(application.addresses)],
-            ["Listeners", renderAll(application.listeners)],
-            ["Zones", renderAll(application.zones)],
-            ["First seen", formatAgo(application.firstMs)],
-            ["Last seen", formatAgo(application.lastMs)],
-          ]}
-        />
+        <div class="clients-facts">
+          <Facts
+            items={[
+              ["User", <UserName key="user" principal={application.principal} />],
+              ["Library", renderAll(application.software)],
+              ["Open now", formatInteger(application.connections)],
+              ["Addresses", renderAll(application.addresses)],
+              ["Listeners", renderAll(application.listeners)],
+              ["Zones", renderAll(application.zones)],
+              ["First seen", formatAgo(application.firstMs)],
+              ["Last seen", formatAgo(application.lastMs)],
+            ]}
+          />
+        </div>
       </Card>
       {topics.length > 0 && (
         <Card flush title="Topics" description="What it has written or read in the last hour.">

@@ -48,6 +48,20 @@ export function FirstOf({ texts: [first, ...others] }: { texts: readonly string[
   );
 }
 
+/** The version has a line of its own, so that a long name does not push it out of the cell. */
+export function Library({ software }: Pick<ClientApplication, "software">) {
+  const [name, ...version] = software[0]?.split(" ") ?? [];
+  if (name === undefined) return <span class="muted">{UNKNOWN}</span>;
+  return (
+    <>
+      <UserText text={name} truncate />
+      <div class="muted small">
+        <FirstOf texts={[version.join(" "), ...software.slice(1)]} />
+      </div>
+    </>
+  );
+}
+
 export function Status({ application }: { application: ClientApplication }) {
   const { throttledShare, hints } = application;
   const errors = listProblems(application).filter(({ error }) => error !== "THROTTLED" || throttledShare === 0);
@@ -74,7 +88,7 @@ export function ErrorItem({ error, application }: { error: ClientError; applicat
         {application && <ApplicationLink application={application} />}
         <Badge tone={!error.isProblem ? "neutral" : error.error === "THROTTLED" ? "warning" : "danger"}>{error.error}</Badge>
         <time class="muted small" title={`From ${formatTime(firstMs)} to ${formatTime(lastMs)}`}>
-          {formatCount(count, "time")}, last {formatAgo(lastMs)}
+          {count === 1 ? "Once," : `${formatCount(count, "time")}, last`} {formatAgo(lastMs)}
         </time>
       </div>
       <p>

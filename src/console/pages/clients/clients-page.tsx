@@ -18,7 +18,7 @@ import {
   useList,
   useQuery,
 } from "../kit/kit.ts";
-import { ApplicationLink, ErrorItem, FirstOf, GapNotices, listProblems, REFRESH_MS, Status, UserName } from "./client-parts.tsx";
+import { ApplicationLink, ErrorItem, FirstOf, GapNotices, Library, listProblems, REFRESH_MS, Status, UserName } from "./client-parts.tsx";
 
 const renderRate = (bytes: number) => <span class={bytes === 0 ? "muted" : undefined}>{formatByteRate(bytes)}</span>;
 
@@ -26,7 +26,7 @@ const COLUMNS: readonly Column<ClientApplication>[] = [
   { title: "Client id", cell: (application) => <ApplicationLink application={application} /> },
   { title: "User", wide: true, cell: ({ principal }) => <UserName principal={principal} /> },
   { title: "Status", cell: (application) => <Status application={application} /> },
-  { title: "Library", wide: true, cell: ({ software }) => <FirstOf texts={software} /> },
+  { title: "Library", wide: true, cell: ({ software }) => <Library software={software} /> },
   {
     title: "Address",
     wide: true,

@@ -1,6 +1,6 @@
 /** Real clients make common mistakes, and the broker names the application, the cause and the remedy of each. */
 import { afterAll, beforeAll, expect } from "bun:test";
-import type { ApplicationFields } from "../../../../src/protocol/clients-report.ts";
+import type { ApplicationFields } from "../../../../src/protocol/clients/clients-report.ts";
 import { whyNoPythonClient } from "../../../support/installed-tools.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";

@@ -31,7 +31,7 @@ testIf(canBrowse, browserMissing)(
       await page.setViewportSize({ width: 1440, height: 900 });
     };
     await page.goto("/topics/orders");
-    await page.getByRole("row", { name: /checkout.*MESSAGE_TOO_LARGE.*B\/s/ }).waitFor();
+    await page.getByRole("row", { name: /checkout.* 1 .*B\/s/ }).waitFor();
     await checkLooks();
 
     await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Clients" }).click();

@@ -1,6 +1,11 @@
 import { expect, test } from "bun:test";
 import { ANSWER_CHARACTERS_MAX } from "../../../../src/api/own/clients-report.ts";
-import { type ApplicationFields, CLIENTS_CALL, type ClientsRequest, toApplicationId } from "../../../../src/protocol/clients-report.ts";
+import {
+  type ApplicationFields,
+  CLIENTS_CALL,
+  type ClientsRequest,
+  toApplicationId,
+} from "../../../../src/protocol/clients/clients-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { makeApplication, makeClientError, makeClientTopic } from "../../support/applications.ts";
 import { OPERATOR, startTenants } from "../tenants/tenant-harness.ts";

@@ -1,7 +1,7 @@
 /** The rule for tenants of each API and of each of Weir's own calls. `boundary.test.ts` fails for one that is served and is missing here. */
 import { BALANCE_CALL } from "../../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL, EVENTS_CALL, FORMAT_CALL } from "../../../../src/protocol/broker-report.ts";
-import { CLIENTS_CALL } from "../../../../src/protocol/clients-report.ts";
+import { CLIENTS_CALL } from "../../../../src/protocol/clients/clients-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { DELETED_TOPICS_CALL } from "../../../../src/protocol/deleted-topics.ts";
 import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";

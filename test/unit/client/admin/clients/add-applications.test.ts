@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { addApplications, isTool } from "../../../../../src/client/admin/clients/add-applications.ts";
-import type { ApplicationFields } from "../../../../../src/protocol/clients-report.ts";
+import type { ApplicationFields } from "../../../../../src/protocol/clients/clients-report.ts";
 import { makeApplication, makeClientError, makeClientTopic } from "../../../support/applications.ts";
 
 test("the reports of two brokers about one application are added up, and the later reason stays", () => {

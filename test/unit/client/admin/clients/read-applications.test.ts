@@ -3,7 +3,7 @@ import { SystemClock } from "../../../../../src/base/system/system-clock.ts";
 import { Trouble } from "../../../../../src/base/trouble.ts";
 import { readApplications } from "../../../../../src/client/admin/clients/read-applications.ts";
 import type { KafkaClient } from "../../../../../src/client/kafka-client.ts";
-import { CLIENTS_CALL } from "../../../../../src/protocol/clients-report.ts";
+import { CLIENTS_CALL } from "../../../../../src/protocol/clients/clients-report.ts";
 import { newDescribeClusterResponse } from "../../../../../src/protocol/messages/describe-cluster.ts";
 import { makeApplication } from "../../../support/applications.ts";
 

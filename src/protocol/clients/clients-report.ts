@@ -4,7 +4,7 @@
  * An application is a user and a client id. Clients choose most of these texts, so whoever shows one must escape it.
  */
 import { createHash } from "node:crypto";
-import { checked, json, ownCall } from "./own-tags.ts";
+import { checked, json, ownCall } from "../own-tags.ts";
 
 /** Bytes of records, and requests, in a second. They are means over the last minute, or since the application came. */
 export interface ClientRates {
