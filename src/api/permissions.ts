@@ -176,8 +176,11 @@ export const PERMISSIONS = {
   55: { upTo: 2, all: [cluster(DESCRIBE)] },
   /** UpdateFeatures */
   57: { upTo: 2, all: [cluster(ALTER)] },
-  /** DescribeCluster. `reports` also for Weir's own calls that name it (`own/own-calls.ts`). They name only topics with `topic`. */
-  60: { upTo: 2, reports: cluster(DESCRIBE), topic: topic(DESCRIBE), group: group(DESCRIBE) },
+  /**
+   * DescribeCluster. `reports` also for Weir's own calls that name it (`own/own-calls.ts`). They name only topics with `topic`.
+   * A broker's log and metrics name all topics and groups, so `bugReport` is the permission with which a user can grant itself any other.
+   */
+  60: { upTo: 2, reports: cluster(DESCRIBE), bugReport: cluster(ALTER), topic: topic(DESCRIBE), group: group(DESCRIBE) },
   /** DescribeProducers */
   61: { upTo: 0, topic: topic(READ) },
   /** UnregisterBroker */

@@ -16,6 +16,7 @@ import type { FetchWaiters } from "../partition/fetch-waiters.ts";
 import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
+import type { ReportPart, ReportParts } from "../protocol/bug-report/report-call.ts";
 import type { ClientsReport } from "../protocol/clients/clients-report.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { RegistryPort } from "../registry/registry.ts";
@@ -76,6 +77,8 @@ export interface ApiServices {
   readonly clientMetrics?: ClientMetrics;
   /** Reports all applications, whoever asks. Absent: the broker does not record them. */
   readonly applications?: { report(): ClientsReport } | undefined;
+  /** Absent, or undefined: the broker has nothing for a bug report. */
+  readonly readReportPart?: (part: ReportPart) => Promise<ReportParts[ReportPart] | undefined>;
   /** Absent: the broker reports no live stats. */
   readonly stats?: StatsSources | undefined;
   /** Absent: the broker reports no lag in time. */

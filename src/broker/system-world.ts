@@ -19,6 +19,7 @@ import { getWalKind } from "../config/wal-kinds.ts";
 import { getZoneBucketPrices } from "../config/zones/zone-bucket-prices.ts";
 import { startHttpServer } from "../console/http-server.ts";
 import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
+import { describeMachine } from "../machine/describe-machine.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
 import { SystemNeighbours } from "../machine/neighbours.ts";
 import { findNetworkFileSystem } from "../machine/network-file-system.ts";
@@ -68,7 +69,7 @@ export function makeSystemWorld(
   logger: Logger,
   onBug: (error: unknown) => void,
   inheritance: WorldInheritance = { restoreCommand: "weir restore", s3Access: {} },
-  { servesClients = false }: { readonly servesClients?: boolean } = {},
+  { servesClients = false, recentLog }: { readonly servesClients?: boolean } & Pick<World, "recentLog"> = {},
 ): World {
   const { restoreCommand, s3Access } = inheritance;
   const clock = new CheckedClock(new SystemClock());
@@ -121,6 +122,8 @@ export function makeSystemWorld(
     s3Access,
     hasWal: () => getWalKind(config.wal).exists(existsSync),
     openWalDevice: (existing, options) => openWalDevice(config, existing, options?.isReadOnly ?? false),
+    recentLog,
+    describeMachine,
     describeProcess: ({ wal }) => describeThisProcess(wal),
     neighbours: new SystemNeighbours(),
     processor: new SystemProcessor(),

@@ -61,6 +61,7 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     lag: inputs.lag,
     registry: inputs.registry,
     startChecker: (listener) => world.startChecker(listener),
+    readReportPart: async (part) => (await import("./bug-report/read-report-part.ts")).readReportPart(config, world, part),
     links: inputs.links,
     tables: inputs.tables.commands,
     groups,

@@ -26,9 +26,11 @@ import type { StoreUsage } from "../objectstore/store-usage.ts";
 import type { MeterPeer } from "../peer/metered-transport.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { PeerTransport } from "../peer/peer-transport.ts";
+import type { MachineFields } from "../protocol/bug-report/report-call.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { SchemaDecoder } from "../schema/schema-decoder.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
+import type { RecentLog } from "../telemetry/recent-log.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
 export interface World {
@@ -81,6 +83,9 @@ export interface World {
   openWalDevice(existing?: WalConfig, options?: { readonly isReadOnly: boolean }): Promise<WalDevice>;
   /** How other processes of this machine find this one and its WAL. */
   describeProcess(config: Config): ProcessPlace;
+  /** These two are for a bug report. A simulated world has neither. */
+  readonly describeMachine?: () => Omit<MachineFields, "version" | "commit">;
+  readonly recentLog?: Pick<RecentLog, "list"> | undefined;
   readonly neighbours: Neighbours;
   readonly processor: Processor;
   readonly routes: Routes;

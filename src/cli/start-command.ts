@@ -29,6 +29,7 @@ import { dieWithParent } from "../server/libc.ts";
 import { openAuditFile } from "../telemetry/audit-file.ts";
 import { LOG_LEVELS, StructuredLogger } from "../telemetry/logger.ts";
 import { LoopPauses } from "../telemetry/loop-pauses.ts";
+import { RecentLog } from "../telemetry/recent-log.ts";
 import { followKeyStores, type Inheritance, inherit } from "./inheritance.ts";
 import { buildConfig, describeRestore, listBrokers, readBrokerConfig, type StartOptions } from "./read-config.ts";
 import { resolveRack } from "./resolve-rack.ts";
@@ -68,12 +69,14 @@ async function runBrokers(options: StartOptions): Promise<number> {
   const onNodeId = (nodeId: number): void => {
     commonFields.broker = nodeId;
   };
+  const recentLog = new RecentLog();
   const logger = new StructuredLogger({
     clock: new SystemClock(),
     level: LOG_LEVELS.find((level) => level === config.get("logger.level")) ?? "info",
     format: config.get("logger.format") === "json" ? "json" : "text",
     ...(isChild ? { commonFields } : {}),
     write: writeOut,
+    onLine: recentLog.note,
     writeAudit: auditPath === "" ? undefined : openAuditFile({ path: auditPath, writeElsewhere: writeOut, onFailure }),
   });
   const endWithBug = (error: unknown): never => {
@@ -107,7 +110,7 @@ async function runBrokers(options: StartOptions): Promise<number> {
   const isAfterNotice = options.isAfterNotice === true;
   if (isAfterNotice) releaseSignals();
   const { firstUsers } = inheritance;
-  const world = makeSystemWorld(config, logger, endWithBug, inheritance, { servesClients: true });
+  const world = makeSystemWorld(config, logger, endWithBug, inheritance, { servesClients: true, recentLog });
   const life = await beginLife(config, world, { startedMs: PROCESS_STARTED_MS, firstUsers, isAfterNotice, onNodeId, onDeviceJudged });
   resumeCompiling();
   loadAddon().favourThisThread();

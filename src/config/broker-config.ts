@@ -278,6 +278,10 @@ export class BrokerConfig implements Config {
     return this.values.get(name)?.isIndirect === true;
   }
 
+  listSources(): ReadonlyMap<string, string> {
+    return new Map([...this.values].map(([name, { source }]) => [name, source]));
+  }
+
   /** "default", or the file's line, the environment variable or the option that set it. */
   sourceOf(name: string): string {
     return this.values.get(name)?.source ?? "default";

@@ -78,6 +78,8 @@ export interface Config {
   getStatic(name: string): string | undefined;
   /** Whether that value was read from a provider or from a file of secrets. */
   isIndirect(name: string): boolean;
+  /** For each key that `getStatic` knows, the line, variable or option that set it. */
+  listSources(): ReadonlyMap<string, string>;
 
   readonly nodeId: number;
   readonly rack: string | undefined;

@@ -113,6 +113,10 @@ export class LiveConfig implements Config {
     return this.#fixed.isIndirect(name);
   }
 
+  listSources(): ReadonlyMap<string, string> {
+    return this.#fixed.listSources();
+  }
+
   get(name: SettingName): string {
     if (name === "node.id" && this.#nodeId !== undefined) return String(this.#nodeId);
     return this.#own.get(name) ?? this.#forAll.get(name) ?? this.#fixed.get(name);

@@ -24,6 +24,8 @@ export interface LoggerOptions {
   readonly write: (line: string) => void;
   /** The same for the events of `AUDIT_EVENTS`; without it they go to `write` too. */
   readonly writeAudit?: ((line: string) => void) | undefined;
+  /** Gets the parts of each line that is written, except those of the audit log. */
+  readonly onLine?: (time: string, level: LogLevel, event: string, message: string, fields: LogFields) => void;
 }
 
 /** Lines of one event that count as the same, in one window. */
@@ -112,6 +114,7 @@ export class StructuredLogger implements Logger {
     const time = new Date(this.#options.clock.wallMs()).toISOString();
     const { write, writeAudit = write } = this.#options;
     const isAudit = AUDIT_EVENTS.has(event === "log.repeated" ? String(ownFields?.event) : event);
+    if (!isAudit) this.#options.onLine?.(time, level, event, message, ownFields ?? {});
     (isAudit ? writeAudit : write)(
       this.#options.format === "json" ? renderJson(time, level, event, message, fields) : renderText(time, level, event, message, fields),
     );

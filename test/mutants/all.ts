@@ -19,6 +19,7 @@ import { REWRITE_MUTANTS } from "./sim/rewrites.ts";
 import { TRANSACTION_MUTANTS } from "./sim/transactions.ts";
 import { AVRO_RULES } from "./unit/avro.ts";
 import { BUCKET_SIDE_RULES } from "./unit/bucket-sides.ts";
+import { BUG_REPORT_RULES } from "./unit/bug-report.ts";
 import { CLUSTER_RULES } from "./unit/cluster.ts";
 import { DRAFT_RULES } from "./unit/drafts.ts";
 import { JOB_RULES } from "./unit/jobs.ts";
@@ -49,6 +50,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DRAFT_RULES,
   ...JOB_RULES,
   ...TENANT_RULES,
+  ...BUG_REPORT_RULES,
   ...BROKER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...CONSUMER_MUTANTS,

@@ -5,6 +5,7 @@
 
 import { BALANCE_SERVICE } from "./balance-report.ts";
 import { BROKERS_SERVICE } from "./broker-report.ts";
+import { BUG_REPORT_SERVICE } from "./bug-report.ts";
 import { CLIENTS_SERVICE } from "./clients-report.ts";
 import { COSTS_SERVICE } from "./cost-report.ts";
 import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
@@ -36,6 +37,7 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   DROP_TABLE_SERVICE,
   RESUME_TABLE_SERVICE,
   FORMAT_SERVICE,
+  BUG_REPORT_SERVICE,
   TENANT_SERVICE,
   TENANT_COSTS_SERVICE,
   CLIENTS_SERVICE,

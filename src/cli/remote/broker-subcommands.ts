@@ -7,7 +7,16 @@ import type { BrokerFlags } from "./broker-session.ts";
 import type { ClientsOptions } from "./clients/clients-command.ts";
 import type { ForkArguments } from "./fork-command.ts";
 import type { DeleteKeyOptions } from "./records/deletion-commands.ts";
-import { addRemote, collect, type DataLossFlags, parseCount, parseNumber, type Run, withBrokerOptions } from "./subcommand-options.ts";
+import {
+  addRemote,
+  collect,
+  type DataLossFlags,
+  parseCount,
+  parseDuration,
+  parseNumber,
+  type Run,
+  withBrokerOptions,
+} from "./subcommand-options.ts";
 import type { CreateTopicArguments, DeleteOptions } from "./topic-command.ts";
 import type { UndeleteFlags } from "./undelete-command.ts";
 
@@ -222,6 +231,7 @@ Examples:
   weir cluster                                  brokers, features, and what needs attention
   weir cluster brokers                          state, partitions and WAL of each broker
   weir cluster events --broker 3                its starts, stops, failures and failovers
+  weir cluster report                           one file for a bug report
   weir cluster move orders --to 2               move all partitions of a topic
   weir cluster move orders:0,3 billing --to 2
   weir cluster drain 1                          move all partitions of a broker away
@@ -256,6 +266,11 @@ export function addClusterSubcommands(program: Command, run: Run): void {
     .option("--broker <id>", "only the events of this broker", parseNumber("--broker"))
     .action((flags: BrokerFlags & { readonly last: number; readonly broker?: number }) =>
       run(flags, async (session) => (await import("./events-command.ts")).listEvents(session, { limit: flags.last, broker: flags.broker })),
+    );
+  addRemote(cluster, "report [file]", "write one file for a bug report, without secrets and records (default: weir-report-TIME.json)")
+    .option("--timeout <duration>", "how long to wait; a part that is later is named as missing", parseDuration("--timeout", 1_000), 30_000)
+    .action((file: string | undefined, flags: BrokerFlags & { readonly timeout: number }) =>
+      run(flags, async (session) => (await import("./report-command.ts")).writeReport(session, file, flags.timeout)),
     );
   addRemote(cluster, "forget <id>", "remove a stopped or failed broker from the broker list, and clear its warning").action(
     (id: string, flags: BrokerFlags) =>

@@ -23,6 +23,8 @@ const SOURCES: Readonly<Record<number, string>> = {
   5: "default",
   8: "group",
 };
+export const nameSource = (configSource: number): string => SOURCES[configSource] ?? `source ${configSource}`;
+
 const Operation = { SET: 0, DELETE: 1 } as const;
 
 export interface ConfigResource {
@@ -77,7 +79,7 @@ export async function readConfigs(client: KafkaClient, resource: ConfigResource)
     .map((each) => ({
       name: each.name,
       value: each.isSensitive ? null : each.value,
-      source: SOURCES[each.configSource] ?? `source ${each.configSource}`,
+      source: nameSource(each.configSource),
       isSensitive: each.isSensitive,
       isReadOnly: each.readOnly,
     }))

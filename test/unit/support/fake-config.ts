@@ -16,6 +16,7 @@ export function fakeConfig(set: Readonly<Record<string, string>> = {}): Config {
     getDynamic: () => ({ own: undefined, forAll: undefined }),
     getStatic: (name) => set[name],
     isIndirect: () => false,
+    listSources: () => new Map(Object.keys(set).map((name) => [name, "the test"])),
     nodeId: Number(get("node.id")),
     rack: set["broker.rack"],
     listeners: [],

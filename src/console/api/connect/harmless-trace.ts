@@ -39,6 +39,9 @@ const MAX_WORD_LENGTH = 300;
 
 const splitWords = (text: string): string[] => text.toLowerCase().split(/[^a-z]+/);
 
+/** Only the classes. The last is the root cause. */
+export const listExceptions = (trace: string): string[] => [...trace.matchAll(CAUSE)].slice(-MAX_CAUSES).map(([, type]) => type!);
+
 /** Returns the function that reduces a trace of this connector. The last line that is not indented is the root cause. */
 export function makeTraceFilter(settings: RawSettings, shown: readonly ShownSetting[]): (trace: string) => string {
   const own = new Set(shown.flatMap(({ name, value }) => [name, ...(value?.split(/\s*,\s*/) ?? [])]));

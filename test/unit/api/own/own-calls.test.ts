@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { OWN_SERVICES } from "../../../../src/api/own/own-calls.ts";
 import { BALANCE_CALL, MARK_ORDER } from "../../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL, EVENTS_CALL } from "../../../../src/protocol/broker-report.ts";
+import { REPORT_CALL } from "../../../../src/protocol/bug-report/report-call.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
@@ -39,7 +40,7 @@ test("a tag cannot be declared twice", () => {
 test("the calls about the whole cluster are refused without DESCRIBE on it", async () => {
   const api = new GuardedApi(SECURED);
   const guarded = OWN_SERVICES.filter(({ permission }) => permission !== "per-resource").map(({ call }) => call);
-  expect(guarded).toEqual([BROKERS_CALL, COSTS_CALL, BALANCE_CALL, EVENTS_CALL]);
+  expect(guarded).toEqual([BROKERS_CALL, COSTS_CALL, BALANCE_CALL, EVENTS_CALL, REPORT_CALL]);
   api.connection.principal = "User:alice";
   for (const { request: field, answer } of guarded) {
     const request = newDescribeClusterRequest({ unknownTaggedFields: field.write({}) });

@@ -1,6 +1,7 @@
 /** The rule for tenants of each API and of each of Weir's own calls. `boundary.test.ts` fails for one that is served and is missing here. */
 import { BALANCE_CALL } from "../../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL, EVENTS_CALL, FORMAT_CALL } from "../../../../src/protocol/broker-report.ts";
+import { REPORT_CALL } from "../../../../src/protocol/bug-report/report-call.ts";
 import { CLIENTS_CALL } from "../../../../src/protocol/clients/clients-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { DELETED_TOPICS_CALL } from "../../../../src/protocol/deleted-topics.ts";
@@ -55,6 +56,7 @@ export const CALL_RULES = [
   ofCall("costs", COSTS_CALL, "operators", () => [null]),
   ofCall("balance", BALANCE_CALL, "operators", () => [{ isExplained: true }]),
   ofCall("events", EVENTS_CALL, "operators", () => [{}]),
+  ofCall("bug report", REPORT_CALL, "operators", () => ["process", "metrics", "connectors"].map((part) => ({ part }))),
   ofCall("links", LINK_CALL, "operators", () => [{ verb: "status", name: null }]),
   ofCall("drop of a table", DROP_TABLE_CALL, "inside", (topic) => [{ topic, isDryRun: false }]),
   ofCall("resumption of a table", RESUME_TABLE_CALL, "inside", (topic) => [{ topic, isDryRun: false }]),

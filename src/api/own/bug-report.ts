@@ -1,0 +1,16 @@
+/** Serves `weir cluster report` with what only this broker knows. */
+import { REPORT_CALL, type ReportPart, type ReportParts } from "../../protocol/bug-report/report-call.ts";
+import { PERMISSIONS } from "../permissions.ts";
+import type { OwnService } from "./own-service.ts";
+
+const PARTS: readonly ReportPart[] = ["process", "metrics", "connectors"];
+
+export const BUG_REPORT_SERVICE: OwnService<{ part: string }, ReportParts[ReportPart]> = {
+  call: REPORT_CALL,
+  permission: PERMISSIONS[60].bugReport,
+  isBare: true,
+  answer({ readReportPart }, request) {
+    const part = PARTS.find((known) => known === request.part);
+    return part && readReportPart?.(part);
+  },
+};

@@ -1,0 +1,20 @@
+/** Takes a bounded part of the text of /metrics. With 100,000 partitions, that text has tens of megabytes. */
+import type { ReportParts } from "../../protocol/bug-report/report-call.ts";
+
+export const SERIES_OF_METRIC = 400;
+const MAX_CHARACTERS = 512 * 1024;
+/** Clients choose the names of the metrics that they push. Only those have this label. */
+const PUSHED = 'client_instance_id="';
+
+/** Every metric gets the same number of series, so a large one cannot push out those after it. */
+export function pickSeries(text: string): ReportParts["metrics"] {
+  const metrics = text.split("\n\n").flatMap((metric) => {
+    const lines = metric.split("\n", SERIES_OF_METRIC + 3).filter((line) => line !== "" && !line.startsWith("#"));
+    return lines.length === 0 || lines[0]!.includes(PUSHED) ? [] : [lines];
+  });
+  for (let most = SERIES_OF_METRIC; ; most >>= 1) {
+    const series = metrics.flatMap((lines) => lines.slice(0, most));
+    if (series.reduce((sum, { length }) => sum + length, 0) > MAX_CHARACTERS) continue;
+    return { series, cutNames: metrics.filter(({ length }) => length > most).map(([first]) => /^\w*/.exec(first!)![0]) };
+  }
+}

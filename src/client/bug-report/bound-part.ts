@@ -1,0 +1,34 @@
+/** Bounds the size of one part of a bug report, whatever its shape is. */
+
+export const PART_CHARACTERS = 1024 * 1024;
+/** Of a list inside a row, such as the topics of a group. */
+export const INNER_ITEMS = 100;
+const TEXT_CHARACTERS = 1_000;
+
+/** Lists end early, and long texts are cut. `leftOut` receives a line for each kind of list that has lost items. */
+export function boundPart(name: string, part: unknown, leftOut: string[]): unknown {
+  let left = PART_CHARACTERS;
+  const lost = new Map<string, number>();
+  const bound = (value: unknown, path: string, isInRow: boolean): unknown => {
+    if (Array.isArray(value)) {
+      const kept: unknown[] = [];
+      while (kept.length < value.length && left > 0 && !(isInRow && kept.length === INNER_ITEMS))
+        kept.push(bound(value[kept.length], path, true));
+      if (kept.length < value.length) lost.set(path, (lost.get(path) ?? 0) + value.length - kept.length);
+      return kept;
+    }
+    if (typeof value === "object" && value !== null) {
+      const fields = Object.entries(value).map(([key, field]) => {
+        left -= key.length + 4;
+        return [key, bound(field, `${path}.${key}`, isInRow)];
+      });
+      return Object.fromEntries(fields);
+    }
+    const shown = typeof value === "string" && value.length > TEXT_CHARACTERS ? `${value.slice(0, TEXT_CHARACTERS)}…` : value;
+    left -= (typeof shown === "string" ? JSON.stringify(shown) : String(shown)).length + 1;
+    return shown;
+  };
+  const bounded = bound(part, name, false);
+  for (const [path, count] of lost) leftOut.push(`${path}: ${count} more`);
+  return bounded;
+}

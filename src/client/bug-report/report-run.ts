@@ -1,0 +1,93 @@
+/**
+ * Runs the parts of a bug report side by side, within one deadline, and notes what is missing or was left out.
+ *
+ * Each part has connections of its own. A connection's responses keep their order, so a request that waits for the bucket would hold back
+ * all those behind it.
+ */
+import { findFailureSigns } from "../../base/text/failure-signs.ts";
+import { messageOf, Trouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { Place } from "../client-connection.ts";
+import { hasTimedOut } from "../client-troubles.ts";
+import { KafkaClient, type KafkaClientOptions } from "../kafka-client.ts";
+
+export interface MissingPart {
+  readonly part: string;
+  readonly code: string;
+  readonly cause: string;
+  /** Only for the terminal, because it can quote another server. */
+  readonly detail: string | undefined;
+}
+
+/** A part that asks all brokers in several steps still ends in time if one of them hangs in each step. */
+const REQUESTS_IN_TIME = 4;
+
+const CAUSES: Readonly<Record<string, string>> = {
+  "broker-unreachable": "a broker cannot be reached",
+  "server-unsupported": "the broker runs an earlier release",
+  "connect-unavailable": "the broker cannot read the state of Kafka Connect",
+  "leader-not-available": "a partition has no leader, or its broker is down",
+};
+
+export class ReportRun implements Disposable {
+  readonly missing: MissingPart[] = [];
+  readonly leftOut: string[] = [];
+  readonly #options: KafkaClientOptions;
+  readonly #timeoutMs: number;
+  readonly #endMs: number;
+  readonly #ending = new AbortController();
+
+  constructor({ onRetrying: _, ...options }: KafkaClientOptions, timeoutMs: number) {
+    const waitMs = Math.ceil(timeoutMs / REQUESTS_IN_TIME);
+    const requestTimeoutMs = Math.min(options.requestTimeoutMs, waitMs);
+    const connectTimeoutMs = Math.min(options.connectTimeoutMs, waitMs);
+    this.#options = { ...options, requestTimeoutMs, connectTimeoutMs, retries: 0, takeoverWaitMs: 0, signal: this.#ending.signal };
+    this.#timeoutMs = timeoutMs;
+    this.#endMs = options.clock.monotonicMs() + timeoutMs;
+  }
+
+  makeClient(bootstrap: readonly Place[] = this.#options.bootstrap): KafkaClient {
+    return new KafkaClient({ ...this.#options, bootstrap });
+  }
+
+  /** Null: the part is missing. `permission` is the one that it needs on the cluster. */
+  async collect<Value>(part: string, work: Promise<Value>, permission = "DESCRIBE"): Promise<Value | null> {
+    const { clock } = this.#options;
+    const onLate = (): null => {
+      this.noteMissing(part, "deadline", `it was not complete within ${this.#timeoutMs / 1_000} s`);
+      return null;
+    };
+    try {
+      return await withDeadline(clock, Math.max(0, this.#endMs - clock.monotonicMs()), work, onLate);
+    } catch (error) {
+      // A report is also wanted when a response is so wrong that its reader throws.
+      this.noteFailure(part, error, permission);
+      return null;
+    }
+  }
+
+  noteFailure(part: string, error: unknown, permission = "DESCRIBE"): void {
+    const code = error instanceof Trouble ? error.code : "unexpected-error";
+    const signs = findFailureSigns(messageOf(error));
+    let cause = CAUSES[code] ?? "the request has failed";
+    if (code === "cluster-authorization-failed") cause = `it needs ${permission} on the cluster`;
+    if (hasTimedOut(error)) cause = "a broker has not responded in time";
+    this.noteMissing(part, code, signs.length === 0 ? cause : `${cause} (${signs.join(", ")})`, messageOf(error));
+  }
+
+  /** A cause that repeats, as for each partition of a lost broker, is noted once. */
+  noteMissing(part: string, code: string, cause: string, detail?: string): void {
+    if (this.#ending.signal.aborted || this.missing.some((known) => known.part === part && known.code === code)) return;
+    this.missing.push({ part, code, cause, detail });
+  }
+
+  /** The first `most` rows. */
+  take<Row>(part: string, rows: readonly Row[], most: number): readonly Row[] {
+    if (rows.length > most) this.leftOut.push(`${part}: ${rows.length - most} of ${rows.length}`);
+    return rows.slice(0, most);
+  }
+
+  [Symbol.dispose](): void {
+    this.#ending.abort();
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * Which values of settings may be shown to somebody outside the cluster. A number or one of a few allowed words cannot be a secret. Free
+ * text is hidden unless its setting is listed here, so a new setting begins as hidden.
+ */
+import { listenerKeyOf } from "../accept-limits.ts";
+import type { Setting } from "../setting.ts";
+import { SETTINGS } from "../settings.ts";
+import { TOPIC_SETTINGS } from "../topic-settings.ts";
+
+export const HIDDEN = "[hidden]";
+
+const toSet = (names: string): ReadonlySet<string> => new Set(names.split(/\s+/));
+
+/** Their values are names, or lists of them. */
+const NAMES = toSet(
+  `advertised.host authorizer.class.name authorizer.groups.claims broker.rack brokers cluster.id config.providers console.hosts
+  controller.listener.names cost.zone.buckets errors.deadletterqueue.topic.name.prefix group.consumer.assignors group.streams.assignors
+  listener.security.protocol.map max.connections.per.ip.overrides sasl.enabled.mechanisms sasl.kerberos.service.name ssl.cipher.suites
+  ssl.enabled.protocols ssl.keystore.type ssl.protocol ssl.truststore.type super.users table.namespace zone.subnets`,
+);
+const PLACES = toSet(
+  "advertised.listeners http.listener listeners object.store peer.listener schema.registry.listener table.store wal zone.buckets",
+);
+/** Only their hosts are shown, because a path can be a credential too. */
+const WEB_ADDRESSES = toSet(
+  "console.connect.urls console.oidc.issuer console.url sasl.oauthbearer.jwks.endpoint.url table.catalog.oauth2.uri table.catalog.uri",
+);
+const TOPIC_NAMES = toSet(
+  `cleanup.policy compression.type confluent.key.subject.name.strategy confluent.value.subject.name.strategy message.timestamp.type
+  weir.schema.check weir.table weir.table.key.message weir.table.key.schema weir.table.name weir.table.value.message
+  weir.table.value.schema weir.zone weir.zone.relay`,
+);
+const PLACE_OPTIONS = toSet("account checksum internal pathStyle region size");
+const PLAIN_TEXT = /^[\w .,:;/=+*[\]-]*$/;
+
+const isFreeText = (type: Setting["type"]): boolean => type === "string" || type === "list" || type === "class";
+
+/** `listener.name.internal.plain.sasl.jaas.config` is `sasl.jaas.config`. Undefined: the name itself may be a part of a secret. */
+export function findBrokerSetting(name: string): Setting | undefined {
+  const ofListener = listenerKeyOf(name);
+  if (ofListener === undefined) return SETTINGS.get(name);
+  return SETTINGS.get(ofListener) ?? SETTINGS.get(ofListener.slice(ofListener.indexOf(".") + 1));
+}
+
+/** `isIndirect`: a provider or a file of secrets has given the value. */
+export function showBrokerValue({ name, type, limits }: Setting, value: string, isIndirect = false): string {
+  if (type === "password") return HIDDEN;
+  if (!isFreeText(type) || limits.values !== undefined) return value;
+  if (isIndirect) return HIDDEN;
+  if (PLACES.has(name)) return showPlace(value);
+  if (WEB_ADDRESSES.has(name)) return value.includes("@") ? HIDDEN : showOrigin(value);
+  return NAMES.has(name) && PLAIN_TEXT.test(value) ? value : HIDDEN;
+}
+
+export function showTopicValue(name: string, value: string): string {
+  const type = TOPIC_SETTINGS.find((setting) => setting.name === name)?.type;
+  return type !== undefined && (!isFreeText(type) || TOPIC_NAMES.has(name)) && PLAIN_TEXT.test(value) ? value : HIDDEN;
+}
+
+/** Addresses, stores and WALs. "s3://data?region=eu-west-1&sig=abc" gives "s3://data?region=eu-west-1&[hidden]". */
+export function showPlace(text: string): string {
+  // A password can hold any character, so nothing says where it begins or ends.
+  if (/@|%40/.test(text)) return HIDDEN;
+  const places = text.split(/,(?=[\w.-]+=[a-z0-9]+:\/\/)/).map((place) => {
+    const [path = "", ...query] = place.split("?");
+    if (!PLAIN_TEXT.test(path)) return HIDDEN;
+    return query.length === 0 ? path : `${path}?${query.join("?").split("&").map(showOption).join("&")}`;
+  });
+  return places.join(",");
+}
+
+function showOption(option: string): string {
+  const [, name = "", value = ""] = /^(\w+)=(.*)$/.exec(option) ?? [];
+  if (name === "endpoint") return `endpoint=${showOrigin(value)}`;
+  return PLACE_OPTIONS.has(name) && /^[\w.+:-]*$/.test(value) ? option : HIDDEN;
+}
+
+function showOrigin(text: string): string {
+  const url = URL.parse(text);
+  if (url === null || !/^https?:$/.test(url.protocol)) return HIDDEN;
+  return url.href === `${url.origin}/` ? url.origin : `${url.origin}/${HIDDEN}`;
+}
