@@ -16,11 +16,12 @@ const targets: Readonly<Record<string, string>> = { "linux-x64": "bun-linux-x64"
 /**
  * `--bytecode` alone would emit CommonJS, in which `import.meta.url` is the path at build time; the two autoload flags keep a `.env` or
  * bunfig.toml in the directory where the broker happens to be started from changing it. With `--splitting`, a module behind `import()` or
- * `require()` costs neither time nor memory until that call.
+ * `require()` costs neither time nor memory until that call. Identifiers are not minified, because stack traces and profiles show them.
  */
 const flags = [
   "--compile",
-  "--minify",
+  "--minify-syntax",
+  "--minify-whitespace",
   "--sourcemap",
   "--bytecode",
   "--format=esm",

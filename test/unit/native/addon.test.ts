@@ -152,7 +152,7 @@ describe("the library", () => {
     const secondLoader = JSON.stringify(join(repositoryRoot, "src/native/parquet-addon.ts"));
     const secondCall = `import { loadParquetAddon } from ${secondLoader}; console.log(typeof loadParquetAddon().indexKeys)`;
     await Bun.write(program, `import { loadAddon } from ${loader}; ${call}; ${secondCall};`);
-    const flags = ["--compile", "--minify", "--sourcemap", "--bytecode", "--format=esm"];
+    const flags = ["--compile", "--minify-syntax", "--minify-whitespace", "--sourcemap", "--bytecode", "--format=esm"];
     await mustRunTool([process.execPath, "build", ...flags, program, "--outfile", executable], { cwd: folder.path });
     const nowhere = "/nonexistent/weir-test";
     const output = await mustRunTool([executable], { cwd: "/", environment: { TMPDIR: nowhere, BUN_TMPDIR: nowhere, HOME: nowhere } });
