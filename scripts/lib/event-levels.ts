@@ -26,6 +26,9 @@ const HELPERS: readonly (readonly [RegExp, Level])[] = [
 const INDIRECT: Partial<Record<EventName, readonly Level[]>> = {
   "broker.cannot-read": ["error"],
   "broker.cannot-write": ["error"],
+  "group.unloaded": ["info", "warn"],
+  "transaction.unloaded": ["info", "warn"],
+  "share.state-unloaded": ["info", "warn"],
   "peer.refused": ["debug", "warn"],
   "wal.copy-refused": ["info", "warn"],
   "log.repeated": LEVELS,

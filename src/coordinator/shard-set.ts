@@ -52,7 +52,8 @@ export interface ShardSetOptions<Shard extends LogShard> {
   describeTopic(): NewTopic;
   createShard(log: ShardLog, topicId: string): Shard;
   onLoaded(shard: Shard): void;
-  onUnloaded(shard: Shard, reason: string): void;
+  /** `level` is "info" if this broker is handing the partition over, and "warn" if it has lost the partition or cannot write it. */
+  onUnloaded(shard: Shard, reason: string, level: "info" | "warn"): void;
   onOpenFailed(partition: number, message: string): void;
   onTopicNotCreated(message: string): void;
   /** Logs above it may be rewritten; default REWRITE_ABOVE_BYTES. */
@@ -213,7 +214,10 @@ export class ShardSet<Shard extends LogShard> {
   #unload(shard: Shard, reason: string): void {
     if (this.#shards.get(shard.partition) !== shard) return;
     this.#shards.delete(shard.partition);
-    this.#options.onUnloaded(shard, reason);
+    const { metadata, partitions, topicName, onUnloaded } = this.#options;
+    const topicId = metadata.image.getTopic(topicName)?.topicId;
+    const isPlanned = topicId !== undefined && partitions.isFrozen({ topicId, partition: shard.partition });
+    onUnloaded(shard, reason, isPlanned ? "info" : "warn");
     shard.close();
   }
 

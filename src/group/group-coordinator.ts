@@ -131,9 +131,9 @@ export class GroupCoordinator {
         this.#moves.onLoaded(shard);
         this.#removeOffsetsOfGoneTopics(shard);
       },
-      onUnloaded: (shard, reason) => {
+      onUnloaded: (shard, reason, level) => {
         const { partition, groupCount } = shard;
-        logger.warn("group.unloaded", `the group coordinator has unloaded a partition of __consumer_offsets: ${reason}`, {
+        logger[level]("group.unloaded", `the group coordinator has unloaded a partition of __consumer_offsets: ${reason}`, {
           partition,
           groups: groupCount,
         });

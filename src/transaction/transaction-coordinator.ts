@@ -76,8 +76,8 @@ export class TransactionCoordinator implements TransactionGate {
       describeTopic: () => this.#describeTopic(),
       createShard: (log) => this.#createShard(log),
       onLoaded: () => {},
-      onUnloaded: ({ partition, count }, reason) =>
-        logger.warn("transaction.unloaded", `the transaction coordinator has unloaded a partition of __transaction_state: ${reason}`, {
+      onUnloaded: ({ partition, count }, reason, level) =>
+        logger[level]("transaction.unloaded", `the transaction coordinator has unloaded a partition of __transaction_state: ${reason}`, {
           partition,
           transactionalIds: count,
         }),

@@ -53,8 +53,8 @@ export class ShareStateCoordinator {
       describeTopic: () => describeTopic(config),
       createShard: (log) => new StateShard(shardOptions, log),
       onLoaded: () => {},
-      onUnloaded: ({ partition, count }, reason) =>
-        logger.info("share.state-unloaded", `the share coordinator has unloaded a partition of __share_group_state: ${reason}`, {
+      onUnloaded: ({ partition, count }, reason, level) =>
+        logger[level]("share.state-unloaded", `the share coordinator has unloaded a partition of __share_group_state: ${reason}`, {
           partition,
           sharePartitions: count,
         }),

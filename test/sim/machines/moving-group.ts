@@ -16,6 +16,7 @@ import {
 import { newSyncGroupRequest, syncGroupApi } from "../../../src/protocol/messages/sync-group.ts";
 import { SimConnection } from "../workloads/sim-client.ts";
 import { KAFKA_PORT } from "../world/broker-launcher.ts";
+import type { WalKindName } from "../world/sim-hosts.ts";
 import { ScriptedHosts } from "./scripted-hosts.ts";
 
 export const SESSION_MS = 45_000;
@@ -37,10 +38,10 @@ export class MovingGroup extends ScriptedHosts {
   readonly second: Member = { memberId: "", epoch: 0 };
 
   /** Both members have joined, and have just sent a heartbeat. */
-  constructor(type: GroupType) {
+  constructor(type: GroupType, kind: WalKindName = "s3", settings: readonly string[] = []) {
     super({
-      hosts: ["a", "b", "c"].map((zone) => ({ kind: "s3", zone })),
-      settings: ["offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=1000"],
+      hosts: ["a", "b", "c"].map((zone) => ({ kind, zone })),
+      settings: ["offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=1000", ...settings],
     });
     this.type = type;
     this.createTopic(1, "t", 2);

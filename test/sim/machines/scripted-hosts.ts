@@ -27,6 +27,7 @@ export interface ScriptedHostsOptions {
 export interface LoggedEvent {
   readonly atMs: number;
   readonly process: SimProcess;
+  readonly level: string;
   readonly event: string;
   readonly message: string;
   readonly fields: LogFields;
@@ -57,8 +58,8 @@ export class ScriptedHosts extends ScriptedWorld {
     this.brokers.readsNotices = readsNotices;
     this.brokers.machines.crashesEvacuators = false;
     this.brokers.machines.evacuationListeners.add((process) => this.evacuators.push(process));
-    this.brokers.launcher.eventListeners.add((process, event, message, fields) => {
-      this.events.push({ atMs: scheduler.nowMs, process, event, message, fields });
+    this.brokers.launcher.eventListeners.add((process, event, message, fields, level) => {
+      this.events.push({ atMs: scheduler.nowMs, process, level, event, message, fields });
     });
     for (const spec of hosts) this.runUntilServing(this.add(spec));
     this.run(1_500);

@@ -99,7 +99,7 @@ export class BrokerLauncher {
   secondBucket: MemoryStore | undefined;
   fastBuckets: readonly FastBucket[] = [];
   /** Called with each line that a process logs. */
-  readonly eventListeners = new Set<(process: SimProcess, event: string, message: string, fields: LogFields) => void>();
+  readonly eventListeners = new Set<(process: SimProcess, event: string, message: string, fields: LogFields, level: string) => void>();
   /** Of all processes, by way. See `WorldParts.onRelayed`. */
   readonly relayedBytes = new Map<string, number>();
   private readonly options: LauncherOptions;
@@ -223,7 +223,7 @@ export class BrokerLauncher {
     const { scheduler, history, faults, crashesAreFindings } = this.options;
     scheduler.note(event, process.number, 0);
     if (level !== "info" || event.startsWith("broker.")) scheduler.remember(`${process.name} ${level} ${event}: ${message}`);
-    for (const listener of this.eventListeners) listener(process, event, message, fields);
+    for (const listener of this.eventListeners) listener(process, event, message, fields, level);
     if (event === "coordinator.rewritten" || event === "group.zone-rebalance") faults.strikes.hit(event);
     if (event === "balance.move") faults.strikes.hit(`${event} ${fields.reason}`);
     if (event === "broker.marked") faults.strikes.hit(`${event} ${fields.mark}`);

@@ -307,7 +307,7 @@ describe("offsets", () => {
     h.storage.fail();
     expect(await failing).toBe(ErrorCodes.NOT_COORDINATOR);
     expect((await reading).groups[0]?.errorCode).toBe(ErrorCodes.NOT_COORDINATOR);
-    expect(h.logger.names()).toContain("group.unloaded");
+    expect(h.logger.events).toContainEqual(expect.objectContaining({ event: "group.unloaded", level: "warn" }));
   });
 });
 
