@@ -9,6 +9,7 @@ import { findBrokerConfigError, findGroupConfigError } from "../config/checks/se
 import { findClientMetricsError } from "../config/client-metrics-settings.ts";
 import { findBatchSizeError } from "../config/limits.ts";
 import { SETTINGS } from "../config/settings.ts";
+import { fromStoredNames, STORED_LEVEL, toStoredName } from "../config/sources/stored-names.ts";
 import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
 import { isCopiedSetting } from "../link/controller/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";
@@ -18,6 +19,7 @@ import { findCopy } from "../metadata/links/link-maps.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { type ApiError, errorFieldsOf } from "./answers.ts";
+import { alterLoggers, type LoggerChange } from "./broker-loggers.ts";
 import type { RequestContext } from "./handler.ts";
 import { findConfigRefusal, mayAdoptSchemas, PERMISSIONS } from "./permissions.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
@@ -42,10 +44,9 @@ export interface Alteration {
   /** What is wrong with the request itself. */
   readonly error: ApiError | undefined;
   readonly edit: Edit;
+  /** Present if the resource is a broker's loggers and the API can change them. */
+  readonly loggerChanges?: readonly LoggerChange[] | undefined;
 }
-
-/** Why a kind of resource that Kafka has is refused. */
-export const NO_LOGGERS = "The log level cannot be changed at run time. Set logger.level when the broker starts.";
 
 export const invalidRequest = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
 export const invalidConfig = (message: string): ApiError => ({ code: ErrorCodes.INVALID_CONFIG, message });
@@ -97,13 +98,18 @@ async function alterOne(
   if (refusal !== undefined) return refusal;
   const { metadata, logger } = services;
   const { resourceType, resourceName } = alteration.resource;
+  const { loggerChanges } = alteration;
+  if (loggerChanges !== undefined) return alterLoggers(services, resourceName, loggerChanges, isDryRun ? undefined : context.connection);
   const fields = { resourceType, resourceName };
   if (resourceType === ConfigResourceType.TOPIC) await readOnIfSchemas(metadata, [{ name: resourceName }]);
   return retryConflicts(services, { subject: "settings", failedEvent: "config.alter-failed", fields }, async ({ deadlineMs }) => {
     const change = plan(services, context, alteration);
     if ("code" in change) return change;
     if (isDryRun || change.sets.length === 0) return undefined;
-    const [outcome] = await metadata.alterConfigs([change], deadlineMs);
+    const sets =
+      resourceType === ConfigResourceType.BROKER ? change.sets.map((set) => ({ ...set, name: toStoredName(set.name) })) : change.sets;
+    using _ = sets.some(({ name }) => name === STORED_LEVEL) ? services.logLevel.expectChange(context.connection) : undefined;
+    const [outcome] = await metadata.alterConfigs([{ ...change, sets }], deadlineMs);
     if (outcome === "unknown-topic") return missingTopic(resourceName);
     if (outcome !== "done") return "conflict";
     const keys = change.sets.flatMap(({ name, expected, value }) => (expected === value ? [] : name)).join(",");
@@ -122,7 +128,8 @@ function plan(services: ApiServices, context: RequestContext, { resource, edit }
   const resourceError = findResourceError(services, resource);
   if (resourceError !== undefined) return resourceError;
   const topic = resourceType === ConfigResourceType.TOPIC ? image.getTopic(resourceName) : undefined;
-  const current = resourceType === ConfigResourceType.TOPIC ? (topic?.configs ?? new Map()) : image.getConfigs(resourceType, resourceName);
+  const stored = resourceType === ConfigResourceType.TOPIC ? (topic?.configs ?? new Map()) : image.getConfigs(resourceType, resourceName);
+  const current = resourceType === ConfigResourceType.BROKER ? fromStoredNames(stored) : stored;
   const wanted = edit(current, resourceType);
   if (!(wanted instanceof Map)) return wanted;
   const valueError = findValuesError(services, resource, wanted);
@@ -170,7 +177,7 @@ function findResourceError({ config }: ApiServices, { resourceType, resourceName
     case ConfigResourceType.CLIENT_METRICS:
       return resourceName === "" ? invalidRequest("Subscription name can't be empty") : undefined;
     case ConfigResourceType.BROKER_LOGGER:
-      return invalidRequest(NO_LOGGERS);
+      return invalidRequest("AlterConfigs cannot change broker loggers. Use IncrementalAlterConfigs.");
     default:
       return invalidRequest(`Unknown resource type ${resourceType}`);
   }

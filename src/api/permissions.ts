@@ -293,6 +293,9 @@ export function findConfigRefusal(
   return isAllowed(asked, context, right, ofResource === undefined ? CLUSTER_NAME : resourceName) ? undefined : refusalOf(right);
 }
 
+/** A CPU profile slows the broker, so it needs more than the reports of DescribeCluster. */
+export const PROFILE_PERMISSION: Right = cluster(ALTER);
+
 export const refusalOf = ({ refusal }: Right): ApiError => ({ code: refusal, message: errorInfo(refusal)?.message ?? null });
 
 /** The handlers as they are served: each asks for the permissions that its whole API needs. Without an authorizer they stay the same objects. */

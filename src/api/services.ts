@@ -2,6 +2,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Random } from "../base/random.ts";
+import type { Profiler } from "../base/work/profiler.ts";
 import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
 import type { Config } from "../config/config.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
@@ -32,6 +33,7 @@ import type { Storage } from "../storage/storage.ts";
 import type { Confirmations } from "../storage/wal/confirmations.ts";
 import type { TableCommands } from "../table/table-commands.ts";
 import type { ClientMetrics } from "../telemetry/clients/client-metrics.ts";
+import type { LiveLogLevel } from "../telemetry/log-level.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { OpenTransactions } from "../transaction/open-transactions.ts";
 import type { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
@@ -60,7 +62,12 @@ export interface ApiServices {
   readonly config: Config;
   readonly clock: Clock;
   readonly random: Random;
+  /** Aborts when the broker begins to stop. */
+  readonly draining: AbortSignal;
   readonly logger: Logger;
+  readonly logLevel: LiveLogLevel;
+  /** Absent: this broker takes no CPU profiles. */
+  readonly profiler?: Profiler | undefined;
   readonly metrics: Metrics;
   readonly storeUsage: StoreUsage;
   readonly metadata: ClusterMetadata;

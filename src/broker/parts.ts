@@ -11,6 +11,7 @@ import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
 import type { HangWatch } from "../storage/wal/hang-watch.ts";
+import type { LiveLogLevel } from "../telemetry/log-level.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { OwnedPartitions } from "./owned-partitions.ts";
 import type { World } from "./world.ts";
@@ -19,6 +20,7 @@ import type { World } from "./world.ts";
 export interface FirstParts {
   readonly config: LiveConfig;
   readonly world: World;
+  readonly logLevel: LiveLogLevel;
   /** When the start began, by the monotonic clock. */
   readonly startedMs: number;
   /** `cluster.brokers=many` */

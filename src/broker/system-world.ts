@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { Bandwidth } from "../base/network/bandwidth.ts";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
+import { SystemProfiler } from "../base/system/system-profiler.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { askWeb, sendHttp } from "../base/system/system-web.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
@@ -127,9 +128,10 @@ export function makeSystemWorld(
     describeProcess: ({ wal }) => describeThisProcess(wal),
     neighbours: new SystemNeighbours(),
     processor: new SystemProcessor(),
+    profiler: new SystemProfiler(),
     routes: new SystemRoutes(readProcessEnvironment()),
     findCloud: () => tryFindCloud(config, { readTextFile: tryReadFile, connect: connectMetadataService, clock }),
-    evacuators: new EvacuatorProcesses(() => inheritance, clock),
+    evacuators: new EvacuatorProcesses(() => inheritance, clock, logger),
     getSchemaDecoder: () => {
       schemaDecoder ??= loadSchemaDecoder(config, { clock, logger, metrics });
       return schemaDecoder;

@@ -13,6 +13,7 @@ import type { RegistryPort } from "../registry/registry.ts";
 import { ClientMetrics } from "../telemetry/clients/client-metrics.ts";
 import type { Relay } from "../zones/relay.ts";
 import type { ServingParts } from "./parts.ts";
+import type { Services } from "./services.ts";
 import type { TablePorts } from "./tables/wire-tables.ts";
 import type { Cluster } from "./wire-cluster.ts";
 import type { Coordinators } from "./wire-coordinators.ts";
@@ -31,7 +32,7 @@ export interface HandlerInputs extends ServingParts {
   readonly tables: TablePorts;
 }
 
-export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
+export function wireHandlers(inputs: HandlerInputs, services: Services): readonly ApiHandler[] {
   const { config, world, metadata, owned, cluster, security, coordinators, waiters, decompress } = inputs;
   const { clock, random, logger, metrics, storeUsage, crc32c, blockCodecs } = world;
   const { storage, partitions, topicRules } = owned;
@@ -39,6 +40,8 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
   const { groups, transactions, gate, markers } = coordinators;
   const { applications } = inputs.server;
   applications.topics = { metadata, topicRules };
+  const draining = new AbortController();
+  services.add("begun", { close: () => draining.abort() });
   return createApiHandlers({
     config,
     metadata,
@@ -77,6 +80,9 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     clock,
     random,
     logger,
+    logLevel: inputs.logLevel,
+    draining: draining.signal,
+    profiler: world.profiler,
     metrics,
     storeUsage,
     ...(config.getBoolean("client.metrics.enable") ? { clientMetrics: receiveClientMetrics(inputs) } : {}),

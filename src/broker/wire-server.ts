@@ -37,12 +37,14 @@ export function withRealPorts(config: Config, opened: readonly ListenerConfig[])
 }
 
 /** What clients set at run time for brokers is in force from here on. */
-export function followConfigs({ config, metadata, server }: RegisteredParts): void {
+export function followConfigs({ config, metadata, server, logLevel }: RegisteredParts): void {
   const { BROKER } = ConfigResourceType;
   const follow = (): void => {
     const before = config.revision;
     config.follow(metadata.image.getConfigs(BROKER, ""), metadata.image.getConfigs(BROKER, String(config.nodeId)));
-    if (config.revision !== before) server.limitAccepting(readAcceptLimits(config));
+    if (config.revision === before) return;
+    server.limitAccepting(readAcceptLimits(config));
+    logLevel.followSetting(config.get("logger.level"));
   };
   follow();
   metadata.onChange(follow);

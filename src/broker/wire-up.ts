@@ -33,6 +33,7 @@ import * as compression from "../protocol/compression.ts";
 import { createMissingUsers, type FirstUser } from "../security/first-users.ts";
 import { tryOpenKerberos } from "../security/sasl/mechanisms.ts";
 import { HangWatch } from "../storage/wal/hang-watch.ts";
+import { LiveLogLevel } from "../telemetry/log-level.ts";
 import { ZoneTraffic } from "../zones/zone-traffic.ts";
 import { Broker, type BrokerParts } from "./broker.ts";
 import { probeAfterQuarantine } from "./fitness/probe-after-quarantine.ts";
@@ -130,7 +131,18 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const kerberos = opening && (await opening);
     const hangs = new HangWatch(world);
     const authenticator = makeHttpAuthenticator(config, world, server);
-    const first = { config, world, startedMs, isShared: config.get("cluster.brokers") === "many", server, traffic, hangs, authenticator };
+    const logLevel = new LiveLogLevel(logger, config.get("logger.level"));
+    const first = {
+      config,
+      world,
+      logLevel,
+      startedMs,
+      isShared: config.get("cluster.brokers") === "many",
+      server,
+      traffic,
+      hangs,
+      authenticator,
+    };
     const status = new Status(hangs);
     const http = undo.add(startHttp(config, world, { certificates: server.certificates, authenticator }, status));
     const lock = new DeviceLock(first);
@@ -287,7 +299,10 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const stats = wireStats(parts, cluster, status, coordinators.groups, lag);
   services.add("handed-over", stats?.sampler);
   const links = wireLinks({ ...parts, cluster, security, coordinators, registry, tables }, services);
-  const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, stats, lag, links, tables });
+  const handlers = wireHandlers(
+    { ...parts, cluster, security, coordinators, registry, waiters, relay, stats, lag, links, tables },
+    services,
+  );
   metadata.onChange(() => {
     // A failed write of the header shows in the WAL's own state. The next change notes a newer slot.
     owned.wal.noteMetadataSlot(metadata.image.slot, hashText(metadata.image.hash)).catch(() => {});

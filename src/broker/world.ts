@@ -8,6 +8,7 @@ import type { Bandwidth } from "../base/network/bandwidth.ts";
 import type { Random } from "../base/random.ts";
 import type { Transport } from "../base/transport.ts";
 import type { AskWeb, SendHttp } from "../base/web.ts";
+import type { Profiler } from "../base/work/profiler.ts";
 import type { Cloud } from "../cloud/cloud.ts";
 import type { Config, WalConfig } from "../config/config.ts";
 import type { ProviderWorld } from "../config/sources/providers.ts";
@@ -88,6 +89,8 @@ export interface World {
   readonly recentLog?: Pick<RecentLog, "list"> | undefined;
   readonly neighbours: Neighbours;
   readonly processor: Processor;
+  /** Absent: this world takes no CPU profiles. */
+  readonly profiler?: Profiler;
   readonly routes: Routes;
   /** Undefined: no notices are read. It makes no request itself. */
   findCloud(): Cloud | undefined;

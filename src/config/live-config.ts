@@ -10,6 +10,7 @@ import { fillEmptyHosts } from "./advertised-host.ts";
 import type { AdvertisedHost, Config, ListenerConfig } from "./config.ts";
 import type { SizeLimits } from "./limits.ts";
 import type { SettingName } from "./settings.ts";
+import { fromStoredNames } from "./sources/stored-names.ts";
 import { splitList } from "./values.ts";
 
 const NOTHING: ReadonlyMap<string, string> = new Map();
@@ -34,6 +35,7 @@ export class LiveConfig implements Config {
   readonly uploadIntervalMs: Config["uploadIntervalMs"];
   readonly segmentZstdLevel: Config["segmentZstdLevel"];
   readonly #fixed: Config;
+  #stored = { forAll: NOTHING, own: NOTHING };
   #forAll = NOTHING;
   #own = NOTHING;
   #revision = 0;
@@ -89,11 +91,12 @@ export class LiveConfig implements Config {
     return this.#sizeLimits;
   }
 
-  /** What is set at run time now, for all brokers and for this one. The same maps again change nothing. */
+  /** What the metadata log stores now, for all brokers and for this one. The same maps again change nothing. */
   follow(forAll: ReadonlyMap<string, string>, own: ReadonlyMap<string, string>): void {
-    if (forAll === this.#forAll && own === this.#own) return;
-    this.#forAll = forAll;
-    this.#own = own;
+    if (forAll === this.#stored.forAll && own === this.#stored.own) return;
+    this.#stored = { forAll, own };
+    this.#forAll = fromStoredNames(forAll);
+    this.#own = fromStoredNames(own);
     this.#revision++;
   }
 

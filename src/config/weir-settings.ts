@@ -517,7 +517,12 @@ export const WEIR_SETTINGS = [
     "How long a draining broker still serves requests after it has moved its last partition. Set it if the broker's address vanishes with its process, as that of a pod does. The wait ends after 40 % of drain.timeout.ms, or when no other broker stays.",
     { min: 0, max: 3_600_000 },
   ),
-  ours("logger.level", "string", "info", "Lowest level that is logged.", { values: ["debug", "info", "warn", "error"] }),
+  {
+    ...ours("logger.level", "string", "info", "Lowest level that is logged. It can change at run time.", {
+      values: ["debug", "info", "warn", "error"],
+    }),
+    updateMode: "cluster-wide",
+  },
   ours("logger.format", "string", "text", "One line per event, for people (text) or for programs (json).", { values: ["text", "json"] }),
 ] as const;
 

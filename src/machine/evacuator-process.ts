@@ -8,6 +8,7 @@
 import type { Subprocess } from "bun";
 import { type Backoff, longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
+import type { Logger, LogLevel } from "../telemetry/telemetry.ts";
 import type { EvacuationOrder } from "./evacuation-order.ts";
 import { spawnOwnProgram } from "./own-program.ts";
 import { readProcess, tryRaisePriority } from "./process-place.ts";
@@ -34,7 +35,7 @@ export const WAL_IN_USE_EXIT_CODE = 75;
 /** From the broker that has started the process. */
 export type StandbyOrder =
   | { readonly kind: "follow"; readonly slot: number }
-  | { readonly kind: "evacuate"; readonly order: EvacuationOrder }
+  | { readonly kind: "evacuate"; readonly order: EvacuationOrder; readonly logLevel: LogLevel | undefined }
   | { readonly kind: "answer"; readonly id: number; readonly answer: unknown };
 
 /** To the broker that has started the process. */
@@ -70,13 +71,18 @@ const FAILING = { failures: 3, untilRunMs: 10_000 };
 export class EvacuatorProcesses implements Evacuators {
   readonly #getInheritance: () => unknown;
   readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #logger: Pick<Logger, "level">;
   #standby: Child | undefined;
   #nextStepMs = 0;
   #failures = { count: 0, lastMs: 0 };
   #isFailing = false;
 
-  /** `getInheritance` returns the settings of this process, because the child belongs to the same cluster. */
-  constructor(getInheritance: () => unknown, clock: Pick<Clock, "monotonicMs">) {
+  /**
+   * `getInheritance` returns the settings of this process, because the child belongs to the same cluster.
+   * A child logs at the level that `logger` has when the evacuation begins.
+   */
+  constructor(getInheritance: () => unknown, clock: Pick<Clock, "monotonicMs">, logger: Pick<Logger, "level"> = {}) {
+    this.#logger = logger;
     this.#getInheritance = getInheritance;
     this.#clock = clock;
   }
@@ -117,10 +123,11 @@ export class EvacuatorProcesses implements Evacuators {
   }
 
   async evacuate(order: EvacuationOrder, parent?: EvacuationParent, signal?: AbortSignal): Promise<number> {
-    const isTold = this.#tell({ kind: "evacuate", order });
+    const message: StandbyOrder = { kind: "evacuate", order, logLevel: this.#logger.level };
+    const isTold = this.#tell(message);
     const child = this.#standby ?? this.#start();
     // One that has not received its order would wait for ever.
-    if (!isTold && !trySend(child.process, { kind: "evacuate", order })) child.process.kill("SIGKILL");
+    if (!isTold && !trySend(child.process, message)) child.process.kill("SIGKILL");
     this.#standby = undefined;
     child.parent = parent;
     signal?.addEventListener("abort", () => child.process.kill("SIGKILL"), { once: true });

@@ -211,7 +211,7 @@ export const EVENTS = {
     "A sample of the errors that clients received, with the reason. It has one line a minute for each client, API, error and resource.",
   "request.failed": "A request failed with an unexpected error. Its connection was closed.",
   "group.loaded": "The groups of a partition of `__consumer_offsets` are loaded and served.",
-  "group.unloaded": "The groups of a partition are no longer served here, because the partition has moved or could not be written.",
+  "group.unloaded": "The groups of a partition are no longer served here. After a planned move this is no warning.",
   "group.move-not-told":
     "The new coordinator of a partition did not receive its members' session state, for example because it runs an earlier release. Absent members stay for a whole session timeout.",
   "group.load-waits": "Groups cannot be loaded yet, because their records cannot be read now. Loading is retried.",
@@ -262,8 +262,7 @@ export const EVENTS = {
   "registry.topic-not-created": "`_schemas` could not be created. It is retried while the request waits.",
   "registry.record-unreadable": "A record of `_schemas` is not in the format of a schema registry, and is skipped.",
   "transaction.loaded": "The transactions of a partition of `__transaction_state` are loaded and served.",
-  "transaction.unloaded":
-    "The transactions of a partition are no longer served here, because the partition has moved or could not be written.",
+  "transaction.unloaded": "The transactions of a partition are no longer served here. After a planned move this is no warning.",
   "transaction.load-waits": "Transactions cannot be loaded yet, because their records cannot be read now. Loading is retried.",
   "transaction.load-failed":
     "A partition of `__transaction_state` contains a batch that cannot be decoded. Its transactions are not served. Loading is retried.",
@@ -302,6 +301,8 @@ export const EVENTS = {
   "link.problem-ended": "The cause of an earlier `link.problem` or `link.source-in-use` is gone.",
   "link.source-in-use": "A client uses a topic at the source after its promotion or failover. What it writes there is not copied.",
   "link.forward-failed": "A batch for a linked topic could not be forwarded to the source and copied back. Its producer retries.",
+  "log.level-changed":
+    "The log level of this broker has changed. This line is written at every level. It names the principal if this broker received the request. Otherwise `admin.action` of another broker does.",
   "log.repeated": "A log line repeated too often and was suppressed. This line has the count, and the level of that line.",
   "controller.elected": "This broker is now the controller, which writes the metadata log.",
   "controller.replaced": "Another broker is now the controller.",

@@ -103,6 +103,7 @@ const PACES: ReadonlyMap<string, LinePace> = new Map([
   ["acl.groups-ignored", ONCE_A_MINUTE],
   ["login.groups-unknown", REFUSED],
   ["admin.action", ADMINISTRATION],
+  ["log.level-changed", ADMINISTRATION],
   ["registry.changed", ADMINISTRATION],
 ]);
 

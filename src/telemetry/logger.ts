@@ -9,10 +9,9 @@ import type { Clock } from "../base/clock.ts";
 import { AUDIT_EVENTS, type EventName } from "./events.ts";
 import { paceOf, subjectOf } from "./line-pace.ts";
 import { OLDER_EVENT_NAMES } from "./older-names.ts";
-import type { LogFields, Logger } from "./telemetry.ts";
+import type { LogFields, Logger, LogLevel } from "./telemetry.ts";
 
-export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const;
-export type LogLevel = (typeof LOG_LEVELS)[number];
+export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const satisfies readonly LogLevel[];
 
 export interface LoggerOptions {
   readonly clock: Clock;
@@ -42,13 +41,21 @@ const OTHERS = "";
 
 export class StructuredLogger implements Logger {
   readonly #options: LoggerOptions;
-  readonly #leastSevere: number;
+  #leastSevere: number;
   /** By event, then by what the lines have in common. */
   readonly #repetitions = new Map<string, Map<string, Repetition>>();
 
   constructor(options: LoggerOptions) {
     this.#options = options;
     this.#leastSevere = LOG_LEVELS.indexOf(options.level);
+  }
+
+  get level(): LogLevel {
+    return LOG_LEVELS[this.#leastSevere]!;
+  }
+
+  setLevel(level: LogLevel): void {
+    this.#leastSevere = LOG_LEVELS.indexOf(level);
   }
 
   debug(event: EventName, message: string, fields?: LogFields): void {
@@ -81,7 +88,8 @@ export class StructuredLogger implements Logger {
   #writeOrCount(level: LogLevel, event: string, message: string, fields: LogFields | undefined): void {
     // A file for the audit log has all of it, whatever the level of the ordinary log.
     const isAudited = this.#options.writeAudit !== undefined && AUDIT_EVENTS.has(event);
-    if (LOG_LEVELS.indexOf(level) < this.#leastSevere && !isAudited) return;
+    // A change of the level is always written, because it explains why other lines are missing.
+    if (LOG_LEVELS.indexOf(level) < this.#leastSevere && !isAudited && event !== "log.level-changed") return;
     const pace = paceOf(event, fields);
     const subject = pace.isBySubject ? subjectOf(fields ?? {}) : {};
     const kinds = this.#repetitions.getOrInsertComputed(event, () => new Map());

@@ -2,6 +2,8 @@
 import type { Turns } from "../base/turns.ts";
 import type { EventName } from "./events.ts";
 
+export type LogLevel = "debug" | "info" | "warn" | "error";
+
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 export interface Logger {
@@ -10,6 +12,9 @@ export interface Logger {
   warn(event: EventName, message: string, fields?: LogFields): void;
   error(event: EventName, message: string, fields?: LogFields): void;
   debug(event: EventName, message: string, fields?: LogFields): void;
+  /** The lowest level that is written. Both members are absent in a logger without a level. */
+  readonly level?: LogLevel;
+  setLevel?(level: LogLevel): void;
 }
 
 export interface Counter {

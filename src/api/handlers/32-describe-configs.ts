@@ -1,11 +1,11 @@
 /**
  * DescribeConfigs (key 32), versions 1-4: topics, this broker, what is set for all brokers, groups, and subscriptions to client metrics. Values, sources, synonyms, types and documentation as Kafka
  * answers them. A setting that this server binds when it starts is read-only. Passwords, and settings of unknown names, are answered as null.
- *
- * Not done: loggers (INVALID_REQUEST).
+ * The loggers of a broker are in `broker-loggers.ts`.
  */
 
 import type { SettingName } from "../../config/settings.ts";
+import { fromStoredNames } from "../../config/sources/stored-names.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
@@ -19,7 +19,8 @@ import {
   newDescribeConfigsResult,
 } from "../../protocol/messages/describe-configs.ts";
 import { type ApiError, errorFieldsOf } from "../answers.ts";
-import { invalidRequest, NO_LOGGERS } from "../config-alteration.ts";
+import { describeLoggers, withRootLevel } from "../broker-loggers.ts";
+import { invalidRequest } from "../config-alteration.ts";
 import {
   type ConfigFields,
   describeBrokerConfigs,
@@ -79,7 +80,7 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
         if (resourceName === "") return invalidRequest("Client metrics subscription name must not be empty");
         return describeClientMetricsConfigs(metadata.image.getConfigs(resourceType, resourceName));
       case ConfigResourceType.BROKER_LOGGER:
-        return invalidRequest(NO_LOGGERS);
+        return describeLoggers(this.services, resourceName);
       default:
         return { code: ErrorCodes.INVALID_REQUEST, message: errorInfo(ErrorCodes.INVALID_REQUEST)?.message ?? null };
     }
@@ -109,10 +110,10 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
 
   #listBroker(name: string): ConfigFields[] | ApiError {
     const { config, metadata } = this.services;
-    const set = metadata.image.getConfigs(ConfigResourceType.BROKER, name);
+    const set = fromStoredNames(metadata.image.getConfigs(ConfigResourceType.BROKER, name));
     if (name === "") return describeClusterConfigs(config, set);
     if (!/^-?\d+$/.test(name)) return invalidRequest(`Broker id must be an integer, but it is: ${name}`);
-    if (Number(name) === config.nodeId) return describeBrokerConfigs(config, set);
+    if (Number(name) === config.nodeId) return describeBrokerConfigs(config, set).map((fields) => withRootLevel(this.services, fields));
     return invalidRequest(`Unexpected broker id, expected ${config.nodeId} or empty string, but received ${name}`);
   }
 }

@@ -2,8 +2,7 @@
  * IncrementalAlterConfigs (key 44), versions 0-1: sets, deletes, appends to and subtracts from single settings of topics, of this broker
  * ("" for all brokers), of groups (KIP-339, KIP-1043) and of subscriptions to client metrics (KIP-714). Responds when the metadata log
  * holds it. What each setting does here: docs/configuration.md.
- *
- * Not done: loggers (there are none with Kafka's names).
+ * The level of a broker logger is not stored (`broker-loggers.ts`).
  */
 import { SETTINGS } from "../../config/settings.ts";
 import { getTopicSetting } from "../../config/topic-settings.ts";
@@ -23,6 +22,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 
 /** AlterConfigOp.OpType. */
 const Operation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
+const OPERATION_NAMES = ["SET", "DELETE", "APPEND", "SUBTRACT"] as const;
 
 export class IncrementalAlterConfigsHandler extends BaseHandler<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> {
   readonly api = incrementalAlterConfigsApi;
@@ -44,7 +44,11 @@ export class IncrementalAlterConfigsHandler extends BaseHandler<IncrementalAlter
     const keyError = findKeyError(configs, nulls);
     const unknown = configs.find(({ configOperation }) => configOperation < Operation.SET || configOperation > Operation.SUBTRACT);
     const error = keyError ?? (unknown && invalidRequest(`Unknown operations type ${unknown.configOperation}`));
-    return { resource, error, edit: (current, type) => this.#edit(new Map(current), type, configs) };
+    const loggerChanges =
+      resource.resourceType === ConfigResourceType.BROKER_LOGGER && error === undefined
+        ? configs.map(({ name, configOperation, value }) => ({ name, operation: OPERATION_NAMES[configOperation]!, value }))
+        : undefined;
+    return { resource, error, loggerChanges, edit: (current, type) => this.#edit(new Map(current), type, configs) };
   }
 
   #edit(settings: Map<string, string>, type: number, configs: readonly AlterableConfig[]): Map<string, string> | ApiError {

@@ -14,6 +14,7 @@ import { FORMAT_SERVICE } from "./format-report.ts";
 import { GROUP_LAG_SERVICE, LAG_FINDINGS_SERVICE, OPEN_TRANSACTIONS_SERVICE, TRANSACTION_OUTCOME_SERVICE } from "./lag-report.ts";
 import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnService } from "./own-service.ts";
+import { PROFILE_SERVICE } from "./profile-request.ts";
 import { REGISTRY_SERVICE } from "./registry-request.ts";
 import { STATS_SERVICE } from "./stats-report.ts";
 import { DROP_TABLE_SERVICE, RESUME_TABLE_SERVICE, TABLES_SERVICE } from "./table-request.ts";
@@ -38,6 +39,7 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   RESUME_TABLE_SERVICE,
   FORMAT_SERVICE,
   BUG_REPORT_SERVICE,
+  PROFILE_SERVICE,
   TENANT_SERVICE,
   TENANT_COSTS_SERVICE,
   CLIENTS_SERVICE,

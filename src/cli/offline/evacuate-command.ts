@@ -61,7 +61,7 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
   getStartRetry(world, isChild);
   const standby = new Standby(world);
   const readOrder = () => (device === undefined ? readNodeOrder(Number(node), config, world) : readDeviceOrder(device, world));
-  const order = await (isStandby ? awaitOrder(standby, world.onBug) : readOrder());
+  const order = await (isStandby ? awaitOrder(standby, logger, world.onBug) : readOrder());
   const { nodeId } = order;
   commonFields.broker = nodeId;
   // The monotonic clock counts from the start of the process.
@@ -104,11 +104,13 @@ function relayToParent(): Relay {
     });
 }
 
-function awaitOrder(standby: Standby, onBug: (error: unknown) => void): Promise<EvacuationOrder> {
+function awaitOrder(standby: Standby, logger: StructuredLogger, onBug: (error: unknown) => void): Promise<EvacuationOrder> {
   return new Promise((resolve) => {
     process.on("message", (message: StandbyOrder) => {
-      if (message.kind === "evacuate") resolve(message.order);
-      else if (message.kind === "follow") standby.follow(message.slot).catch(onBug);
+      if (message.kind === "follow") standby.follow(message.slot).catch(onBug);
+      if (message.kind !== "evacuate") return;
+      logger.setLevel(message.logLevel ?? logger.level);
+      resolve(message.order);
     });
   });
 }

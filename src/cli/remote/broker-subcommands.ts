@@ -232,6 +232,7 @@ Examples:
   weir cluster brokers                          state, partitions and WAL of each broker
   weir cluster events --broker 3                its starts, stops, failures and failovers
   weir cluster report                           one file for a bug report
+  weir cluster profile --broker 2 --seconds 10  where it spends its CPU time
   weir cluster move orders --to 2               move all partitions of a topic
   weir cluster move orders:0,3 billing --to 2
   weir cluster drain 1                          move all partitions of a broker away
@@ -271,6 +272,13 @@ export function addClusterSubcommands(program: Command, run: Run): void {
     .option("--timeout <duration>", "how long to wait; a part that is later is named as missing", parseDuration("--timeout", 1_000), 30_000)
     .action((file: string | undefined, flags: BrokerFlags & { readonly timeout: number }) =>
       run(flags, async (session) => (await import("./report-command.ts")).writeReport(session, file, flags.timeout)),
+    );
+  addRemote(cluster, "profile", "take a CPU profile of a running broker, and show its busiest functions")
+    .requiredOption("--broker <id>", "node.id of the broker", parseNumber("--broker"))
+    .option("--seconds <count>", "for how long to sample, at most 60", parseCount("--seconds"), 10)
+    .option("--file <path>", "where to write the profile (default: weir-broker-ID-TIME.cpuprofile)")
+    .action((flags: BrokerFlags & { readonly broker: number; readonly seconds: number; readonly file?: string }) =>
+      run(flags, async (session) => (await import("./profile/profile-command.ts")).profileBroker(session, flags)),
     );
   addRemote(cluster, "forget <id>", "remove a stopped or failed broker from the broker list, and clear its warning").action(
     (id: string, flags: BrokerFlags) =>

@@ -1,6 +1,7 @@
 /** `weir config`: what is set for a topic, a broker or a group, and changing it while everything runs. */
 import { hideSecrets } from "../../base/hide-secrets.ts";
-import { invalidValue, usage } from "../../base/trouble.ts";
+import { ignoreTrouble, invalidValue, usage } from "../../base/trouble.ts";
+import { tryInTime } from "../../client/admin/ask-brokers.ts";
 import { type ConfigResource, changeConfigs, readConfigs, type SettingChanges } from "../../client/admin/configs.ts";
 import { findLossOfDefaults, findRecordLoss, type RecordLoss } from "../../client/admin/record-loss.ts";
 import { findUnitDoubt, toKafkaValue } from "../../client/admin/setting-values.ts";
@@ -100,8 +101,22 @@ async function alter(session: BrokerSession, request: ChangeRequest, changes: Se
   if (isDryRun) lines.push("nothing was changed");
   const fields = { kind, name, changed: Object.fromEntries(changes), loss, dryRun: isDryRun || undefined };
   await print(output === "json" ? renderJson(fields) : renderLines(lines));
+  if (kind === "broker" && changes.some(([key]) => key === "logger.level")) await warnOfLoggers(session, resource);
   const warning = kind === "topic" ? await findZoneWarning(client, changes) : undefined;
   if (warning !== undefined) writeLine(2, `warning: ${warning}`);
+}
+
+/** A broker logger overrides `logger.level`, so the change may have no effect yet. A broker that does not respond is skipped. */
+async function warnOfLoggers({ client, warn }: BrokerSession, { resourceName }: Resource): Promise<void> {
+  const nodeIds = resourceName === "" ? ((await client.listBrokers().catch(ignoreTrouble)) ?? []) : [resourceName];
+  const warnOfOne = async (nodeId: number | string): Promise<void> => {
+    const configs = await tryInTime(client.options.clock, readConfigs(client, findResource("broker", String(nodeId))));
+    const level = configs?.find(({ name, source }) => name === "logger.level" && source === "broker logger");
+    if (level === undefined) return;
+    const remedy = `kafka-configs.sh --alter --broker-logger ${nodeId} --delete-config root`;
+    warn(`the logger root keeps broker ${nodeId} at ${level.value} until its restart, or until "${remedy}"`);
+  };
+  await Promise.all(nodeIds.map(warnOfOne));
 }
 
 function describeLoss(loss: RecordLoss | "unknown", where: string, isUndecided: boolean): string {

@@ -21,6 +21,7 @@ const SOURCES: Readonly<Record<number, string>> = {
   3: "dynamic default",
   4: "static broker",
   5: "default",
+  6: "broker logger",
   8: "group",
 };
 export const nameSource = (configSource: number): string => SOURCES[configSource] ?? `source ${configSource}`;

@@ -10,6 +10,7 @@ import type { KafkaSettingName } from "../kafka-settings.ts";
 import { NAME_RULES, SERVICE_NAME } from "../security/kerberos-settings.ts";
 import type { GroupSetting, Setting } from "../setting.ts";
 import { SETTINGS } from "../settings.ts";
+import { STORED_LEVEL } from "../sources/stored-names.ts";
 import { splitList } from "../values.ts";
 import { WEIR_GROUP_SETTINGS } from "../weir-settings.ts";
 import { findProposalError, proposeConfig } from "./dynamic-checks.ts";
@@ -78,6 +79,7 @@ export function findBrokerConfigError(config: Config, configs: ReadonlyMap<strin
   const names = [...configs.keys()];
   const fixed = names.filter((name) => SETTINGS.get(name)?.updateMode === "read-only");
   if (fixed.length > 0) return `Cannot update these configs dynamically: ${showSet(fixed)}`;
+  if (configs.has(STORED_LEVEL)) return `${STORED_LEVEL} is a reserved name. Set logger.level instead.`;
   const unprefixed = names.filter((name) => PER_LISTENER_ONLY.test(name) && SETTINGS.has(name));
   if (unprefixed.length > 0) {
     return `These security configs can be dynamically updated only per-listener using the listener prefix: ${showSet(unprefixed)}`;

@@ -5,6 +5,7 @@ import { createApiHandlers } from "../../../src/api/served-apis.ts";
 import type { ApiServices, Fencing } from "../../../src/api/services.ts";
 import { POISON_BYTE } from "../../../src/base/buffer-pool.ts";
 import { Trouble } from "../../../src/base/trouble.ts";
+import type { Profiler } from "../../../src/base/work/profiler.ts";
 import { readAuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import type { ShareOwnersPort } from "../../../src/coordinator/share-state-port.ts";
 import { GROUPS_TOPIC, GroupCoordinator } from "../../../src/group/group-coordinator.ts";
@@ -32,6 +33,7 @@ import { ShareStateCoordinator } from "../../../src/share/state/share-state-coor
 import type { CommittedRangesPort } from "../../../src/storage/ports.ts";
 import type { Storage } from "../../../src/storage/storage.ts";
 import { ClientMetrics } from "../../../src/telemetry/clients/client-metrics.ts";
+import { LiveLogLevel } from "../../../src/telemetry/log-level.ts";
 import type { Metrics } from "../../../src/telemetry/telemetry.ts";
 import { LocalMarkerWriter } from "../../../src/transaction/local-marker-writer.ts";
 import { TransactionCoordinator } from "../../../src/transaction/transaction-coordinator.ts";
@@ -55,6 +57,7 @@ export interface HarnessParts {
   readonly clock?: ManualClock;
   readonly ranges?: CommittedRangesPort;
   readonly fencing?: Fencing;
+  readonly profiler?: Profiler;
   readonly shareOwners?: ShareOwnersPort;
   readonly deadLetters?: DeadLetterPort;
   readonly shareMetrics?: Metrics;
@@ -90,6 +93,7 @@ export class ApiHarnessOver<Held extends Storage> {
   readonly services: ApiServices;
   readonly handlers: ReadonlyMap<number, ApiHandler>;
   readonly closing = new AbortController();
+  readonly draining = new AbortController();
   /** How long quotas have paused the connection, in ms. */
   readonly connectionEnds: number[] = [];
   readonly readingPauses: number[] = [];
@@ -198,6 +202,9 @@ export class ApiHarnessOver<Held extends Storage> {
         release: { version: "0.0.0", commitId: "0" },
         getDecoder: () => decoder,
       }),
+      logLevel: new LiveLogLevel(logger, config.get("logger.level")),
+      draining: this.draining.signal,
+      profiler: parts.profiler,
       startChecker: (listener) => startInProcessChecker(listener, shared.decompress),
       fencing: parts.fencing,
       clientMetrics,

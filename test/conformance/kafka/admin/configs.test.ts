@@ -34,7 +34,7 @@ const differences: readonly { readonly reason: string; readonly has: (step: stri
     has: (step) => step.startsWith('["alt"') && step.split('"name":"t"').length > 2,
   },
   { reason: "listeners are bound at start", has: (step) => step.includes("listener.name.plaintext.ssl.key.password") },
-  { reason: "there are no loggers of Kafka's names", has: (step) => step.includes('"type":8') },
+  { reason: "the only logger is root, and the error for another one says so", has: (step) => step.includes('"type":8') },
 ];
 
 /** Kafka refuses it because of eligible leader replicas, and Weir has no reason to: not asked, so that what follows finds the same settings. */

@@ -8,6 +8,7 @@ import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { EMPTY, OWNER_LISTING, OWNER_MOVE, type OwnField, ownField } from "../../../../src/protocol/own-tags.ts";
+import { PROFILE_CALL } from "../../../../src/protocol/profile/profile-call.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
 import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
 import { GuardedApi, SECURED } from "../../support/registry-guards.ts";
@@ -40,7 +41,7 @@ test("a tag cannot be declared twice", () => {
 test("the calls about the whole cluster are refused without DESCRIBE on it", async () => {
   const api = new GuardedApi(SECURED);
   const guarded = OWN_SERVICES.filter(({ permission }) => permission !== "per-resource").map(({ call }) => call);
-  expect(guarded).toEqual([BROKERS_CALL, COSTS_CALL, BALANCE_CALL, EVENTS_CALL, REPORT_CALL]);
+  expect(guarded).toEqual([BROKERS_CALL, COSTS_CALL, BALANCE_CALL, EVENTS_CALL, REPORT_CALL, PROFILE_CALL]);
   api.connection.principal = "User:alice";
   for (const { request: field, answer } of guarded) {
     const request = newDescribeClusterRequest({ unknownTaggedFields: field.write({}) });

@@ -9,6 +9,7 @@ import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../..
 import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/lag/transaction-abort.ts";
 import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
 import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
+import { PROFILE_CALL } from "../../../../src/protocol/profile/profile-call.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
 import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
 import { DROP_TABLE_CALL, RESUME_TABLE_CALL, TABLES_CALL } from "../../../../src/protocol/tables/table-calls.ts";
@@ -57,6 +58,7 @@ export const CALL_RULES = [
   ofCall("balance", BALANCE_CALL, "operators", () => [{ isExplained: true }]),
   ofCall("events", EVENTS_CALL, "operators", () => [{}]),
   ofCall("bug report", REPORT_CALL, "operators", () => ["process", "metrics", "connectors"].map((part) => ({ part }))),
+  ofCall("profile", PROFILE_CALL, "operators", () => [{ seconds: 1 }]),
   ofCall("links", LINK_CALL, "operators", () => [{ verb: "status", name: null }]),
   ofCall("drop of a table", DROP_TABLE_CALL, "inside", (topic) => [{ topic, isDryRun: false }]),
   ofCall("resumption of a table", RESUME_TABLE_CALL, "inside", (topic) => [{ topic, isDryRun: false }]),

@@ -24,7 +24,7 @@ export const TOOL_DIFFERENCES: readonly ToolDifference[] = [
   },
   {
     invocations: /broker-loggers/,
-    text: "There are no loggers to list or change with `--entity-type broker-loggers`.",
+    text: "`--entity-type broker-loggers` has one logger, `root`. Its level can be deleted.",
   },
   {
     invocations: /features @ describe/,
