@@ -287,7 +287,8 @@ export class ClientActivity {
     if (claim === undefined) return undefined;
     const batch = apiName === produceApi.name ? (request as ProduceRequest).topicData[0]?.partitionData[0]?.records : undefined;
     const isBatch = batch instanceof Uint8Array && batch.length >= BATCH_HEADER_BYTES;
-    const { producerEpoch } = isBatch ? readBatchProducer(batch) : (request as { readonly producerEpoch?: number });
+    const named = request as { readonly producerEpoch?: number; readonly v3AndBelowProducerEpoch?: number };
+    const producerEpoch = isBatch ? readBatchProducer(batch).producerEpoch : (named.producerEpoch ?? named.v3AndBelowProducerEpoch);
     return producerEpoch !== undefined && producerEpoch < claim.producerEpoch ? claim : undefined;
   }
 }

@@ -32,7 +32,8 @@ const toNumber = (value: unknown): number | undefined => (typeof value === "numb
 export function findErrorSubjects(request: unknown, response: unknown, errors: readonly WrittenError[], maxCount: number): FoundError[] {
   const byPart = Map.groupBy(errors, ({ part }) => part);
   const found = new Map<string, FoundError>();
-  const { groupId, transactionalId, key, keyType } = request as Fields;
+  // AddPartitionsToTxn has its own name for the field.
+  const { groupId, v3AndBelowTransactionalId, transactionalId = v3AndBelowTransactionalId, key, keyType } = request as Fields;
 
   const visit = (part: Fields, outer: ErrorSubject): void => {
     const subject = narrow(outer, part, keyType === TRANSACTION_KEY);

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { ApplicationFields } from "../../../../src/protocol/clients/clients-report.ts";
 import { whyNoPythonClient } from "../../../support/installed-tools.ts";
+import { basicLogin, ROOT } from "../../../support/secured-broker.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 import { makeMistakes } from "../../support/mistakes.ts";
@@ -105,7 +106,7 @@ check("no reason quotes a record or a password", () => {
 });
 
 check("the metrics count each error, and the debug log has a sample", async () => {
-  const metrics = await stage.broker.weir.metrics();
+  const metrics = await (await fetch(`${stage.broker.url}/metrics`, { headers: { authorization: basicLogin(ROOT) } })).text();
   expect(metrics).toContain('weir_request_errors_total{api="Produce",error="MESSAGE_TOO_LARGE",cause="client"} 1\n');
   expect(metrics).toContain('weir_request_errors_total{api="Produce",error="INVALID_RECORD",cause="client"} 2\n');
   expect(stage.broker.weir.log()).toMatch(/request\.error.*a record has no key.*bravo/);
