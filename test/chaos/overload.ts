@@ -27,10 +27,10 @@ for (const name of positionals) {
   for (const limit of values.limit.split(",").map(Number)) {
     for (const wal of values.wal.split(",").map(parseWalKind)) {
       await using stage = await OverloadStage.create({ wal }, limit * 1e6);
-      const figures = await SCENARIOS[name]!(stage, { seconds: Number(values.seconds), rounds: Number(values.rounds) });
+      const lengths = { seconds: Number(values.seconds), rounds: Number(values.rounds) };
+      const figures = await SCENARIOS[name]!(stage, lengths).finally(() => stage.hosts.keepLogs(`${name}-${wal}-${limit}`));
       console.log(`${name}, ${wal}, ${limit} MB/s: ${figures}`);
       for (const finding of stage.findings) console.log(`  FINDING: ${finding}`);
-      stage.hosts.keepLogs(`${name}-${wal}-${limit}`);
       findingCount += stage.findings.length;
     }
   }
