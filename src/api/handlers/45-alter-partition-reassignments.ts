@@ -54,7 +54,7 @@ export class AlterPartitionReassignmentsHandler extends BaseHandler<
     if (request.topics.length === 0) return newAlterPartitionReassignmentsResponse({ errorMessage: "" });
     await readOnIfUnknown(metadata, request.topics);
     // The broker may have begun to serve a moment ago, before this one has read that slot.
-    if (namesStartingBroker(metadata.image, request)) await metadata.readOn();
+    if (namesAbsentBroker(metadata.image, request)) await metadata.readOn();
     const { allowReplicationFactorChange } = request;
     const { image } = metadata;
     const fixed = allowReplicationFactorChange ? undefined : new Replicas(image, this.services.admin);
@@ -164,9 +164,10 @@ function findTargetError(image: ImageView, toNodeId: number | undefined, ownerNo
   return mark && reject(`marked ${mark}. When the cause is removed, \`weir cluster undrain ${toNodeId}\` ends the mark.`);
 }
 
-function namesStartingBroker(image: ImageView, { topics }: AlterPartitionReassignmentsRequest): boolean {
+/** The broker may have started a moment ago. */
+function namesAbsentBroker(image: ImageView, { topics }: AlterPartitionReassignmentsRequest): boolean {
   const isTarget = (nodeId: number) => topics.some(({ partitions }) => partitions.some(({ replicas }) => replicas?.[0] === nodeId));
-  return image.brokers().some((broker) => statusOf(broker) === "starting" && isTarget(broker.nodeId));
+  return image.brokers().some((broker) => statusOf(broker) !== "serving" && isTarget(broker.nodeId));
 }
 
 /** Undefined: the topic has been deleted meanwhile. */

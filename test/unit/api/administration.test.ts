@@ -87,6 +87,14 @@ test("a move to a broker that is still starting is refused, unless the log says 
   expect(api.admin.moves).toMatchObject([{ partition: 0, toNodeId: 2 }]);
 });
 
+test("a move to a broker that has just come back is accepted, although this broker had not heard of that", async () => {
+  const api = makeCluster();
+  const { brokers } = api.metadata;
+  api.metadata.brokers = brokers.map((broker) => (broker.nodeId === 2 ? { ...broker, isFenced: true } : broker));
+  api.metadata.onReadOn = () => void Object.assign(api.metadata, { brokers });
+  expect(await reassign(api, [2])).toEqual([0]);
+});
+
 test("an owner that does not answer is told as a timeout", async () => {
   const api = makeCluster();
   api.admin.silent.add(1);
