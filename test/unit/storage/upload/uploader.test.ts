@@ -359,3 +359,17 @@ test.each([
   }
   expect(world.metadata.commits).toHaveLength(commits);
 });
+
+test.each([
+  ["thread-not-started", false],
+  ["wal-read-failed", true],
+])("an upload that keeps failing with %s gives a mirror's device up: %p", async (code, isGivenUp) => {
+  const trouble = new Trouble({ code, message: "made up", retryable: true });
+  const world = await openGated({ wrapJobs: (jobs) => ({ ...jobs, copySpans: () => Promise.reject(trouble) }) });
+  append(world, world.a);
+  await settleTurns(world.clock);
+  const failures: Trouble[] = [];
+  Object.assign(world.wal, { sides: { fail: (each: Trouble) => failures.push(each), listed: { side: {} }, noteCut: () => {} } });
+  for (let second = 0; second < 120; second++) await cutNow(world);
+  expect(failures).toEqual(isGivenUp ? [trouble] : []);
+});
