@@ -33,7 +33,8 @@ testIf(hasWeir, weirMissing)(
 
     const { applications } = JSON.parse(await cluster.run(1, ["cluster", "clients", "--problems", "--output", "json"]));
     const { items, missing } = await cluster.read<ClientList>(2, `/clients?application=${applications[0].id}`);
-    expect({ items, missing }).toMatchObject({ items: [{ clientId: "checkout", errors: applications[0].errors }], missing: [] });
+    const errors = [{ error: "MESSAGE_TOO_LARGE", count: 2, reason: applications[0].errors[0].reason, isProblem: true }];
+    expect({ items, missing }).toMatchObject({ items: [{ clientId: "checkout", errors }], missing: [] });
   },
   60_000,
 );
