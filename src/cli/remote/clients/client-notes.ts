@@ -12,7 +12,7 @@ const NAMED_WRITERS = 5;
 export interface TopicWriters {
   /** The applications that have written in the last hour. Null: the server does not report them. */
   readonly writers: readonly Pick<Application, "principal" | "clientId" | "addresses">[] | null;
-  /** The node ids of the brokers whose writers are unknown. */
+  /** The node ids of the brokers that have not reported all their writers. */
   readonly writersMissingFrom: readonly number[];
 }
 
@@ -24,7 +24,7 @@ export async function readWriters(client: KafkaClient, names: readonly string[])
     topics.filter(({ producedBytes }) => producedBytes !== null).map(({ name }) => ({ name, writer: { principal, clientId, addresses } })),
   );
   const byTopic = Map.groupBy(writes, ({ name }) => name);
-  const writersMissingFrom = found.missing.map(({ id }) => id);
+  const writersMissingFrom = found.incompleteBrokers;
   return (topic) => ({ writers: byTopic.get(topic)?.map(({ writer }) => writer) ?? [], writersMissingFrom });
 }
 
@@ -44,7 +44,7 @@ export async function readFailingNote(client: KafkaClient): Promise<Attention[]>
   const found = await readApplications(client, { isFailing: true }).catch(ignoreTrouble);
   const count = found?.applications.filter((application) => !isTool(application) && listProblems(application).length > 0).length ?? 0;
   if (found === undefined || count === 0) return [];
-  const least = found.missing.length + found.omittedCount > 0 ? "At least " : "";
+  const least = found.incompleteBrokers.length > 0 ? "At least " : "";
   const message = `${least}${counted(count, "application")} got errors in the last hour. Run: weir cluster clients --problems`;
   return [{ severity: "info", code: "client-errors", message, remedy: null, broker: null }];
 }

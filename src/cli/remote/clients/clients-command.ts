@@ -22,7 +22,7 @@ export interface ClientsOptions {
 export async function listClients({ client, output, print, warn }: BrokerSession, options: ClientsOptions): Promise<number> {
   const { user, clientId, topic } = options;
   const principal = user === undefined || user.startsWith("User:") ? user : `User:${user}`;
-  const { isSupported, ...found } = await readApplications(client, { principal, clientId, topic }, ANSWER_WITHIN_MS);
+  const { isSupported, incompleteBrokers: _, ...found } = await readApplications(client, { principal, clientId, topic }, ANSWER_WITHIN_MS);
   if (!isSupported) throw unsupported("report its clients");
   const applications = found.applications
     .filter((application) => options.all || clientId !== undefined || !isTool(application))

@@ -18,6 +18,8 @@ export interface ClusterApplications {
   /** These are sums over the brokers, so an application can count more than once. */
   readonly forgottenCount: number;
   readonly omittedCount: number;
+  /** The node ids of the brokers that are missing, or have left applications out. */
+  readonly incompleteBrokers: readonly number[];
 }
 
 /** A filter by topic or by problems leaves out the application's connections and rates at the brokers where it does not apply. */
@@ -26,8 +28,8 @@ export async function readApplications(kafka: KafkaClient, request: ClientsReque
   const ask = async (id: number): Promise<ClientsAnswer | MissingBroker> =>
     (await askBroker(await kafka.broker(id), CLIENTS_CALL, request, "the clients cannot be read")) ?? { id, reason: NO_REPORT };
   const tryAsk = async (id: number) => (await withDeadline(clock, withinMs, ask(id)).catch(ignoreTrouble)) ?? { id, reason: NO_ANSWER };
-  const nodeIds = await kafka.retrying(() => kafka.listBrokers());
-  const outcomes = await Promise.all(nodeIds.toSorted((left, right) => left - right).map(tryAsk));
+  const nodeIds = (await kafka.retrying(() => kafka.listBrokers())).toSorted((left, right) => left - right);
+  const outcomes = await Promise.all(nodeIds.map(tryAsk));
   const answers = outcomes.filter((outcome) => "applications" in outcome);
   const missing = outcomes.filter((outcome) => "reason" in outcome);
   const reported = answers.flatMap(({ applications }) => applications);
@@ -37,5 +39,6 @@ export async function readApplications(kafka: KafkaClient, request: ClientsReque
     isSupported: answers.length > 0 || missing.some(({ reason }) => reason === NO_ANSWER),
     forgottenCount: answers.reduce((total, { forgottenCount }) => total + forgottenCount, 0),
     omittedCount: answers.reduce((total, { omittedCount }) => total + omittedCount, 0),
+    incompleteBrokers: outcomes.flatMap((outcome, at) => ("reason" in outcome || outcome.omittedCount > 0 ? nodeIds[at]! : [])),
   };
 }

@@ -37,6 +37,7 @@ test("each broker that gives no report is named, and the others are added up", a
     isSupported: true,
     forgottenCount: 2,
     omittedCount: 4,
+    incompleteBrokers: [0, 1, 2, 3, 4],
   });
 });
 
