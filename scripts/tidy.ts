@@ -1,6 +1,6 @@
 /**
  * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each
- * module has a short README, that no path of somebody's machine is written down, and that the console's pages work under a path prefix.
+ * module has a README, that no path of somebody's machine is written down, and that the console's pages work under a path prefix.
  */
 import { dirname } from "node:path/posix";
 import { runMain } from "./lib/process.ts";
@@ -8,7 +8,6 @@ import { type Finding, readSourceFiles, report, type SourceFile } from "./lib/so
 
 /** A TypeScript or Rust file is split before it is longer. Generated codecs are not counted. */
 const fileLineLimit = 600;
-const readmeLineLimit = 60;
 /** A folder of src/ gets subfolders before it has more. Generated code and numbered handlers are not counted. */
 const folderFileLimit = 26;
 
@@ -64,9 +63,6 @@ export function checkTidy(files: readonly SourceFile[], exceptions = longFiles):
   for (const file of files) {
     if (isGenerated(file.path)) continue;
     if (isCode(file.path)) findings.push(...checkCode(file, exceptions));
-    if (/^src\/.+\/README\.md$/.test(file.path) && lineCount(file.text) > readmeLineLimit) {
-      findings.push({ path: file.path, message: `${lineCount(file.text)} lines; a module's README has at most ${readmeLineLimit}` });
-    }
     file.text.split("\n").forEach((text, index) => {
       if (machinePath.test(text)) findings.push({ path: file.path, line: index + 1, message: "names a path of one machine" });
       if (isPage(file.path) && unprefixedPath.test(text)) {

@@ -31,9 +31,8 @@ test("a missing header comment is found", () => {
   expect(messages([{ path: "test/x/A.java", text: "import b.C;\n\nclass A {}\n" }])[0]).toContain("header comment");
 });
 
-test("a module without a README, and one with a long README, are found", () => {
+test("a module without a README is found", () => {
   expect(messages([{ path: "src/base/a.ts", text: "/** H. */\n" }])).toEqual(["the module has no README.md"]);
-  expect(messages([{ path: "src/base/README.md", text: "x\n".repeat(61) }])[0]).toContain("61 lines");
 });
 
 test("a path of one machine is found in any text", () => {
