@@ -25,8 +25,8 @@ import type {
 } from "../base/transport.ts";
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
+import { buildSourceFilter } from "./bans/source-filter.ts";
 import { attachFilter, closeDescriptor, countDrops, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
-import { buildSourceFilter } from "./source-filter.ts";
 import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 
 /** Descriptors kept free for object store requests (the runtime makes at most 256 at once), the WAL, files. */

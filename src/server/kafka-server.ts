@@ -20,7 +20,8 @@ import { parsePrincipalRules } from "../security/principal-mapping.ts";
 import type { Mechanisms } from "../security/sasl/exchange.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { AcceptControl } from "./accept-control.ts";
-import { BanFilter } from "./ban-filter.ts";
+import { BanFilter } from "./bans/ban-filter.ts";
+import { StrangerWatch } from "./bans/stranger-watch.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { ChunkPool } from "./chunk-pool.ts";
 import { Connection, type ListenerIdentity } from "./connection.ts";
@@ -31,7 +32,6 @@ import { STAGING_BYTES } from "./output-queue.ts";
 import { ReachedListeners } from "./reached-listeners.ts";
 import { CLOSE_REASONS, type CloseCause, type CloseReason, type ConnectionLimits, type ServerShared } from "./server-shared.ts";
 import { Standstill } from "./standstill.ts";
-import { StrangerWatch } from "./stranger-watch.ts";
 import { TurnFlusher } from "./turn-flusher.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };

@@ -7,7 +7,7 @@ import type { Who } from "../../security/authorizer.ts";
 export type Caller = Who | "broker";
 
 export interface RegistryCall extends RegistryRequest {
-  readonly caller: Caller;
+  readonly caller: Pick<Who, "principal" | "host" | "groups"> | "broker";
   /** No change begins later. */
   readonly withinMs: number;
   /** A larger answer is replaced by status 413, and the request may be repeated. A DELETE cannot be, so it has no limit. */

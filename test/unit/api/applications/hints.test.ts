@@ -3,7 +3,7 @@ import { fetchApi, newFetchRequest, newFetchResponse } from "../../../../src/pro
 import { makeBatch } from "../../support/record-batches.ts";
 import { Rig } from "./rig.ts";
 
-const repeat = (count: number, step: (at: number) => unknown) => Array.from({ length: count }, (_, at) => step(at));
+const repeat = <Result>(count: number, step: (at: number) => Result) => Array.from({ length: count }, (_, at) => step(at));
 const ofProducer = (id: number, baseSequence = 0) => makeBatch({ producerId: BigInt(id), producerEpoch: 0, baseSequence });
 const withRecords = (count: number) => makeBatch({ records: repeat(count, () => ({ value: "v".repeat(1000) })) });
 const [FULL, HALF_FULL] = [withRecords(16), withRecords(8)];

@@ -2,7 +2,7 @@
  * Bans an address for a second if it connects a hundred times a second without sending a Kafka request, as a TLS client does at a plaintext
  * listener. Each such connection costs more than a request. Listeners with TLS or SASL are stricter (`login-failures.ts`).
  */
-import type { Clock } from "../base/clock.ts";
+import type { Clock } from "../../base/clock.ts";
 
 const WINDOW_MS = 1000;
 const BAN_MS = 1000;

@@ -3,9 +3,9 @@
  * costs about 0.2 ms for each listener. So the number of addresses is bounded, and bans that end at about the same time end together.
  * Connections of further addresses are accepted and closed.
  */
-import type { Clock, TimerHandle } from "../base/clock.ts";
-import type { TransportListener } from "../base/transport.ts";
-import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { TransportListener } from "../../base/transport.ts";
+import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 
 const MAX_HOSTS = 32;
 const LEAST_PAUSE_MS = 50;

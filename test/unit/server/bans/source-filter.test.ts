@@ -1,7 +1,7 @@
 /** Runs the program on packets as the kernel does: offsets below SKF_NET_OFF's end lie in the IP header, all others in the TCP header. */
 import { expect, test } from "bun:test";
-import { canonicalAddress } from "../../../src/base/ip-address.ts";
-import { buildSourceFilter } from "../../../src/server/source-filter.ts";
+import { canonicalAddress } from "../../../../src/base/ip-address.ts";
+import { buildSourceFilter } from "../../../../src/server/bans/source-filter.ts";
 
 interface Packet {
   readonly source: readonly number[];

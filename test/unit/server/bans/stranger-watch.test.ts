@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { StrangerWatch } from "../../../src/server/stranger-watch.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { StrangerWatch } from "../../../../src/server/bans/stranger-watch.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 test("a hundred strangers of one address within a second are too many", async () => {
   const clock = new ManualClock();

@@ -9,7 +9,7 @@
  * | 2 + 2 an address  | IPv4: load the source, compare it with each                               |
  * | 1 + 9 an address  | IPv6: the same by words of four bytes                                     |
  */
-import { canonicalAddress, tryParseAddress } from "../base/ip-address.ts";
+import { canonicalAddress, tryParseAddress } from "../../base/ip-address.ts";
 
 /** Load 4 bytes, load 1 byte, and, jump, jump if equal, return: linux/bpf_common.h. */
 const [LD_W, LD_B, AND, JA, JEQ, RET] = [0x20, 0x30, 0x54, 0x05, 0x15, 0x06] as const;

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { BanFilter } from "../../../src/server/ban-filter.ts";
-import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
-import { ManualClock } from "../support/manual-clock.ts";
-import { RecordingLogger } from "../support/recording-telemetry.ts";
+import { BanFilter } from "../../../../src/server/bans/ban-filter.ts";
+import { PrometheusMetrics } from "../../../../src/telemetry/prometheus-metrics.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { RecordingLogger } from "../../support/recording-telemetry.ts";
 
 /** With a listener that has ignored three attempts whenever it is asked, or cannot ignore anybody. */
 function make({ isAble = true } = {}) {
