@@ -10,6 +10,7 @@ import { toShellWord } from "../../base/text/shell-word.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { type ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import type { ProduceRequest } from "../../protocol/messages/produce.ts";
+import { BATCH_HEADER_BYTES, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
 import { AclResource, type Denial, nameOf, Operation } from "../../security/authorizer.ts";
 import { findCause } from "./error-causes.ts";
 import type { FoundError } from "./error-subjects.ts";
@@ -69,7 +70,7 @@ const EXPLAINERS: Partial<Record<keyof typeof ErrorCodes, Explain>> = {
   OFFSET_OUT_OF_RANGE: (each) => ({
     reason: findCause(each.error.part) ?? "the offset is outside the partition's records",
     remedy:
-      "The consumer continues where its `auto.offset.reset` says, and may skip or repeat records. Correct its position, for example with `weir group reset`. If records were deleted before it read them, raise `retention.ms`.",
+      "The consumer continues where its `auto.offset.reset` says, and may skip or repeat records. Correct the offset that it seeks to, or that of its group with `weir group reset`. If it was too late for deleted records, raise `retention.ms`.",
   }),
   INVALID_TIMESTAMP: fixed(
     "a record's timestamp is further from the broker's time than the topic allows",
@@ -129,13 +130,15 @@ function explainTooLarge(circumstances: Circumstances): Explanation {
   const sent = data?.partitionData.find(({ index }) => index === error.subject.partition)?.records;
   const sizeBytes = sent instanceof Uint8Array ? sent.length : 0;
   const [size, limit] = [sizeBytes, topic.maxMessageBytes].map(renderBytes);
+  const isOneRecord = sent instanceof Uint8Array && sizeBytes >= BATCH_HEADER_BYTES && getInt32(sent, RECORD_COUNT_AT) === 1;
+  const advice = isOneRecord ? "The batch has one record. Make it smaller, or compress it." : "Lower the producer's `batch.size` below that limit.";
   const ofLimit = `\`max.message.bytes\` of ${topic.name}, ${size === limit ? `${topic.maxMessageBytes} bytes` : limit}`;
   return {
     reason:
       sizeBytes > topic.maxMessageBytes
         ? `a batch of ${size === limit ? `${sizeBytes} bytes` : size} is above ${ofLimit}`
         : `a batch of ${size} is above ${ofLimit}, once it is stored with the topic's \`compression.type\``,
-    remedy: `Send smaller records, or lower the producer's \`batch.size\`. Or raise the limit with \`weir config set topic ${topic.name} max.message.bytes=SIZE\`.`,
+    remedy: `${advice} Or raise the limit with \`weir config set topic ${topic.name} max.message.bytes=SIZE\`.`,
   };
 }
 
@@ -146,7 +149,7 @@ function explainInvalidRecord(circumstances: Circumstances): Explanation {
   if (message.includes("Compacted topic cannot accept message without key")) {
     return {
       reason: `a record has no key, and ${topicName} is compacted`,
-      remedy: "Give each record a key. If the topic should not be compacted, set its `cleanup.policy` to delete.",
+      remedy: "Give each record a key. If the topic should not be compacted, set its `cleanup.policy` to delete. Retention then deletes its old records.",
     };
   }
   if (!message.startsWith("Record ") || !message.includes(" of the batch is invalid. "))
@@ -194,7 +197,7 @@ function explainFenced({ error, principal, successor, nowMs }: Circumstances): E
   }
   const who =
     successor.principal === principal ? `the client ${successor.clientId ?? "without an id"} at ${successor.host}` : "another user";
-  const ago = showElapsed(nowMs - successor.atMs);
+  const ago = nowMs - successor.atMs < 1000 ? "just" : showElapsed(nowMs - successor.atMs);
   return { reason: `two producers use the transactional id ${transactionalId}: ${who} took it ${ago} before this error`, remedy };
 }
 
@@ -223,9 +226,9 @@ function explainDenial(circumstances: Circumstances, type: AclResource, subjectN
   const granted = !isFirstStep ? operation : denial.type === AclResource.GROUP ? "READ" : "WRITE";
   const target = isCluster ? flag : `${flag} ${name === undefined ? "NAME" : toShellWord(name)}`;
   const command = `weir acl add --allow-principal ${toShellWord(principal)} --operation ${granted} ${target}`;
-  const forConsumer = isFirstStep && denial.type === AclResource.TOPIC ? " A consumer needs READ instead." : "";
+  const forConsumer = isFirstStep && denial.type === AclResource.TOPIC ? " That includes DESCRIBE. A consumer needs READ instead of WRITE." : "";
   return {
     reason: `no ACL allows ${principal} the operation ${operation} on ${resource}, or an ACL denies it`,
-    remedy: `If it should have that permission, run \`${command}\`.${forConsumer}`,
+    remedy: `If this user should have access, run \`${command}\`.${forConsumer}`,
   };
 }

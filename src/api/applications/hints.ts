@@ -59,7 +59,7 @@ export class Habits {
     if (isUsual(this.producerChangeCount) || (isShortLived && 2 * this.shortProducerCount >= this.shortConnectionCount)) {
       return {
         name: "producer-per-record",
-        text: "The application gets a new producer id for almost every request, and brokers remember each id for `producer.id.expiration.ms`. Create one producer and keep it. If it cannot be kept, set `enable.idempotence=false`.",
+        text: "The application gets a new producer id for almost every request, and each id takes memory in the brokers for `producer.id.expiration.ms`. Create one producer and keep it. Otherwise set `enable.idempotence=false`, with which a retry can duplicate a record.",
       };
     }
     if (!isShortLived) return undefined;

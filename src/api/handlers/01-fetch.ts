@@ -274,7 +274,7 @@ function describeRange({ target: { fetchOffset, partition }, log }: TargetRead):
   if (log === undefined) return `${asked}, which does not have it`;
   if (fetchOffset >= 0 && fetchOffset < log.logStartOffset)
     return `${asked}, whose records before offset ${log.logStartOffset} are deleted`;
-  return `${asked}, which begins at offset ${log.logStartOffset} and ends at ${log.highWatermark}`;
+  return `${asked}, which then began at offset ${log.logStartOffset} and ended at ${log.highWatermark}`;
 }
 
 function describePartition(one: TargetRead, apiVersion: number, isReadCommitted: boolean): PartitionData {

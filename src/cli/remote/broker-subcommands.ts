@@ -244,7 +244,7 @@ The commands wait until the partitions have moved. Producers and consumers follo
 export function addClusterSubcommands(program: Command, run: Run): void {
   const cluster = program
     .command("cluster")
-    .description("show the cluster and its brokers, and move partitions between them")
+    .description("show the cluster, its brokers and clients, and move partitions")
     .addHelpText("after", CLUSTER_EXAMPLES);
   withBrokerOptions(
     cluster.command("describe", { isDefault: true }).description("show brokers, features, health and what needs attention (the default)"),

@@ -69,7 +69,7 @@ const MISTAKES: Record<string, [string | null, object, string]> = {
     {
       error: "OFFSET_OUT_OF_RANGE",
       topic: "orders",
-      reason: expect.stringContaining("offset 1000000 of partition 0, which begins at offset 0"),
+      reason: expect.stringContaining("offset 1000000 of partition 0, which then began at offset 0"),
     },
     "auto.offset.reset",
   ],
