@@ -5,14 +5,20 @@ import type { Explanation } from "./error-reasons.ts";
 
 /** By the beginning of the reason that `server/` or `security/sasl/` has given, which is also in the log. */
 const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
-  [/^wrong password/, "Correct the password in the client. If it is lost, `weir user set-password` replaces it for all applications of this user."],
+  [
+    /^wrong password/,
+    "Correct the password in the client. If it is lost, `weir user set-password` replaces it for all applications of this user.",
+  ],
   [/^unknown user/, "Correct the user name in the client, or create the user with `weir user create`."],
   [/^the client requests a SASL mechanism/, "Set the client's `sasl.mechanism` to one of `sasl.enabled.mechanisms`."],
   [
     /^the client sent a request before it had authenticated/,
     "Set the client's `security.protocol` to SASL_SSL or SASL_PLAINTEXT, and give it credentials.",
   ],
-  [/^the client does not speak TLS/, "Set the client's `security.protocol` to that of the listener, SSL or SASL_SSL. Or use the port of a listener without TLS."],
+  [
+    /^the client does not speak TLS/,
+    "Set the client's `security.protocol` to that of the listener, SSL or SASL_SSL. Or use the port of a listener without TLS.",
+  ],
   [/^the client speaks TLS/, "Set the client's `security.protocol` to PLAINTEXT or SASL_PLAINTEXT, or use the port of a TLS listener."],
   [/^the client speaks HTTP/, "Use the port of `http.listener` for HTTP."],
   [

@@ -8,6 +8,7 @@ import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { toShellWord } from "../../base/text/shell-word.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { getInt32 } from "../../protocol/big-endian.ts";
 import { type ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import type { ProduceRequest } from "../../protocol/messages/produce.ts";
 import { BATCH_HEADER_BYTES, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
@@ -131,7 +132,9 @@ function explainTooLarge(circumstances: Circumstances): Explanation {
   const sizeBytes = sent instanceof Uint8Array ? sent.length : 0;
   const [size, limit] = [sizeBytes, topic.maxMessageBytes].map(renderBytes);
   const isOneRecord = sent instanceof Uint8Array && sizeBytes >= BATCH_HEADER_BYTES && getInt32(sent, RECORD_COUNT_AT) === 1;
-  const advice = isOneRecord ? "The batch has one record. Make it smaller, or compress it." : "Lower the producer's `batch.size` below that limit.";
+  const advice = isOneRecord
+    ? "The batch has one record. Make it smaller, or compress it."
+    : "Lower the producer's `batch.size` below that limit.";
   const ofLimit = `\`max.message.bytes\` of ${topic.name}, ${size === limit ? `${topic.maxMessageBytes} bytes` : limit}`;
   return {
     reason:
@@ -149,7 +152,8 @@ function explainInvalidRecord(circumstances: Circumstances): Explanation {
   if (message.includes("Compacted topic cannot accept message without key")) {
     return {
       reason: `a record has no key, and ${topicName} is compacted`,
-      remedy: "Give each record a key. If the topic should not be compacted, set its `cleanup.policy` to delete. Retention then deletes its old records.",
+      remedy:
+        "Give each record a key. If the topic should not be compacted, set its `cleanup.policy` to delete. Retention then deletes its old records.",
     };
   }
   if (!message.startsWith("Record ") || !message.includes(" of the batch is invalid. "))
@@ -226,7 +230,8 @@ function explainDenial(circumstances: Circumstances, type: AclResource, subjectN
   const granted = !isFirstStep ? operation : denial.type === AclResource.GROUP ? "READ" : "WRITE";
   const target = isCluster ? flag : `${flag} ${name === undefined ? "NAME" : toShellWord(name)}`;
   const command = `weir acl add --allow-principal ${toShellWord(principal)} --operation ${granted} ${target}`;
-  const forConsumer = isFirstStep && denial.type === AclResource.TOPIC ? " That includes DESCRIBE. A consumer needs READ instead of WRITE." : "";
+  const forConsumer =
+    isFirstStep && denial.type === AclResource.TOPIC ? " That includes DESCRIBE. A consumer needs READ instead of WRITE." : "";
   return {
     reason: `no ACL allows ${principal} the operation ${operation} on ${resource}, or an ACL denies it`,
     remedy: `If this user should have access, run \`${command}\`.${forConsumer}`,
