@@ -32,13 +32,16 @@ const toNumber = (value: unknown): number | undefined => (typeof value === "numb
 export function findErrorSubjects(request: unknown, response: unknown, errors: readonly WrittenError[], maxCount: number): FoundError[] {
   const byPart = Map.groupBy(errors, ({ part }) => part);
   const found = new Map<string, FoundError>();
+  // A key has numbers for the names. A name of 32 kB would otherwise be copied for each of 100,000 partitions.
+  const numbers = new Map<string | undefined, number>();
+  const numberOf = (name: string | undefined): number => numbers.getOrInsert(name, numbers.size);
   // AddPartitionsToTxn has its own name for the field.
   const { groupId, v3AndBelowTransactionalId, transactionalId = v3AndBelowTransactionalId, key, keyType } = request as Fields;
 
   const visit = (part: Fields, outer: ErrorSubject): void => {
     const subject = narrow(outer, part, keyType === TRANSACTION_KEY);
     for (const error of byPart.get(part) ?? []) {
-      const id = JSON.stringify([error.code, subject.topic ?? subject.topicId, subject.group, subject.transactionalId]);
+      const id = `${error.code} ${numberOf(subject.topic ?? subject.topicId)} ${numberOf(subject.group)} ${numberOf(subject.transactionalId)}`;
       const same = found.get(id);
       if (same !== undefined) same.count++;
       else if (found.size < maxCount) found.set(id, { ...error, subject, count: 1 });

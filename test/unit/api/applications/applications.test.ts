@@ -1,4 +1,4 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { MAX_APPLICATIONS, OTHER_CLIENTS } from "../../../../src/api/applications/applications.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { Rig, SMALL_BATCH } from "./rig.ts";
@@ -131,6 +131,15 @@ describe("bounds", () => {
     for (let id = 0; id < MAX_APPLICATIONS + 5; id++) rig.connect(`job-${id}`).produce();
     rig.connect("late").produce({ codes: [MESSAGE_TOO_LARGE] });
     expect(rig.find(OTHER_CLIENTS)).toMatchObject({ principal: null, connections: 6, errors: [{ topic: "orders" }] });
+  });
+
+  test("a long topic name is not copied for each partition that has an error", () => {
+    const rig = new Rig();
+    const name = "x".repeat(30_000);
+    using stringify = spyOn(JSON, "stringify");
+    rig.connect("shop").produce({ name, codes: Array(200).fill(UNKNOWN_TOPIC_OR_PARTITION) });
+    expect(stringify.mock.results.reduce((sum, { value }) => sum + String(value).length, 0)).toBeLessThan(2 * name.length);
+    expect(rig.find("shop").errors).toMatchObject([{ count: 200 }]);
   });
 
   test("long names and many topics and addresses make a short report", () => {
