@@ -239,7 +239,7 @@ export class Application {
 
 function isSameError(left: ErrorKey, right: ErrorKey): boolean {
   const isSameResource = left.topic === right.topic && left.group === right.group && left.transactionalId === right.transactionalId;
-  return left.api === right.api && left.error === right.error && isSameResource;
+  return left.api === right.api && left.error === right.error && left.isRoutine === right.isRoutine && isSameResource;
 }
 
 function cutExplanation({ reason, remedy }: Explanation): Explanation {

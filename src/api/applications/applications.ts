@@ -11,11 +11,12 @@ import { hostOf } from "../../base/ip-address.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { ClientsReport } from "../../protocol/clients/clients-report.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
+import type { WrittenError } from "../../protocol/writer.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { ClientZones } from "../../zones/client-zones.ts";
 import { Application, cutText, type ErrorKey, REMEMBERED_MS } from "./application.ts";
 import { explainConnectionFailure } from "./connection-reasons.ts";
-import { getErrorKind } from "./error-kinds.ts";
+import { type ErrorKind, getErrorKind } from "./error-kinds.ts";
 import type { Explanation, TransactionalClaim } from "./error-reasons.ts";
 
 export const MAX_APPLICATIONS = 2_000;
@@ -48,8 +49,8 @@ export class Applications {
   readonly #gone = { quiet: new Map<Application, string>(), troubled: new Map<Application, string>() };
   #others: Application | undefined;
   #forgotten = { count: 0, lastMs: 0 };
-  /** By API and error code. Both come from fixed sets. */
-  readonly #errorCounts = new Map<string, Map<number, number>>();
+  /** By API, error code and kind. All come from fixed sets. */
+  readonly #errorCounts = new Map<string, Map<number, Map<ErrorKind, number>>>();
 
   constructor(options: ApplicationsOptions) {
     this.options = options;
@@ -59,14 +60,20 @@ export class Applications {
       ["api", "error", "cause"],
       () =>
         [...this.#errorCounts].flatMap(([api, counts]) =>
-          Array.from(counts, ([code, value]) => ({ labels: { api, error: getErrorName(code), cause: getErrorKind(api, code) }, value })),
+          [...counts].flatMap(([code, kinds]) =>
+            Array.from(kinds, ([cause, value]) => ({ labels: { api, error: getErrorName(code), cause }, value })),
+          ),
         ),
     );
   }
 
-  countError(apiName: string, code: number): void {
+  countErrors(apiName: string, errors: readonly WrittenError[]): void {
     const counts = this.#errorCounts.getOrInsertComputed(apiName, () => new Map());
-    counts.set(code, (counts.get(code) ?? 0) + 1);
+    for (const error of errors) {
+      const kinds = counts.getOrInsertComputed(error.code, () => new Map());
+      const kind = getErrorKind(apiName, error);
+      kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
+    }
   }
 
   /** A connection now belongs to this application, until `leave`. */

@@ -74,7 +74,7 @@ export class ClientActivity {
   /** The request's frame must still be valid. `openCount`: the connection's requests without a sent response, with this one. */
   noteAnswered(request: AnsweredRequest, response: unknown, openCount: number, nowMs: number): void {
     const { errors, message, handler } = request;
-    if (errors !== undefined) for (const { code } of errors) this.#applications.countError(handler.api.name, code);
+    if (errors !== undefined) this.#applications.countErrors(handler.api.name, errors);
     const application = this.#findApplication(request.clientId, nowMs);
     if (application === undefined) return;
     application.countRequest(nowMs);
@@ -103,7 +103,7 @@ export class ClientActivity {
   noteUnsent(request: ProduceRequest, response: ProduceResponse): void {
     const parts = response.responses.flatMap(({ partitionResponses }) => partitionResponses);
     const errors = parts.filter(({ errorCode }) => errorCode !== ErrorCodes.NONE).map((part) => ({ code: part.errorCode, part }));
-    for (const { code } of errors) this.#applications.countError(produceApi.name, code);
+    this.#applications.countErrors(produceApi.name, errors);
     const nowMs = this.#now();
     const application = this.#findApplication(this.#client.clientId, nowMs);
     if (application !== undefined) this.#noteErrors(application, produceApi.name, request, response, errors, nowMs);
@@ -267,7 +267,7 @@ export class ClientActivity {
         topic: topicName ?? null,
         group: subject.group ?? null,
         transactionalId: subject.transactionalId ?? null,
-        isRoutine: getErrorKind(apiName, code) === "routine",
+        isRoutine: getErrorKind(apiName, error) === "routine",
       };
       applications.noteError(application, key, error.count, nowMs, () =>
         explainError({

@@ -1,5 +1,6 @@
 /** Sorts the errors of responses by who has to act. Alerts and lists of problems leave the routine ones out. */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { WrittenError } from "../../protocol/writer.ts";
 
 /**
  * - routine: nobody. The error belongs to normal work, such as a move or a rebalance, and clients handle it.
@@ -77,7 +78,15 @@ const BROKER = toCodes([
   "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
 ]);
 
-export function getErrorKind(apiName: string, code: number): ErrorKind {
+/** Produce answers NOT_ENOUGH_REPLICAS for a transaction's errors that producers must retry. Its message has the real one, also at a relay. */
+function findUnderlyingCode({ code, part }: WrittenError): number {
+  if (code !== ErrorCodes.NOT_ENOUGH_REPLICAS) return code;
+  const name = /Underlying error: ([A-Z_]+)$/.exec((part as { readonly errorMessage?: string | null }).errorMessage ?? "")?.[1];
+  return ErrorCodes[name as ErrorName] ?? code;
+}
+
+export function getErrorKind(apiName: string, error: WrittenError): ErrorKind {
+  const code = findUnderlyingCode(error);
   if (ROUTINE.has(code) || ROUTINE_IN[apiName]?.has(code) === true) return "routine";
   return BROKER.has(code) ? "broker" : "client";
 }

@@ -17,7 +17,7 @@ import { listNodeEndpoints } from "../answers.ts";
 import { attachCause } from "../applications/error-causes.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices, Fencing } from "../services.ts";
-import { lateAppendCode, type VerifiedAppend } from "./produce-verification.ts";
+import { refuseLateAppend, type VerifiedAppend } from "./produce-verification.ts";
 import type { ProducedBatch } from "./schema-demands.ts";
 
 const REFUSAL_CODES: Readonly<Record<RefusalReason, number>> = {
@@ -108,7 +108,7 @@ export function answerNotAppended(
       answer.errorCode = ErrorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER;
       break;
     case "invalid-transaction-state":
-      answer.errorCode = lateAppendCode(append, produce.context.apiVersion);
+      refuseLateAppend(append, produce.context.apiVersion);
       break;
     case "stale-epoch":
       answer.errorCode = ErrorCodes.INVALID_PRODUCER_EPOCH;

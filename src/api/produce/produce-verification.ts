@@ -146,11 +146,18 @@ async function askOnce(
 }
 
 /**
- * The code for a batch that the partition refuses after the coordinator has agreed, because a marker came in between. With an epoch per transaction it is mostly the
+ * Answers a batch that the partition refuses after the coordinator has agreed, because a marker came in between. With an epoch per transaction it is mostly the
  * marker of the producer's last transaction, which was late: the producer sends the batch again, and the coordinator is asked again.
  */
-export function lateAppendCode({ guard }: VerifiedAppend, apiVersion: number): number {
-  return guard !== NO_GUARD && apiVersion >= ADDS_PARTITIONS_FROM ? ErrorCodes.NOT_ENOUGH_REPLICAS : ErrorCodes.INVALID_TXN_STATE;
+export function refuseLateAppend({ guard, answer }: VerifiedAppend, apiVersion: number): void {
+  if (guard !== NO_GUARD && apiVersion >= ADDS_PARTITIONS_FROM) askToRetry(answer, "CONCURRENT_TRANSACTIONS");
+  else answer.errorCode = ErrorCodes.INVALID_TXN_STATE;
+}
+
+/** `applications/error-kinds.ts` reads the underlying error from the message. */
+function askToRetry(answer: PartitionProduceResponse, underlying: string): void {
+  answer.errorCode = ErrorCodes.NOT_ENOUGH_REPLICAS;
+  answer.errorMessage = `Unable to verify the partition has been added to the transaction. Underlying error: ${underlying}`;
 }
 
 function describe(append: VerifiedAppend) {
@@ -168,8 +175,8 @@ function refuse(answer: PartitionProduceResponse, code: number, apiVersion: numb
   const isConcurrent = code === ErrorCodes.CONCURRENT_TRANSACTIONS && apiVersion < ADDS_PARTITIONS_FROM;
   const retried = isConcurrent ? "CONCURRENT_TRANSACTIONS" : RETRIED_AS_NOT_ENOUGH_REPLICAS.get(code);
   if (retried !== undefined) {
-    known = ErrorCodes.NOT_ENOUGH_REPLICAS;
-    answer.errorMessage = `Unable to verify the partition has been added to the transaction. Underlying error: ${retried}`;
+    askToRetry(answer, retried);
+    return;
   }
   if (known === ErrorCodes.INVALID_TXN_STATE) answer.errorMessage = "Partition was not added to the transaction";
   answer.errorCode = known;

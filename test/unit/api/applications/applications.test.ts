@@ -1,6 +1,8 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { MAX_APPLICATIONS, OTHER_CLIENTS } from "../../../../src/api/applications/applications.ts";
+import { refuseLateAppend, type VerifiedAppend } from "../../../../src/api/produce/produce-verification.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import { newPartitionProduceResponse } from "../../../../src/protocol/messages/produce.ts";
 import { Rig, SMALL_BATCH } from "./rig.ts";
 
 const { NONE, MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION, REQUEST_TIMED_OUT } = ErrorCodes;
@@ -19,6 +21,23 @@ describe("errors", () => {
       { error: "REQUEST_TIMED_OUT", count: 1, isRoutine: false },
       { error: "MESSAGE_TOO_LARGE", count: 1, isRoutine: false },
       { error: "NOT_LEADER_OR_FOLLOWER", count: 2, isRoutine: true },
+    ]);
+  });
+
+  test("NOT_ENOUGH_REPLICAS is routine after a late marker or a coordinator's move, and not if something is unavailable", async () => {
+    const rig = new Rig();
+    const late = newPartitionProduceResponse();
+    refuseLateAppend({ guard: 7, answer: late } as VerifiedAppend, 12);
+    const client = rig.connect("shop");
+    for (const errorMessage of [late.errorMessage, "Underlying error: NOT_COORDINATOR", "Underlying error: NETWORK_EXCEPTION", null])
+      client.produce({ codes: [late.errorCode], errorMessage });
+    expect((await rig.metrics.render()).split("\n").filter((line) => line.startsWith("weir_request_errors_total"))).toEqual([
+      'weir_request_errors_total{api="Produce",error="NOT_ENOUGH_REPLICAS",cause="routine"} 2',
+      'weir_request_errors_total{api="Produce",error="NOT_ENOUGH_REPLICAS",cause="broker"} 2',
+    ]);
+    expect(rig.find("shop").errors).toMatchObject([
+      { isRoutine: false, count: 2 },
+      { isRoutine: true, count: 2 },
     ]);
   });
 
