@@ -44,6 +44,8 @@ export interface ObservedClient {
 export interface AnsweredRequest {
   readonly handler: { readonly api: { readonly name: string } };
   readonly clientId: string | null;
+  /** A SASL token without a header, and so without a client id. */
+  readonly isBare?: boolean;
   readonly frame: Uint8Array;
   readonly receivedMs: number;
   /** The decoded request. */
@@ -75,7 +77,7 @@ export class ClientActivity {
   noteAnswered(request: AnsweredRequest, response: unknown, openCount: number, nowMs: number): void {
     const { errors, message, handler } = request;
     if (errors !== undefined) this.#applications.countErrors(handler.api.name, errors);
-    const application = this.#findApplication(request.clientId, nowMs);
+    const application = this.#findApplication(request.isBare === true ? this.#client.clientId : request.clientId, nowMs);
     if (application === undefined) return;
     application.countRequest(nowMs);
     switch (handler.api) {

@@ -3,6 +3,7 @@ import { MAX_APPLICATIONS, OTHER_CLIENTS } from "../../../../src/api/application
 import { refuseLateAppend, type VerifiedAppend } from "../../../../src/api/produce/produce-verification.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { newPartitionProduceResponse } from "../../../../src/protocol/messages/produce.ts";
+import { saslAuthenticateApi } from "../../../../src/protocol/messages/sasl-authenticate.ts";
 import { Rig, SMALL_BATCH } from "./rig.ts";
 
 const { NONE, MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION, REQUEST_TIMED_OUT } = ErrorCodes;
@@ -70,6 +71,15 @@ describe("errors", () => {
     expect(rig.applications.report().applications).toEqual([]);
     client.activity.noteFailedLogin("wrong password", "bob", undefined);
     expect(rig.find("shop")).toMatchObject({ principal: "User:bob", connections: 0, errors: [{ error: "SASL_AUTHENTICATION_FAILED" }] });
+  });
+
+  test("the last bare SASL token of a login makes no application without a client id", () => {
+    const rig = new Rig();
+    const client = rig.connect("shop", { login: { isDone: true } });
+    const token = { handler: { api: saslAuthenticateApi }, clientId: null, isBare: true, frame: new Uint8Array(), receivedMs: 0 };
+    client.activity.noteAnswered({ ...token, message: {}, errors: undefined }, {}, 1, 0);
+    client.produce();
+    expect(rig.applications.report().applications).toMatchObject([{ clientId: "shop", connections: 1 }]);
   });
 
   test("failed handshakes are listed by address", () => {
