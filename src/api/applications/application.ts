@@ -196,6 +196,7 @@ export class Application {
         ...key,
         reason,
         remedy,
+        ...(wasCreatedSince(key, findTopicName) && { reason: `${key.topic} did not exist yet`, remedy: null, isRoutine: true }),
         count,
         firstMs: toWallMs(firstMs),
         lastMs: toWallMs(lastMs),
@@ -235,6 +236,11 @@ export class Application {
     for (const [name, { atMs }] of this.#hints ?? []) if (nowMs - atMs > HINT_MS) this.#hints?.delete(name);
     if (this.#hints?.size === 0) this.#hints = undefined;
   }
+}
+
+/** Streams and Connect ask for a topic before they create it. */
+function wasCreatedSince({ api, error, topic }: ErrorKey, findTopicName: (key: string) => string | undefined): boolean {
+  return api === "Metadata" && error === "UNKNOWN_TOPIC_OR_PARTITION" && topic !== null && findTopicName(topic) === topic;
 }
 
 function isSameError(left: ErrorKey, right: ErrorKey): boolean {

@@ -23,6 +23,12 @@ import {
   newInitProducerIdRequest,
   newInitProducerIdResponse,
 } from "../../../../src/protocol/messages/init-producer-id.ts";
+import {
+  metadataApi,
+  newMetadataRequest,
+  newMetadataResponse,
+  newMetadataResponseTopic,
+} from "../../../../src/protocol/messages/metadata.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { ORDERS, Rig } from "./rig.ts";
 
@@ -80,4 +86,13 @@ test.each([
   const response = newEndTxnResponse({ errorCode: ErrorCodes.PRODUCER_FENCED });
   rig.connect("shop").answer(endTxnApi, newEndTxnRequest({ transactionalId: "ledger", producerEpoch: 0 }), response);
   expect(latestError(rig).reason).toContain(words);
+});
+
+test("a topic that Metadata did not know is a problem only until it is created", () => {
+  const rig = new Rig();
+  const topics = [newMetadataResponseTopic({ name: "counts-repartition", errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION })];
+  rig.connect("shop").answer(metadataApi, newMetadataRequest(), newMetadataResponse({ topics }));
+  expect(latestError(rig)).toMatchObject({ isRoutine: false, reason: "the topic counts-repartition does not exist" });
+  rig.applications.topics!.metadata.image.getTopic = (name) => ({ ...ORDERS, name });
+  expect(latestError(rig)).toMatchObject({ isRoutine: true, reason: "counts-repartition did not exist yet", remedy: null });
 });
