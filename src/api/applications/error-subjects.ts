@@ -24,23 +24,28 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** The `keyType` of FindCoordinator for a transactional id. */
 const TRANSACTION_KEY = 1;
+/** Further errors of a response are only in the metric. To look at 100,000 would block the event loop for about 300 ms. */
+export const MAX_EXAMINED_ERRORS = 5_000;
 
 const toName = (value: unknown): string | undefined => (typeof value === "string" && value !== "" ? value : undefined);
 const toNumber = (value: unknown): number | undefined => (typeof value === "number" ? value : undefined);
 
 /** Returns at most `maxCount` different errors. Kafka's messages use the same few field names for each kind of resource. */
 export function findErrorSubjects(request: unknown, response: unknown, errors: readonly WrittenError[], maxCount: number): FoundError[] {
-  const byPart = Map.groupBy(errors, ({ part }) => part);
+  const byPart = Map.groupBy(errors.slice(0, MAX_EXAMINED_ERRORS), ({ part }) => part);
+  let remainingCount = Math.min(errors.length, MAX_EXAMINED_ERRORS);
   const found = new Map<string, FoundError>();
-  // A key has numbers for the names. A name of 32 kB would otherwise be copied for each of 100,000 partitions.
+  // A key has numbers for the names. A name of 32 kB would otherwise be copied for each partition.
   const numbers = new Map<string | undefined, number>();
   const numberOf = (name: string | undefined): number => numbers.getOrInsert(name, numbers.size);
   // AddPartitionsToTxn has its own name for the field.
   const { groupId, v3AndBelowTransactionalId, transactionalId = v3AndBelowTransactionalId, key, keyType } = request as Fields;
 
   const visit = (part: Fields, outer: ErrorSubject): void => {
+    if (remainingCount === 0) return;
     const subject = narrow(outer, part, keyType === TRANSACTION_KEY);
     for (const error of byPart.get(part) ?? []) {
+      remainingCount--;
       const id = `${error.code} ${numberOf(subject.topic ?? subject.topicId)} ${numberOf(subject.group)} ${numberOf(subject.transactionalId)}`;
       const same = found.get(id);
       if (same !== undefined) same.count++;

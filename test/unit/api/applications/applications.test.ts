@@ -1,5 +1,6 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { MAX_APPLICATIONS, OTHER_CLIENTS } from "../../../../src/api/applications/applications.ts";
+import { MAX_EXAMINED_ERRORS } from "../../../../src/api/applications/error-subjects.ts";
 import { refuseLateAppend, type VerifiedAppend } from "../../../../src/api/produce/produce-verification.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { newPartitionProduceResponse } from "../../../../src/protocol/messages/produce.ts";
@@ -169,6 +170,13 @@ describe("bounds", () => {
     rig.connect("shop").produce({ name, codes: Array(200).fill(UNKNOWN_TOPIC_OR_PARTITION) });
     expect(stringify.mock.results.reduce((sum, { value }) => sum + String(value).length, 0)).toBeLessThan(2 * name.length);
     expect(rig.find("shop").errors).toMatchObject([{ count: 200 }]);
+  });
+
+  test("of a response with very many errors only the first are examined, and the metric has all", async () => {
+    const rig = new Rig();
+    rig.connect("shop").produce({ codes: Array(MAX_EXAMINED_ERRORS + 1).fill(NOT_LEADER_OR_FOLLOWER) });
+    expect(rig.find("shop").errors).toMatchObject([{ count: MAX_EXAMINED_ERRORS }]);
+    expect(await rig.metrics.render()).toContain(`cause="routine"} ${MAX_EXAMINED_ERRORS + 1}`);
   });
 
   test("long names and many topics and addresses make a short report", () => {
