@@ -49,6 +49,8 @@ interface Produced {
   readonly codes?: readonly number[];
   readonly name?: string;
   readonly errorMessage?: string | null;
+  readonly tookMs?: number;
+  readonly openCount?: number;
 }
 
 export class Client {
