@@ -1,7 +1,8 @@
 /** Helpers of the request handlers for transactions. */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { transactionErrorCode } from "../transaction/transaction-errors.ts";
-import type { TransactionError } from "../transaction/transaction-types.ts";
+import type { AddPartitionsRequest, TransactionError } from "../transaction/transaction-types.ts";
+import type { ApiServices } from "./services.ts";
 
 /** A producer id that nobody has; -1 says "none" to Kafka. */
 const UNKNOWN_PRODUCER_ID = -2;
@@ -9,6 +10,24 @@ const UNKNOWN_PRODUCER_ID = -2;
 /** A client's producer id (any int64): what was never assigned stays what nobody has. */
 export function toProducerId(value: bigint): number {
   return value === -1n || (value >= 0n && value <= BigInt(Number.MAX_SAFE_INTEGER)) ? Number(value) : UNKNOWN_PRODUCER_ID;
+}
+
+/**
+ * For a client's own AddPartitionsToTxn or AddOffsetsToTxn. If the coordinator has moved, the request follows it. librdkafka may have sent an
+ * abort behind this request, and that abort is fatal if no transaction has begun.
+ */
+export async function addForClient(
+  { transactions, gate, metadata }: ApiServices,
+  request: Omit<AddPartitionsRequest, "transactionVersion">,
+): Promise<TransactionError | undefined> {
+  const error = await transactions.addPartitions({ ...request, transactionVersion: 0 });
+  if (error !== "not-coordinator" && error !== "loading") return error;
+  const partitions = request.partitions.map(({ topic, partition }) => {
+    return { topicName: topic, topicId: metadata.image.getTopic(topic)?.topicId ?? "", partition };
+  });
+  const codes = await gate.verify({ ...request, partitions, mode: "add", transactionVersion: 0 });
+  // The client gets any other error from the coordinator itself.
+  return codes.length > 0 && codes.every((code) => code === ErrorCodes.NONE) ? undefined : error;
 }
 
 /** Before version `knowsFencedFrom` of its API a client does not know PRODUCER_FENCED (KIP-588). */

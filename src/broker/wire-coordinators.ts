@@ -33,10 +33,7 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
   const common = toCommonOptions(parts);
   const { nodeId } = common;
   // The coordinators need each other: groups verify the offsets of transactions, and transactions write their markers to groups.
-  const gate: TransactionGate = {
-    verify: (request) => clusterGate.verify(request),
-    tryAwaitChange: (transactionalId) => clusterGate.tryAwaitChange(transactionalId),
-  };
+  const gate: TransactionGate = { verify: (request) => clusterGate.verify(request) };
   const shareParts = wireShares(parts, peers);
   const groups = new GroupCoordinator({
     ...common,

@@ -67,12 +67,13 @@ export interface VerificationRequest {
   readonly partitions: readonly TransactionPartition[];
   /** "add": the partitions become part of the ongoing transaction (transaction.version 2); "verify": they must be part already. */
   readonly mode: "verify" | "add";
+  /** For "add". The default is 2. It is 0 for a client's own AddPartitionsToTxn or AddOffsetsToTxn. */
+  readonly transactionVersion?: 0 | 2;
 }
 
 /** Is a producer's transaction open, and does it (now) contain these partitions? Asked by the produce handler, and for offsets by the group coordinator. */
 export interface TransactionGate {
-  /** Kafka's error code for each partition, in the order of the request; 0 when the append may go on. Never rejects. */
+  /** Kafka's error code for each partition, in the order of the request; 0 when the append may go on. An addition waits while the
+   * producer's last transaction ends. Never rejects. */
   verify(request: VerificationRequest): Promise<readonly number[]>;
-  /** Resolves when the change of the id that is under way is over; undefined when none is, or when nobody here knows. Never rejects. */
-  tryAwaitChange(transactionalId: string): Promise<void> | undefined;
 }

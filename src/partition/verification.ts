@@ -10,6 +10,9 @@
 /** Proof of nothing: the transaction was open already, or nobody was asked. */
 export const NO_GUARD = 0;
 
+/** How often a request is verified if markers void its guard. A coordinator that has moved writes a marker once more. */
+export const MAX_VERIFICATIONS = 3;
+
 export interface Verification {
   guard: number;
   readonly startedMs: number;

@@ -31,7 +31,8 @@ export const VERIFY = peerCall<VerifyBody, readonly number[]>("verify");
 /** Producers wait behind the answer. They repeat what was refused for the lack of one. */
 const ANSWER_WITHIN_MS = 5_000;
 const MOVING_CODES: readonly number[] = [ErrorCodes.NOT_COORDINATOR, ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS];
-const MOVE_WITHIN_MS = 1_000;
+/** With a WAL in a bucket, a hand-over and the load at the next coordinator can take seconds. */
+const MOVE_WITHIN_MS = 3_000;
 const ASK_AGAIN_MS = 20;
 
 export class ClusterGate implements TransactionGate {
@@ -67,10 +68,6 @@ export class ClusterGate implements TransactionGate {
     const coordinator = await local.findCoordinator(request.transactionalId);
     if (coordinator === nodeId || typeof coordinator !== "number") return local.verify(request);
     return peers.request(coordinator, VERIFY, this.#addMarkerEpoch(request), ANSWER_WITHIN_MS).catch(ignoreTrouble);
-  }
-
-  tryAwaitChange(transactionalId: string): Promise<void> | undefined {
-    return this.options.local.tryAwaitChange(transactionalId);
   }
 
   #addMarkerEpoch(request: VerificationRequest): VerifyBody {

@@ -210,31 +210,14 @@ export class TransactionCoordinator implements TransactionGate {
     return typeof shard === "string" ? shard : shard.end(request);
   }
 
-  tryAwaitChange(transactionalId: string): Promise<void> | undefined {
-    for (const shard of this.#shards.all()) if (shard.get(transactionalId) !== undefined) return shard.tryAwaitChange(transactionalId);
-    return undefined;
-  }
-
-  async verify({ mode, partitions, ...producer }: VerificationRequest): Promise<readonly number[]> {
+  async verify({ mode, partitions, transactionVersion = 2, ...producer }: VerificationRequest): Promise<readonly number[]> {
     const request: AddPartitionsRequest = {
       ...producer,
       partitions: partitions.map(({ topicName, partition }) => ({ topic: topicName, partition })),
-      transactionVersion: 2,
+      transactionVersion,
     };
-    const result = mode === "add" ? await this.#addInTurn(request) : await this.verifyPartitions(request);
+    const result = mode === "add" ? await this.addPartitions(request) : await this.verifyPartitions(request);
     return partitions.map((_, index) => transactionErrorCode(Array.isArray(result) ? result[index] : result));
-  }
-
-  /** The owners of a transaction's partitions ask at the same moment. Each waits for the addition before its own, instead of being refused. */
-  async #addInTurn(request: AddPartitionsRequest): Promise<TransactionError | undefined> {
-    const { transactionalId } = request;
-    for (;;) {
-      const result = await this.addPartitions(request);
-      const shard = result === "concurrent-transactions" ? await this.#shards.shardOf(transactionalId) : undefined;
-      const stored = typeof shard === "object" && shard.get(transactionalId)?.isAdding === true && shard.tryAwaitChange(transactionalId);
-      if (!stored) return result;
-      await stored;
-    }
   }
 
   // --- after a lost WAL (`reconciliation.ts`) ---

@@ -12,7 +12,10 @@
  * A change has two steps: `prepare...` says what the id will be and blocks other changes; `complete` makes it so, once the log has it. What is not
  * named in a preparation stays as it was, and `previousProducerId` becomes the producer id of before, as in Kafka's TransactionMetadata of 4.4.
  *
- * Invariants: at most one change is pending; an epoch of a producer id never falls; 32,767 is given to no client, so that one can always be fenced.
+ * Only an addition may be prepared while another change is pending, and only if the log has been given that change (`takesAddition`). Both
+ * records are in one partition, so whoever finds the second also finds the first.
+ *
+ * Invariants: changes complete in the order in which they were prepared; an epoch of a producer id never falls; 32,767 is given to no client, so that one can always be fenced.
  */
 
 import { assert } from "../base/assert.ts";
@@ -54,6 +57,11 @@ export interface TransactionFields {
   readonly timeoutMs: number;
   /** By `partitionKey`. While markers are written: those that still lack one. */
   readonly partitions: ReadonlyMap<string, TopicPartition>;
+  /**
+   * Only while Ongoing: the partitions of the transaction before. The record in the log lists them too, so this transaction can take them
+   * without another write (decision 0049). After a load they count as `partitions`, and get a marker that ends nothing.
+   */
+  readonly expected?: ReadonlyMap<string, TopicPartition> | undefined;
   /** Wall clock, ms; -1: no transaction since the id was initialised. */
   readonly startTimestampMs: number;
   readonly lastUpdateTimestampMs: number;
@@ -63,10 +71,23 @@ export interface TransactionFields {
 
 /** Each commit of an id has a later time than the one before, and is recognized by it. Only a clock that was set back further breaks that. */
 const MAX_AHEAD_MS = 10_000;
+/** A transaction with more partitions is no forecast for the next one. This bounds the memory and the size of records. */
+const MAX_EXPECTED = 1_000;
 const NO_PARTITIONS: ReadonlyMap<string, TopicPartition> = new Map();
 
 export function partitionKey({ topic, partition }: TopicPartition): string {
   return `${topic}/${partition}`;
+}
+
+/** Whether the record of these fields lists all of these partitions. */
+export function listsAll({ partitions, expected }: TransactionFields, asked: readonly TopicPartition[]): boolean {
+  return asked.map(partitionKey).every((key) => partitions.has(key) || expected?.has(key) === true);
+}
+
+function withPartitions(partitions: ReadonlyMap<string, TopicPartition>, added: readonly TopicPartition[]): Map<string, TopicPartition> {
+  const all = new Map(partitions);
+  for (const partition of added) all.set(partitionKey(partition), partition);
+  return all;
 }
 
 export function isEpochExhausted(epoch: number): boolean {
@@ -105,7 +126,11 @@ export interface EndOptions {
 export class TransactionEntry {
   readonly transactionalId: string;
   #fields: TransactionFields;
-  #pending: TransactionState | undefined;
+  /** The prepared changes, the oldest first. The log has been given the first `#givenCount` of them. */
+  readonly #pending: TransactionFields[] = [];
+  #givenCount = 0;
+  #beginCount = 0;
+  #lastPartitions: ReadonlyMap<string, TopicPartition> | undefined;
 
   constructor(transactionalId: string, fields: TransactionFields) {
     this.transactionalId = transactionalId;
@@ -117,12 +142,29 @@ export class TransactionEntry {
   }
 
   get isPending(): boolean {
-    return this.#pending !== undefined;
+    return this.#pending.length > 0;
   }
 
-  /** The pending change adds partitions. */
-  get isAdding(): boolean {
-    return this.#pending === "Ongoing";
+  /** What the id will be when all pending changes are durable. */
+  get latest(): TransactionFields {
+    return this.#pending.at(-1) ?? this.#fields;
+  }
+
+  /** The log has been given a change that is not durable yet. */
+  get isBeingWritten(): boolean {
+    return this.#givenCount > 0;
+  }
+
+  /** CompleteCommit is prepared with the decision, but is given to the log only when all markers are durable. */
+  get takesAddition(): boolean {
+    if (!this.isPending) return true;
+    const { state } = this.latest;
+    return this.#givenCount === this.#pending.length && (state === "Ongoing" || state === "CompleteCommit" || state === "CompleteAbort");
+  }
+
+  /** How many transactions have begun since the id was loaded. */
+  get beginCount(): number {
+    return this.#beginCount;
   }
 
   get isEpochExhausted(): boolean {
@@ -150,21 +192,35 @@ export class TransactionEntry {
   }
 
   prepareAdd(added: readonly TopicPartition[], clientVersion: TransactionVersion, nowMs: number): TransactionFields {
-    const { state, startTimestampMs } = this.#fields;
-    const partitions = new Map(this.#fields.partitions);
-    for (const partition of added) partitions.set(partitionKey(partition), partition);
+    const { state, startTimestampMs, partitions } = this.latest;
+    if (state !== "Ongoing") this.#beginCount++;
     return this.#prepare({
       state: "Ongoing",
-      partitions,
+      partitions: withPartitions(partitions, added),
+      // Before version 2, `transaction-history.ts` counts on a marker in each partition that a record lists.
+      expected: clientVersion === 2 ? this.#lastPartitions : undefined,
       startTimestampMs: state === "Ongoing" ? startTimestampMs : nowMs,
       lastUpdateTimestampMs: nowMs,
       clientVersion,
     });
   }
 
+  /** Adds partitions that the durable record lists already. */
+  takeExpected(added: readonly TopicPartition[]): void {
+    const { state, partitions } = this.#fields;
+    assert(!this.isPending && state === "Ongoing" && listsAll(this.#fields, added), "the log has these partitions");
+    this.#fields = { ...this.#fields, partitions: withPartitions(partitions, added) };
+  }
+
+  /** The next record lists no partitions of an earlier transaction. */
+  expectNothing(): void {
+    this.#lastPartitions = undefined;
+  }
+
   prepareEnd(options: EndOptions): TransactionFields {
     const { isCommit, clientVersion, nextProducerId, nowMs, hasNoPartitions, isFence } = options;
-    const { producerEpoch, lastProducerEpoch, startTimestampMs } = this.#fields;
+    const { producerEpoch, lastProducerEpoch, startTimestampMs, partitions } = this.#fields;
+    this.#lastPartitions = clientVersion === 2 && !isFence && partitions.size <= MAX_EXPECTED ? partitions : undefined;
     const raised = Math.min(producerEpoch + 1, MAX_EPOCH);
     let epochs = { producerEpoch, lastProducerEpoch };
     if (clientVersion === 2) epochs = { producerEpoch: raised, lastProducerEpoch: producerEpoch };
@@ -199,30 +255,36 @@ export class TransactionEntry {
   }
 
   #prepare(changes: Partial<TransactionFields> & { readonly state: TransactionState }): TransactionFields {
-    const now = this.#fields;
-    assert(this.#pending === undefined, "one change at a time");
+    const now = this.latest;
+    assert(changes.state === "Ongoing" ? this.takesAddition : !this.isPending, "only an addition follows a pending change");
     assert(PREVIOUS[changes.state].includes(now.state), `a transaction does not go from ${now.state} to ${changes.state}`);
-    const next = { ...now, previousProducerId: now.producerId, ...changes };
+    const next = { ...now, previousProducerId: now.producerId, expected: undefined, ...changes };
     const leastMs = now.lastUpdateTimestampMs + (changes.state === "PrepareCommit" ? 1 : 0);
     if (next.lastUpdateTimestampMs > leastMs - MAX_AHEAD_MS) next.lastUpdateTimestampMs = Math.max(next.lastUpdateTimestampMs, leastMs);
     assert(next.producerId >= 0, "a producer id is not negative");
     if (next.producerId !== now.producerId) assert(next.producerEpoch === 0, "a new producer id begins at epoch 0");
     else assert(next.producerEpoch >= now.producerEpoch && next.producerEpoch <= now.producerEpoch + 1, "an epoch stays, or rises by one");
-    this.#pending = changes.state;
+    this.#pending.push(next);
     return next;
+  }
+
+  /** The log has been given the newest prepared change. */
+  noteGiven(): void {
+    this.#givenCount++;
+    assert(this.#givenCount === this.#pending.length, "changes are given to the log in order");
   }
 
   /** The log has what was prepared. */
   complete(next: TransactionFields): void {
-    assert(this.#pending === next.state && next.state !== "Dead", "what completes is what was prepared");
+    assert(this.#pending.shift() === next && next.state !== "Dead", "what completes is what was prepared");
     this.#fields = next;
-    this.#pending = undefined;
+    this.#givenCount = Math.max(0, this.#givenCount - 1);
   }
 
   /** What was prepared cannot be stored: as if nobody had asked. */
   giveUp(): void {
-    assert(this.#pending !== undefined, "something was prepared");
-    this.#pending = undefined;
+    assert(this.#pending.length > this.#givenCount, "something was prepared");
+    this.#pending.pop();
   }
 
   /** These have their markers. */

@@ -36,7 +36,8 @@ export function encodeTransaction(
   fields: TransactionFields,
   serverVersion: TransactionVersion,
 ): TransactionRecord {
-  const { state, partitions } = fields;
+  const { state, expected } = fields;
+  const partitions = expected === undefined ? fields.partitions : new Map([...fields.partitions, ...expected]);
   const value = newTransactionLogValue({
     producerId: BigInt(fields.producerId),
     producerEpoch: fields.producerEpoch,

@@ -12,6 +12,7 @@
 import type { TransactionVersion } from "./transaction-entry.ts";
 import {
   isEpochExhausted,
+  listsAll,
   MAX_EPOCH,
   NO_EPOCH,
   NO_PRODUCER_ID,
@@ -110,14 +111,19 @@ export function decideAbort(
   return entry.isPending ? refuse("concurrent-transactions") : decideFence(entry, serverVersion, context);
 }
 
+/** The partitions count at once if the durable record lists them. */
 export function decideAdd(entry: TransactionEntry, request: AddPartitionsRequest, { nowMs }: RuleContext): Decision {
-  const { state, producerId, producerEpoch, partitions } = entry.fields;
-  if (entry.isPending) return refuse("concurrent-transactions");
+  const { state, producerId, producerEpoch } = entry.latest;
+  if (!entry.takesAddition) return refuse("concurrent-transactions");
   if (producerId !== request.producerId) return refuse("invalid-producer-id-mapping");
   if (producerEpoch !== request.producerEpoch) return refuse("producer-fenced");
   if (state === "PrepareCommit" || state === "PrepareAbort") return refuse("concurrent-transactions");
-  const areIn = state === "Ongoing" && request.partitions.every((partition) => partitions.has(partitionKey(partition)));
-  return areIn ? DONE : { kind: "append", next: entry.prepareAdd(request.partitions, request.transactionVersion, nowMs) };
+  if (state !== "Ongoing" || !listsAll(entry.latest, request.partitions))
+    return { kind: "append", next: entry.prepareAdd(request.partitions, request.transactionVersion, nowMs) };
+  // The record that lists them may not be durable yet.
+  if (entry.isPending) return refuse("concurrent-transactions");
+  entry.takeExpected(request.partitions);
+  return DONE;
 }
 
 /** What is pending does not matter: the append in the partition looks again. Per partition, or for all of them. */

@@ -4,10 +4,11 @@
  *
  * The end of a transaction: PrepareX is durable (the decision: from here on it is never taken back) -> the client is answered -> every partition has
  * its marker, durably -> CompleteX is durable. After a crash in between, the load finds PrepareX and writes the markers again; a partition that
- * had its marker takes another one as the end of nothing.
+ * had its marker takes another one as the end of nothing. The first record of the next transaction shares a write with CompleteX. Decision 0049
+ * says which of these waits safety needs.
  *
  * Invariants
- * - State = what the records in the log say. A change is made in memory when it is durable, and until then nothing else changes the id.
+ * - State = what the records in the log say. A change is made in memory when it is durable, and until then only an addition may follow it.
  * - A load ends at the log end as it was when it began (case M18).
  * - At a gap in the log (a lost WAL) all ids are forgotten. Their state may be outdated: its markers could end later transactions, and its epochs could be
  *   assigned twice. Each id continues with a new producer id, and `reconciliation.ts` ends the transactions of the old one.
@@ -32,6 +33,7 @@ import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { reportUnreadable } from "../coordinator/unreadable-records.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import { HeldRequests } from "./held-requests.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
 import {
   NO_EPOCH,
@@ -114,15 +116,12 @@ export class TransactionShard implements LogShard {
   readonly #options: TransactionShardOptions;
   readonly #log: ShardLog;
   readonly #rewrite: LogRewrite<TransactionRecord>;
-  /** Ids of which a record was given to the log that is not durable yet. */
-  readonly #onTheirWay = new Set<string>();
   /** Transactional ids that were forgotten at a gap, by the producer id that they had. */
   readonly #forgotten = new Map<number, string>();
   #state: ShardState = "loading";
   readonly #answers: PendingAnswers;
   readonly #timeouts: TransactionTimeouts;
-  /** For ids whose change or end somebody waits for. */
-  readonly #awaited = new Map<string, PromiseWithResolvers<void>>();
+  readonly #held: HeldRequests;
   /** Markers that are being written stop with the shard. */
   readonly #closing = new AbortController();
 
@@ -132,8 +131,8 @@ export class TransactionShard implements LogShard {
     this.#log = log;
     this.#timeouts = new TransactionTimeouts(options.clock);
     this.#answers = new PendingAnswers(options.timers, options.settings.answerTimeoutMs);
-    const state = { entries: this.#entries, onTheirWay: this.#onTheirWay };
-    this.#rewrite = new LogRewrite(options.rewrites, log, new TransactionStateRecords(state, options));
+    this.#held = new HeldRequests(options.clock, (transactionalId) => !this.#isClosed() && this.get(transactionalId)?.isPending === true);
+    this.#rewrite = new LogRewrite(options.rewrites, log, new TransactionStateRecords({ entries: this.#entries }, options));
   }
 
   get state(): ShardState {
@@ -222,7 +221,11 @@ export class TransactionShard implements LogShard {
   // --- requests ---
 
   /** The producer id and epoch to work under, when they are durable. */
-  async init(request: InitRequest): Promise<ProducerAnswer> {
+  init(request: InitRequest): Promise<ProducerAnswer> {
+    return this.#hold(request, () => this.#tryInit(request));
+  }
+
+  async #tryInit(request: InitRequest): Promise<ProducerAnswer> {
     const { transactionalId, expected, enableTwoPhaseCommit } = request;
     const timeoutMs = enableTwoPhaseCommit ? NO_TIMEOUT_MS : request.timeoutMs;
     const serverVersion = this.#options.serverVersion();
@@ -260,12 +263,20 @@ export class TransactionShard implements LogShard {
   }
 
   /** Resolves with undefined when the partitions are in the transaction, durably. */
-  async addPartitions(request: AddPartitionsRequest): Promise<TransactionError | undefined> {
+  addPartitions(request: AddPartitionsRequest): Promise<TransactionError | undefined> {
+    return this.#hold(request, () => this.#tryAdd(request));
+  }
+
+  async #tryAdd(request: AddPartitionsRequest): Promise<TransactionError | undefined> {
     const entry = this.#entries.get(request.transactionalId);
     if (entry === undefined) return "invalid-producer-id-mapping";
     const decided = decideAdd(entry, request, { nowMs: this.#options.clock.latestWallMs(), freshProducerId: undefined });
     if (decided.kind === "refused") return decided.error;
-    return decided.kind === "append" ? this.#store(entry, decided.next) : undefined;
+    if (decided.kind !== "append") return undefined;
+    const failure = await this.#store(entry, decided.next);
+    if (failure !== "record-too-large" || decided.next.expected === undefined) return failure;
+    entry.expectNothing();
+    return this.#tryAdd(request);
   }
 
   /** Per partition, or for all: are they in the producer's transaction? */
@@ -275,7 +286,16 @@ export class TransactionShard implements LogShard {
   }
 
   /** Resolves when the decision is durable, with what the producer goes on under; ids are -1 before version 2. */
-  async end(request: EndRequest): Promise<ProducerAnswer> {
+  end(request: EndRequest): Promise<ProducerAnswer> {
+    // Before version 2 a request does not say which transaction it means. It must not end one that has begun while it was held.
+    const countBegun = (): number | undefined => this.get(request.transactionalId)?.beginCount;
+    const begunBefore = countBegun();
+    return this.#hold(request, async () =>
+      request.transactionVersion === 2 || countBegun() === begunBefore ? this.#tryEnd(request) : "not-available",
+    );
+  }
+
+  async #tryEnd(request: EndRequest): Promise<ProducerAnswer> {
     const isNew = request.transactionVersion === 2;
     const entry = this.#entries.get(request.transactionalId);
     if (entry === undefined) return "invalid-producer-id-mapping";
@@ -305,17 +325,11 @@ export class TransactionShard implements LogShard {
     }
   }
 
-  /** Resolves when the id's change is over, markers and all, or the shard ends; undefined when it has none. */
-  tryAwaitChange(transactionalId: string): Promise<void> | undefined {
-    if (this.#isClosed() || this.#entries.get(transactionalId)?.isPending !== true) return undefined;
-    const awaited = this.#awaited.getOrInsertComputed(transactionalId, () => Promise.withResolvers<void>());
-    return awaited.promise;
-  }
-
-  #tellIfIdle(entry: TransactionEntry): void {
-    if (entry.isPending && this.#entries.get(entry.transactionalId) === entry) return;
-    this.#awaited.get(entry.transactionalId)?.resolve();
-    this.#awaited.delete(entry.transactionalId);
+  #hold<Answer>(
+    { transactionalId }: { readonly transactionalId: string },
+    attempt: () => Promise<Answer | TransactionError>,
+  ): Promise<Answer | TransactionError> {
+    return this.#held.run(transactionalId, async () => (this.#isClosed() ? "not-coordinator" : attempt()));
   }
 
   // --- the end of a transaction ---
@@ -435,6 +449,8 @@ export class TransactionShard implements LogShard {
   async abortTimedOut(): Promise<void> {
     const { logger, metrics } = this.#options;
     for (const entry of [...this.#entries.values()]) {
+      // An id may stay unused for days, and keeps no partitions in memory meanwhile.
+      if (!entry.isPending && entry.fields.state !== "Ongoing") entry.expectNothing();
       if (!this.#timeouts.isOver(entry)) continue;
       const decided = await this.#decide((context) =>
         this.#timeouts.isOver(entry) ? decideFence(entry, this.#options.serverVersion(), context) : { kind: "done" },
@@ -469,14 +485,13 @@ export class TransactionShard implements LogShard {
       const records = entries.map((entry) => encodeTombstone(entry.transactionalId));
       const done = (): void => {
         for (const entry of entries) {
-          this.#onTheirWay.delete(entry.transactionalId);
           if (this.#entries.get(entry.transactionalId) === entry) this.#entries.delete(entry.transactionalId);
-          this.#tellIfIdle(entry);
+          this.#held.wake(entry.transactionalId);
         }
         metrics.expired.add(entries.length);
       };
       if (this.#appendRecords(records, done) !== undefined) for (const entry of entries) entry.giveUp();
-      else for (const { transactionalId } of entries) this.#onTheirWay.add(transactionalId);
+      else for (const entry of entries) entry.noteGiven();
     }
     if (expired.length > 0) {
       logger.info(
@@ -497,8 +512,7 @@ export class TransactionShard implements LogShard {
     this.#log.close();
     this.#closing.abort(new Trouble({ code: "coordinator-closed", message: "the transaction coordinator was closed", retryable: true }));
     this.#answers.close();
-    for (const { resolve } of this.#awaited.values()) resolve();
-    this.#awaited.clear();
+    this.#held.wakeAll();
   }
 
   // --- appends ---
@@ -515,16 +529,13 @@ export class TransactionShard implements LogShard {
   #append(entry: TransactionEntry, next: TransactionFields, done: () => void): TransactionError | undefined {
     const record = encodeTransaction(entry.transactionalId, next, this.#options.serverVersion());
     const failure = this.#appendRecords([record], () => {
-      this.#onTheirWay.delete(entry.transactionalId);
       entry.complete(next);
       done();
-      this.#tellIfIdle(entry);
+      this.#held.wake(entry.transactionalId);
     });
-    if (failure === undefined) this.#onTheirWay.add(entry.transactionalId);
-    else {
-      entry.giveUp();
-      this.#tellIfIdle(entry);
-    }
+    if (failure === undefined) entry.noteGiven();
+    else entry.giveUp();
+    this.#held.wake(entry.transactionalId);
     return failure;
   }
 

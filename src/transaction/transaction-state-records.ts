@@ -17,8 +17,6 @@ import { buildTransactionBatches, encodeTransaction, type TransactionRecord } fr
 
 export interface TransactionShardState {
   readonly entries: ReadonlyMap<string, TransactionEntry>;
-  /** Ids of which a record was given to the log that is not durable yet. */
-  readonly onTheirWay: ReadonlySet<string>;
 }
 
 export interface TransactionStateOptions {
@@ -46,11 +44,11 @@ export class TransactionStateRecords implements StateRecords<TransactionRecord> 
   }
 
   *records(): Generator<TransactionRecord, void> {
-    const { entries, onTheirWay } = this.#state;
+    const { entries } = this.#state;
     for (const transactionalId of [...entries.keys()]) {
-      const fields = entries.get(transactionalId)?.fields;
-      if (fields === undefined || onTheirWay.has(transactionalId) || fields.producerEpoch === NO_EPOCH) continue;
-      yield this.#encode(transactionalId, fields);
+      const entry = entries.get(transactionalId);
+      if (entry === undefined || entry.isBeingWritten || entry.fields.producerEpoch === NO_EPOCH) continue;
+      yield this.#encode(transactionalId, entry.fields);
     }
   }
 

@@ -2,8 +2,8 @@
  * InitProducerId (key 22), versions 0-5; 6 is not stable in 4.4 and served only with `unstable.api.versions.enable`.
  *
  * Behaviour: without a transactional id a fresh producer id with epoch 0, whatever id and epoch the client had. With one: its producer id
- * under the next epoch, which fences whoever had the last one; an ongoing transaction is aborted first and answered
- * CONCURRENT_TRANSACTIONS; an expected id and epoch are checked (KIP-360). Two-phase commit (KIP-939) as far as 4.4: no timeout, rejected
+ * under the next epoch, which fences whoever had the last one; an ongoing transaction is aborted first, and the request
+ * waits for that; an expected id and epoch are checked (KIP-360). Two-phase commit (KIP-939) as far as 4.4: no timeout, rejected
  * unless `transaction.two.phase.commit.enable`; prepared transactions are not kept (UNSUPPORTED_VERSION).
  *
  * With the tag `ONLY_TRANSACTION` it only aborts one transaction.

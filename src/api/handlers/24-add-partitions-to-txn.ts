@@ -3,7 +3,8 @@
  *
  * Behaviour: up to v3 a client adds partitions to its transaction; from v4 brokers do so, or only ask whether they are in it, for several
  * transactions at once (KIP-890). When one partition does not exist none is added: the others are OPERATION_NOT_ATTEMPTED. Responds when
- * durable. A link's copy takes no transactions (POLICY_VIOLATION).
+ * durable. It waits while the producer's last transaction ends, and a client's request follows a coordinator that has moved.
+ * A link's copy takes no transactions (POLICY_VIOLATION).
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
@@ -18,12 +19,11 @@ import {
   newAddPartitionsToTxnResponse,
   newAddPartitionsToTxnTopicResult,
 } from "../../protocol/messages/add-partitions-to-txn.ts";
-import type { TransactionVersion } from "../../transaction/transaction-entry.ts";
 import type { AddPartitionsRequest } from "../../transaction/transaction-types.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
-import { codeForVersion, toProducerId } from "../transaction-answers.ts";
+import { addForClient, codeForVersion, toProducerId } from "../transaction-answers.ts";
 
 const FIRST_OF_BROKERS = 4;
 const KNOWS_FENCED_FROM = 2;
@@ -76,15 +76,17 @@ export class AddPartitionsToTxnHandler extends BaseHandler<AddPartitionsToTxnReq
     const codes = partitions.map((partition) => this.#findError(partition, context));
     if (codes.some((code) => code !== ErrorCodes.NONE))
       return answer(partitions, (index) => codes[index] || ErrorCodes.OPERATION_NOT_ATTEMPTED);
-    const transactionVersion: TransactionVersion = apiVersion >= FIRST_OF_BROKERS ? 2 : 0;
     const request: AddPartitionsRequest = {
       transactionalId: addition.transactionalId,
       producerId: toProducerId(addition.producerId),
       producerEpoch: addition.producerEpoch,
       partitions,
-      transactionVersion,
+      transactionVersion: 2,
     };
-    const result = addition.verifyOnly ? await transactions.verifyPartitions(request) : await transactions.addPartitions(request);
+    const result =
+      apiVersion < FIRST_OF_BROKERS
+        ? await addForClient(this.services, request)
+        : await (addition.verifyOnly ? transactions.verifyPartitions(request) : transactions.addPartitions(request));
     return answer(partitions, (index) => codeForVersion(Array.isArray(result) ? result[index] : result, apiVersion, KNOWS_FENCED_FROM));
   }
 

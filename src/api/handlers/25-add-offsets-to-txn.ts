@@ -2,7 +2,7 @@
  * AddOffsetsToTxn (key 25), versions 0-4.
  *
  * Behaviour: the partition of __consumer_offsets that a group lives in becomes part of the transaction; responds when durable. Clients of
- * transaction.version 2 send none: TxnOffsetCommit v5 does it for them.
+ * transaction.version 2 send none: TxnOffsetCommit v5 does it for them. It waits and follows its coordinator as AddPartitionsToTxn does.
  */
 
 import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
@@ -14,7 +14,7 @@ import {
 } from "../../protocol/messages/add-offsets-to-txn.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
-import { codeForVersion, toProducerId } from "../transaction-answers.ts";
+import { addForClient, codeForVersion, toProducerId } from "../transaction-answers.ts";
 
 const KNOWS_FENCED_FROM = 2;
 
@@ -25,7 +25,7 @@ export class AddOffsetsToTxnHandler extends BaseHandler<AddOffsetsToTxnRequest, 
 
   async handle(request: AddOffsetsToTxnRequest, context: RequestContext): Promise<AddOffsetsToTxnResponse> {
     const { apiVersion } = context;
-    const { groups, transactions } = this.services;
+    const { groups } = this.services;
     const { transactionalId, producerId, producerEpoch, groupId } = request;
     const { transaction, group } = PERMISSIONS[25];
     if (!isAllowed(this.services, context, transaction, transactionalId))
@@ -37,12 +37,11 @@ export class AddOffsetsToTxnHandler extends BaseHandler<AddOffsetsToTxnRequest, 
     const error =
       partition === undefined
         ? ("not-available" as const)
-        : await transactions.addPartitions({
+        : await addForClient(this.services, {
             transactionalId,
             producerId: toProducerId(producerId),
             producerEpoch,
             partitions: [{ topic: GROUPS_TOPIC, partition }],
-            transactionVersion: 0,
           });
     return newAddOffsetsToTxnResponse({ errorCode: codeForVersion(error, apiVersion, KNOWS_FENCED_FROM) });
   }

@@ -8,13 +8,12 @@
  * Neighbours: `handlers/00-produce.ts` calls it before it appends; `partition/verification.ts` hands out the guards; the gate is the transaction coordinator.
  */
 import type { Clock } from "../../base/clock.ts";
-import { withDeadline } from "../../base/waits/deadline.ts";
 import type { Config } from "../../config/config.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { BatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { TransactionGate } from "../../partition/transaction-ports.ts";
-import { NO_GUARD } from "../../partition/verification.ts";
+import { MAX_VERIFICATIONS, NO_GUARD } from "../../partition/verification.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
 
@@ -87,11 +86,15 @@ export async function verifyAppends(
   const concerned = appends.filter((append) => append.log !== undefined && isTransactional(append));
   const retryMs = Math.min(config.getNumber("add.partitions.to.txn.retry.backoff.max.ms"), config.getNumber("request.timeout.ms"));
   const deadlineMs = clock.monotonicMs() + retryMs;
-  for (;;) {
+  for (let round = 1; ; round++) {
     const codes = await askOnce(services, transaction, concerned, adds);
+    // The marker of the producer's last transaction has arrived while the coordinator held the request, and has voided a guard.
+    const isVoided = (append: VerifiedAppend, index: number): boolean =>
+      codes[index] === ErrorCodes.NONE && append.guard !== NO_GUARD && startVerification(append, adds, clock) !== append.guard;
+    if (adds && round < MAX_VERIFICATIONS && concerned.some(isVoided)) continue;
     if (adds && codes.includes(ErrorCodes.CONCURRENT_TRANSACTIONS) && clock.monotonicMs() < deadlineMs) {
-      // Its last transaction is just being ended: waiting here is cheaper than the client's sending all of it again.
-      await waitForEnd(services, transaction.transactionalId ?? "", config.getNumber("add.partitions.to.txn.retry.backoff.ms"));
+      // A coordinator of release 0.2 does not hold the request. Waiting here is cheaper than the client's sending all of it again.
+      await clock.sleep(config.getNumber("add.partitions.to.txn.retry.backoff.ms"));
       continue;
     }
     concerned.forEach(({ answer }, index) => {
@@ -101,11 +104,10 @@ export async function verifyAppends(
   }
 }
 
-/** Until the transactional id has nothing under way, where that can be known, and at most so long. */
-async function waitForEnd({ gate, clock }: VerificationServices, transactionalId: string, limitMs: number): Promise<void> {
-  const over = gate.tryAwaitChange(transactionalId);
-  if (over === undefined) return clock.sleep(limitMs);
-  await withDeadline(clock, limitMs, over);
+/** Returns the guard of the verification under way, if there is one. */
+function startVerification({ log, batch }: VerifiedAppend, supportsEpochBump: boolean, clock: Clock) {
+  const { producerId, producerEpoch, baseSequence } = batch;
+  return log?.startVerification({ producerId, producerEpoch, baseSequence, supportsEpochBump }, clock.latestWallMs());
 }
 
 /** A code for each append. */
@@ -118,9 +120,7 @@ async function askOnce(
   const codes = appends.map(() => ErrorCodes.NONE as number);
   const asked: number[] = [];
   appends.forEach((append, index) => {
-    const { producerId, producerEpoch, baseSequence } = append.batch;
-    const start = { producerId, producerEpoch, baseSequence, supportsEpochBump: adds };
-    const guard = append.log?.startVerification(start, services.clock.latestWallMs());
+    const guard = startVerification(append, adds, services.clock);
     append.guard = typeof guard === "number" ? guard : NO_GUARD;
     if (guard === "stale-epoch") codes[index] = ErrorCodes.INVALID_PRODUCER_EPOCH;
     if (append.guard !== NO_GUARD) asked.push(index);

@@ -11,7 +11,7 @@ import type { MarkerResult } from "../../coordinator/marker-writer.ts";
 import type { ShardLog } from "../../coordinator/shard-log.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { MARKER_BATCH_BYTES, type TransactionGate, type TransactionMarker } from "../../partition/transaction-ports.ts";
-import { NO_GUARD } from "../../partition/verification.ts";
+import { MAX_VERIFICATIONS, NO_GUARD } from "../../partition/verification.ts";
 import { buildTransactionalBatch, encodeOffset } from "../group-records.ts";
 import type { CommittedOffset, GroupError, TransactionalCommitRequest, TransactionRefusal } from "../group-types.ts";
 import { sortOffsets } from "./sort-offsets.ts";
@@ -73,7 +73,7 @@ export class TransactionalCommits {
   }
 
   /** A guard for the append; or why there may be none. */
-  async #verify(request: TransactionalCommitRequest): Promise<number | GroupError | TransactionRefusal> {
+  async #verify(request: TransactionalCommitRequest, round = 1): Promise<number | GroupError | TransactionRefusal> {
     const { log, gate, clock, topicName, topicId, partition } = this.#options;
     const { transactionalId, producerId, producerEpoch, addsPartition, isVerified } = request;
     if (!isVerified) return NO_GUARD;
@@ -85,7 +85,10 @@ export class TransactionalCommits {
     const mode = addsPartition ? "add" : "verify";
     const partitions = [{ topicName, topicId, partition }];
     const [code = 0] = await gate.verify({ transactionalId, producerId, producerEpoch, partitions, mode });
-    return code === 0 ? guard : { gateCode: code };
+    if (code !== 0) return { gateCode: code };
+    // The marker of the producer's last transaction may have arrived while the coordinator held the request.
+    const isVoided = addsPartition && log.log.startVerification(start, clock.latestWallMs()) !== guard;
+    return isVoided && round < MAX_VERIFICATIONS ? this.#verify(request, round + 1) : guard;
   }
 
   /** Resolves when the marker is durable; the offsets of the transaction count from then on, or are gone. Rejects with a Trouble. */

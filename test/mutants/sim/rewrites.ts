@@ -49,7 +49,7 @@ export const REWRITE_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "a transactional id whose change is on its way to the log is written anew as it was",
     file: "src/transaction/transaction-state-records.ts",
-    find: " || onTheirWay.has(transactionalId)",
+    find: " || entry.isBeingWritten",
     replace: "",
   },
   {
@@ -57,7 +57,7 @@ export const REWRITE_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "transactional ids that are open or ending are left out when their log is written anew",
     file: "src/transaction/transaction-state-records.ts",
-    find: " || onTheirWay.has(transactionalId)",
-    replace: ' || onTheirWay.has(transactionalId) || fields.state === "Ongoing"',
+    find: " || entry.isBeingWritten",
+    replace: ' || entry.isBeingWritten || entry.fields.state === "Ongoing"',
   },
 ];

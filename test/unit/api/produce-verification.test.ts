@@ -111,14 +111,14 @@ describe("verification before a transaction's first batch", () => {
     expect(log.lastStableOffset).toBe(log.highWatermark);
   });
 
-  test("with an epoch per transaction the late marker of the last one makes the producer send the batch again", async () => {
+  test("with an epoch per transaction the late marker of the last one makes the broker ask again, three times at most", async () => {
     const { api, gate, log } = await harness();
     gate.onQuestion = () => {
-      gate.onQuestion = undefined;
-      endTransaction(api, log, { producerId: 7, producerEpoch: 0, isCommit: true, transactionVersion: 2 });
+      if (gate.questions.length <= 4) endTransaction(api, log, { producerId: 7, producerEpoch: 0, isCommit: true, transactionVersion: 2 });
     };
-    expect((await produce(api, { producerId: 7, sequence: 0 })).errorCode).toBe(ErrorCodes.NOT_ENOUGH_REPLICAS);
-    expect((await produce(api, { producerId: 7, sequence: 0 })).errorCode).toBe(0);
+    const send = async () => ({ code: (await produce(api, { producerId: 7, sequence: 0 })).errorCode, asked: gate.questions.length });
+    expect(await send()).toEqual({ code: ErrorCodes.NOT_ENOUGH_REPLICAS, asked: 3 });
+    expect(await send()).toEqual({ code: ErrorCodes.NONE, asked: 5 });
   });
 
   test("a higher sequence does not overtake a lower one that was refused and comes again", async () => {

@@ -66,7 +66,7 @@ export class ShardHarness {
         partition: 0,
         topicName: "__consumer_offsets",
         topicId: LOG_TOPIC_ID,
-        gate: { verify: async ({ partitions }) => partitions.map(() => 0), tryAwaitChange: () => undefined },
+        gate: { verify: async ({ partitions }) => partitions.map(() => 0) },
         settings: {
           initialRebalanceDelayMs: 10,
           maxSize: 1_000,

@@ -159,7 +159,6 @@ export class ApiHarnessOver<Held extends Storage> {
     };
     const gate: TransactionGate = transactions ?? {
       verify: (request) => coordinator.verify(request),
-      tryAwaitChange: (transactionalId) => coordinator.tryAwaitChange(transactionalId),
     };
     const shareCoordinator = new ShareStateCoordinator({ ...shared, metrics: parts.shareMetrics ?? NO_METRICS });
     const shareState = new ClusterShareState({ ...shared, local: shareCoordinator, peers: NO_PEERS, nodeId: config.nodeId });

@@ -40,11 +40,11 @@ test("owners that add their partitions at the same moment are all admitted", asy
   expect(await h.services.transactions.describe("x")).toMatchObject({ partitions: [0, 1, 2].map((partition) => ({ partition })) });
 });
 
-test("a coordinator that moves is asked again, for a second at most", async () => {
+test("a coordinator that moves is asked again, for three seconds at most", async () => {
   const { askRemote, pass } = await makeWorld();
   const codes: number[] = [NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, NONE];
   const answers = Promise.all([askRemote(() => codes.shift()!), askRemote(() => COORDINATOR_LOAD_IN_PROGRESS)]);
-  await pass(1_000);
+  await pass(3_000);
   expect(await answers).toEqual([[NONE], [COORDINATOR_LOAD_IN_PROGRESS]]);
 });
 

@@ -4,6 +4,7 @@ import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { endTxnApi, newEndTxnRequest } from "../../../src/protocol/messages/end-txn.ts";
 import { listTransactionsApi, newListTransactionsRequest } from "../../../src/protocol/messages/list-transactions.ts";
 import { newOffsetFetchRequest, newOffsetFetchRequestTopic, offsetFetchApi } from "../../../src/protocol/messages/offset-fetch.ts";
+import { HOLD_MS } from "../../../src/transaction/held-requests.ts";
 import type { ProducerIdentity } from "../../../src/transaction/transaction-types.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import {
@@ -201,7 +202,10 @@ test("B1: after a store that refused every append has room again, all that waite
   await h.clock.advance(30_001);
   await rounds(3);
   expect(answer).toBe("not-available");
-  expect(await h.services.transactions.initProducerId(TAKE_OVER)).toBe("concurrent-transactions");
+  const held = h.services.transactions.initProducerId(TAKE_OVER);
+  await rounds(3);
+  await h.clock.advance(HOLD_MS);
+  expect(await held).toBe("concurrent-transactions");
   h.storage.grant();
   await rounds(8);
   expect(await describeState(h)).toBe("CompleteCommit");

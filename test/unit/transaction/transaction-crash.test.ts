@@ -50,7 +50,7 @@ test("a crash at any step of the end: what was answered as committed is committe
     expect(await fetchCommitted(h, 0)).toMatchObject({ errorCode: 0 });
     // Whoever comes next aborts what is open, and works on.
     const taken = await h.services.transactions.initProducerId(TAKE_OVER);
-    if (state === "Ongoing") expect(taken).toBe("concurrent-transactions");
+    expect(taken).toMatchObject({ producerEpoch: 2 });
     await rounds(8);
     expect(await offsetOf(h, true)).toBe(state === "Ongoing" ? undefined : 42n);
   }
