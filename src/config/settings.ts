@@ -80,7 +80,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Pause between attempts to add a partition to a transaction while the coordinator is still ending the producer's previous one.",
   ),
   "add.partitions.to.txn.retry.backoff.max.ms": used(
-    "How long a broker retries adding a partition to a transaction before the producer receives CONCURRENT_TRANSACTIONS.",
+    "How long a broker retries adding a partition to a transaction before the producer receives CONCURRENT_TRANSACTIONS. The coordinator itself holds each attempt for up to 3 s.",
   ),
   "group.initial.rebalance.delay.ms": used("How long a new classic group waits for more members before its first rebalance."),
   "group.max.size": used("Maximum number of members of a classic group."),

@@ -39,6 +39,11 @@ export interface SoakKind {
   readonly minStrikes?: number;
 }
 
+const WITH_TRANSACTIONS = [
+  ...["transactions", "cluster-transactions", "cluster-recovery", "cluster-disasters"],
+  ...["machines-s3", "machines-peer", "express-mirror", "zones-transactions"],
+];
+
 export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   // All scenarios of one machine.
   mixed: {
@@ -62,6 +67,13 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
     shareOf: ({ nodes }) => nodes?.disasters?.soakShare ?? 0,
     minOperationsPerSecond: 10,
     faults: DISASTER_KINDS,
+    crashPoints: [],
+  },
+  // The scenarios of other kinds that have most transactions, with lost machines and lost WALs.
+  transactions: {
+    shareOf: ({ name }) => (WITH_TRANSACTIONS.includes(name) ? 1 : 0),
+    minOperationsPerSecond: 0.5,
+    faults: [],
     crashPoints: [],
   },
   // Brokers on hosts of their own. Most of the time goes into what happens to hosts.
