@@ -1,11 +1,12 @@
 /**
  * The time of a transaction, in ms and in durable writes. Needs Kafka's jars and the Python clients.
  *
- *   bun test/bench/transactions.ts [--server EXECUTABLE] [--wal device,express,s3] [--brokers 1,3] [--rows java,librdkafka,streams] [--seconds 8]
+ *   bun test/bench/transactions.ts [--server EXECUTABLE] [--wal device,express,s3] [--brokers 1,3] [--rows java,librdkafka,streams,aborts] [--seconds 8]
  *
  * A producer commits one transaction after the other, each with a record for six partitions and a group's offset. A durable write is the
  * median of plain acknowledgements, also one after the other. With three brokers, the first has only the transaction's coordinator. The row
  * `streams` is the time from input to committed output in Kafka Streams with exactly-once, which commits every 100 ms.
+ * The row `aborts` counts the errors of 1,000 aborts right after a commit. With several brokers the coordinator moves once a second.
  */
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -39,6 +40,14 @@ async function spread(stage: Stage): Promise<void> {
   for (const name of TOPICS) await Promise.all([stage.move(`${name}:0,1,2`, 2), stage.move(`${name}:3,4,5`, 3)]);
 }
 
+async function countAbortErrors(stage: Stage, brokerCount: number): Promise<string> {
+  const running = mustRunTool([python, join(SOURCES, "producers.py"), stage.bootstrap, "aborts", "1000"]);
+  let moveCount = 0;
+  while (brokerCount > 1 && (await Promise.race([running, Bun.sleep(1_000)])) === undefined)
+    await stage.move("__transaction_state", 1 + (++moveCount % brokerCount));
+  return `1,000 aborts beside ${moveCount} moves: ${(await running).trim()}`;
+}
+
 const findShare = (times: readonly number[], share: number): number => times[Math.floor(share * times.length)] ?? Number.NaN;
 
 await compileJava(CLASSES, join(kafkaPeerHome, "streams-lib", "*"), join(SOURCES, "Transactions.java"));
@@ -54,6 +63,10 @@ for (const name of values.wal.split(",")) {
     if (brokerCount >= 3) await spread(stage);
     const writeMs = findShare(await readTimes("write", stage, String(Number(values.seconds) / 2)), 0.5);
     for (const row of values.rows.split(",")) {
+      if (row === "aborts") {
+        console.log(await countAbortErrors(stage, brokerCount));
+        continue;
+      }
       const times = await readTimes(row, stage);
       const shares = [0.5, 0.99].map((share) => findShare(times, share));
       const figures = [...shares, ...shares.map((ms) => ms / writeMs)].map((figure) => figure.toFixed(1));

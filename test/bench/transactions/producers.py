@@ -63,12 +63,12 @@ def commit_and_abort(number):
     return errors
 
 
-def count_values():
+def count_values(least):
     consumer = Consumer({**BASE, "group.id": "reader", "enable.partition.eof": True, "enable.auto.commit": False})
     consumer.assign([TopicPartition("output", partition, 0) for partition in range(PARTITIONS)])
     values, ended, deadline = Counter(), set(), time.monotonic() + PATIENCE_S
     # The markers of the last transactions may still be on their way.
-    while (len(ended) < PARTITIONS or values["committed"] < amount) and time.monotonic() < deadline:
+    while (len(ended) < PARTITIONS or values["committed"] < least) and time.monotonic() < deadline:
         message = consumer.poll(1)
         if message is None:
             continue
@@ -82,7 +82,7 @@ def count_values():
 def aborts():
     with ThreadPoolExecutor(PRODUCERS) as pool:
         errors = Counter(error for own in pool.map(commit_and_abort, range(PRODUCERS)) for error in own)
-    return {"errors": errors, "values": count_values()}
+    return {"errors": errors, "values": count_values(amount - errors.total())}
 
 
 print(json.dumps({"loop": loop, "aborts": aborts}[command]()))
