@@ -1,6 +1,8 @@
 //! Threads for the bytes of segment objects. They give way to the event loop and to the WAL's threads.
 //!
 //! The runtime's pool cannot be used for that: a thread without privileges cannot take a higher priority again.
+//!
+//! Work begins in the order of its arrival, so none starves. Long work lets the short work that waits go before each of its steps.
 
 use std::collections::VecDeque;
 use std::io;
@@ -19,7 +21,10 @@ const SLICE: Duration = Duration::from_millis(10);
 /// The event loop's. It waits no longer than that for a thread that has taken its core.
 const LOOP_SLICE: Duration = Duration::from_micros(500);
 
-type Work = Box<dyn FnOnce() + Send>;
+struct Work {
+    run: Box<dyn FnOnce() + Send>,
+    is_long: bool,
+}
 
 struct Pool {
     waiting: VecDeque<Work>,
@@ -33,12 +38,35 @@ static ARRIVED: Condvar = Condvar::new();
 
 /// Runs `work` on one of the threads. If the system allows no thread at all, it runs on the caller's.
 pub fn run(work: impl FnOnce() + Send + 'static) {
-    submit(Box::new(work), VecDeque::push_back);
+    submit(Work { run: Box::new(work), is_long: false }, VecDeque::push_back);
+}
+
+/// As `run`, for work that calls `let_short_work_pass` before each of its steps.
+pub fn run_long(work: impl FnOnce() + Send + 'static) {
+    submit(Work { run: Box::new(work), is_long: true }, VecDeque::push_back);
 }
 
 /// As `run`, before all that waits.
 pub fn run_first(work: impl FnOnce() + Send + 'static) {
-    submit(Box::new(work), VecDeque::push_front);
+    submit(Work { run: Box::new(work), is_long: false }, VecDeque::push_front);
+}
+
+/// Runs the short work that waits now on the calling thread. Later arrivals wait for the next call, so the caller always advances.
+pub fn let_short_work_pass() {
+    run_short_work(&POOL);
+}
+
+fn run_short_work(pool: &Mutex<Pool>) {
+    let lock = || pool.lock().expect("a panic ends the process");
+    let count = lock().waiting.iter().filter(|work| !work.is_long).count();
+    // One at a time, because other threads may become free meanwhile.
+    let take = || {
+        let waiting = &mut lock().waiting;
+        waiting.iter().position(|work| !work.is_long).and_then(|at| waiting.remove(at))
+    };
+    for work in std::iter::from_fn(take).take(count) {
+        (work.run)();
+    }
 }
 
 fn submit(work: Work, enqueue: fn(&mut VecDeque<Work>, Work)) {
@@ -48,7 +76,7 @@ fn submit(work: Work, enqueue: fn(&mut VecDeque<Work>, Work)) {
     }
     if pool.threads == 0 {
         drop(pool);
-        return work();
+        return (work.run)();
     }
     enqueue(&mut pool.waiting, work);
     drop(pool);
@@ -67,7 +95,7 @@ fn spawn() -> io::Result<()> {
     let serve = || {
         give_way();
         while let Some(work) = take() {
-            work();
+            (work.run)();
         }
     };
     std::thread::Builder::new().name("weir-background".into()).spawn(serve).map(drop)
@@ -145,6 +173,30 @@ mod tests {
         drop(sender);
         assert_eq!(receiver.iter().collect::<Vec<_>>(), [(before + NICENESS).min(19); 100]);
         assert_eq!(niceness(), before);
+    }
+
+    #[test]
+    fn short_work_that_waits_passes_long_work_and_later_arrivals_do_not() {
+        static OWN: Mutex<Pool> = Mutex::new(Pool { waiting: VecDeque::new(), threads: 0, idle: 0, max_threads: 0 });
+        static DONE: Mutex<Vec<&str>> = Mutex::new(Vec::new());
+        fn add(name: &'static str, is_long: bool) {
+            let run = Box::new(move || {
+                DONE.lock().expect("no panic").push(name);
+                if name == "read" {
+                    add("later read", false);
+                }
+            });
+            OWN.lock().expect("no panic").waiting.push_back(Work { run, is_long });
+        }
+        add("compression", true);
+        add("read", false);
+        add("more compression", true);
+        add("copy", false);
+        run_short_work(&OWN);
+        assert_eq!(*DONE.lock().expect("no panic"), ["read", "copy"]);
+        run_short_work(&OWN);
+        assert_eq!(*DONE.lock().expect("no panic"), ["read", "copy", "later read"]);
+        assert_eq!(OWN.lock().expect("no panic").waiting.len(), 2);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! zstd compression of many blocks with one call, in the caller's memory, on a background thread.
 
 use std::cell::RefCell;
+use std::time::Duration;
 
 use napi::bindgen_prelude::{Object, Uint8Array, Uint32Array};
 use napi::{Env, Error};
@@ -17,9 +18,19 @@ thread_local! {
 }
 
 /// `spans` has a start and a length for each block. A frame shorter than `max_share` of its block replaces the block's beginning and its length.
-fn compress(bytes: &mut [u8], spans: &mut [u32], level: i32, max_share: f64) -> Result<(), &'static str> {
+/// Returns the processor time that it took, without that of `before_block`.
+fn compress(
+    bytes: &mut [u8],
+    spans: &mut [u32],
+    level: i32,
+    max_share: f64,
+    mut before_block: impl FnMut(),
+) -> Result<Duration, &'static str> {
     COMPRESSOR.with_borrow_mut(|(context, frame)| {
+        let mut took = Duration::ZERO;
         for span in spans.chunks_exact_mut(2) {
+            before_block();
+            let began = background::thread_time();
             let (start, length) = (span[0] as usize, span[1] as usize);
             let block = bytes.get_mut(start..start + length).ok_or("a block lies outside its memory")?;
             frame.clear();
@@ -29,10 +40,11 @@ fn compress(bytes: &mut [u8], spans: &mut [u32], level: i32, max_share: f64) -> 
                 block[..frame.len()].copy_from_slice(frame);
                 span[1] = frame.len() as u32;
             }
+            took += background::thread_time().saturating_sub(began);
         }
         frame.clear();
         frame.shrink_to(KEPT_BYTES);
-        Ok(())
+        Ok(took)
     })
 }
 
@@ -46,16 +58,14 @@ pub fn zstd_compress_blocks(
     max_share: f64,
 ) -> napi::Result<Object<'_>> {
     let (deferred, promise) = env.create_deferred()?;
-    background::run(move || {
-        let began = background::thread_time();
+    background::run_long(move || {
         // SAFETY: JavaScript's promise (`BlockJobs.zstdCompressBlocks`): until the job settles nobody else reads, writes, moves or frees the arrays.
         // The references in this closure keep them from being collected.
-        let result = unsafe { compress(bytes.as_mut(), spans.as_mut(), level, max_share) };
-        let took = background::thread_time().saturating_sub(began);
+        let result = unsafe { compress(bytes.as_mut(), spans.as_mut(), level, max_share, background::let_short_work_pass) };
         deferred.resolve(move |_| {
             // On the event loop, where a reference is released without another hop.
             drop((bytes, spans));
-            result.map(|()| took.as_secs_f64() * 1e3).map_err(Error::from_reason)
+            result.map(|took| took.as_secs_f64() * 1e3).map_err(Error::from_reason)
         });
     });
     Ok(promise)
@@ -72,9 +82,9 @@ mod tests {
         let before = [&short[..], &words, &short, &words].concat();
         let mut bytes = before.clone();
         let mut spans = [13, 2400, 2413, 13];
-        assert_eq!(compress(&mut bytes, &mut spans, 1, 0.001), Ok(()));
+        assert!(compress(&mut bytes, &mut spans, 1, 0.001, || {}).is_ok());
         assert_eq!((&bytes, spans), (&before, [13, 2400, 2413, 13]));
-        assert_eq!(compress(&mut bytes, &mut spans, 1, 0.95), Ok(()));
+        assert!(compress(&mut bytes, &mut spans, 1, 0.95, || {}).is_ok());
         let end = 13 + spans[1] as usize;
         let mut content = Vec::with_capacity(2400);
         zstd_safe::decompress(&mut content, &bytes[13..end]).expect("a frame");
@@ -83,8 +93,15 @@ mod tests {
     }
 
     #[test]
+    fn other_work_gets_a_turn_before_each_block() {
+        let mut turns = 0;
+        assert!(compress(&mut [0; 30], &mut [0, 10, 10, 10, 20, 10], 1, 1.0, || turns += 1).is_ok());
+        assert_eq!(turns, 3);
+    }
+
+    #[test]
     fn a_block_outside_the_memory_is_an_error() {
-        assert!(compress(&mut [0; 10], &mut [5, 6], 1, 1.0).is_err());
-        assert!(compress(&mut [0; 10], &mut [u32::MAX, u32::MAX], 1, 1.0).is_err());
+        assert!(compress(&mut [0; 10], &mut [5, 6], 1, 1.0, || {}).is_err());
+        assert!(compress(&mut [0; 10], &mut [u32::MAX, u32::MAX], 1, 1.0, || {}).is_err());
     }
 }
