@@ -27,6 +27,7 @@ export class Turns {
   readonly #clock: Clock;
   readonly #work: string;
   #endMs: number;
+  #pause: Promise<void> | undefined;
 
   /** `work` is as in `noteWork`. */
   constructor(clock: Clock, work: string) {
@@ -40,9 +41,16 @@ export class Turns {
     return this.#clock.monotonicMs() >= this.#endMs;
   }
 
-  async next(): Promise<void> {
+  /** Several lanes of one work share the pause and the next turn. Otherwise eight lanes would take eight turns in a row. */
+  next(): Promise<void> {
+    this.#pause ??= this.#letOthersRun();
+    return this.#pause;
+  }
+
+  async #letOthersRun(): Promise<void> {
     const pausedMs = this.#clock.monotonicMs();
     await new Promise<void>((resolve) => this.#clock.defer(resolve));
+    this.#pause = undefined;
     noteWork(this.#work);
     const nowMs = this.#clock.monotonicMs();
     this.#endMs = nowMs + Math.min(Math.max(SHARE * (nowMs - pausedMs), MIN_TURN_MS), MAX_TURN_MS);

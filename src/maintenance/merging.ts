@@ -133,7 +133,7 @@ export class Merging {
     const { signal } = this.#tasks;
     const isThorough = isDue || this.#isBehind;
     const stepBytes = (this.#options.limit.getBytesPerSecond() * STEP_SECONDS) / 2;
-    const listStreams = (): readonly MergeStream[] => this.#listStreams(findTierLimits);
+    const listStreams = (): Promise<readonly MergeStream[]> => this.#listStreams(findTierLimits);
     const isEarlyDue = this.#checks % (CHECKS_PER_INTERVAL / CROWDED.mergesPerInterval) === 0 && isCrowded(this.#options.metadata.image);
     await this.#attempt(() => this.#mergeUploads(isDue || isEarlyDue ? 2 : MANY_INPUTS));
     const hasMoreTiers = await this.#attempt(() => this.#mergeTiers(isThorough, stepBytes));
@@ -162,7 +162,7 @@ export class Merging {
     const { merger, clock, logger } = this.#options;
     for (;;) {
       const startMs = clock.monotonicMs();
-      const streams = this.#listStreams(findRangeLimits);
+      const streams = await this.#listStreams(findRangeLimits);
       const inputs = await merger.findInputs(streams);
       if (inputs.size < MANY_INPUTS) this.#caughtUpMs = startMs;
       if (inputs.size < minInputs) return;
@@ -176,16 +176,15 @@ export class Merging {
   /** Copies about `maxBytes` at most. Returns true when it has left work undone. */
   async #mergeTiers(isThorough: boolean, maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;
-    const { image } = metadata;
-    const spareCount = isCrowded(image) ? TIER_RANGES : SPARE_RANGES;
+    const spareCount = isCrowded(metadata.image) ? TIER_RANGES : SPARE_RANGES;
     // A thorough pass looks at unchanged partitions too, because a topic's settings may have changed.
     const isWorthALook = ({ topicId, partition }: StreamId): boolean => {
-      const { ranges } = image.getPartitionState(topicId, partition)!;
+      const { ranges } = metadata.image.getPartitionState(topicId, partition)!;
       if (!isThorough && (ranges.count <= spareCount || this.#tiered.has(ranges))) return false;
       this.#tiered.add(ranges);
       return true;
     };
-    const streams = this.#listStreams(findTierLimits, isWorthALook);
+    const streams = await this.#listStreams(findTierLimits, isWorthALook);
     const { result, hasMore } = await this.#mergeRuns(streams, (each) => this.#planTiers(each), maxBytes);
     if (result !== undefined) logger.info("merge.tiered", "segment objects from earlier merges were merged into still larger ones", result);
     return hasMore;
@@ -195,7 +194,8 @@ export class Merging {
   async #separate(maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return false;
-    const { result, hasMore } = await this.#mergeRuns(this.#listStreams(findTierLimits), (each) => this.#planSeparation(each), maxBytes);
+    const streams = await this.#listStreams(findTierLimits);
+    const { result, hasMore } = await this.#mergeRuns(streams, (each) => this.#planSeparation(each), maxBytes);
     if (result !== undefined)
       logger.info("merge.separated", "large offset ranges were copied out of shared segment objects into objects of their own", result);
     return hasMore;
@@ -231,12 +231,12 @@ export class Merging {
     if (!merger.hasSpareProcessors()) return false;
     const isKeptLong = ({ topicId }: StreamId): boolean =>
       isWorthCompressing(topicRules.get(metadata.image.getTopicById(topicId)!), config);
-    const keys = await merger.findYielded(this.#listStreams(findTierLimits, isKeptLong));
+    const keys = await merger.findYielded(await this.#listStreams(findTierLimits, isKeptLong));
     let bytes = 0;
     for (let at = 0; at < keys.length; at += YIELDED_INPUTS) {
       if (bytes >= maxBytes || !merger.hasSpareProcessors()) return bytes > 0;
       const inputs = new Set(keys.slice(at, at + YIELDED_INPUTS));
-      const result = await merger.merge(this.#listStreams(findTierLimits), inputs, this.#tasks.signal, true);
+      const result = await merger.merge(await this.#listStreams(findTierLimits), inputs, this.#tasks.signal, true);
       if (result.outputCount > 0)
         logger.info("merge.compressed", "segment objects that had been uploaded without compression were compressed", { ...result });
       bytes += result.outputBytes;
@@ -270,14 +270,21 @@ export class Merging {
     });
   }
 
-  #listStreams(findLimits: (rules: TopicRules) => RangeLimits, isWanted = (_: StreamId) => true): readonly MergeStream[] {
-    const { ownership, metadata, topicRules, ranges } = this.#options;
-    const { image } = metadata;
-    return [...ownership.list()].filter(isWanted).map((stream) => {
-      const limits = findLimits(topicRules.get(image.getTopicById(stream.topicId)!));
-      // Deleted batches above the checkpoint hold producer state that lies nowhere else.
-      const keepFrom = Math.min(image.getPartition(stream.topicId, stream.partition)!.logStartOffset, ranges.getStateEnd(stream));
-      return { stream, ...limits, keepFrom, border: metadata.getCompactedEnd(stream) };
-    });
+  async #listStreams(findLimits: (rules: TopicRules) => RangeLimits, isWanted = (_: StreamId) => true): Promise<readonly MergeStream[]> {
+    const { ownership, metadata, topicRules, ranges, clock } = this.#options;
+    const turns = new Turns(clock, "merging");
+    const streams: MergeStream[] = [];
+    for (const stream of ownership.list()) {
+      if (isWanted(stream)) {
+        const { image } = metadata;
+        const { maxSpanMs, maxBytes } = findLimits(topicRules.get(image.getTopicById(stream.topicId)!));
+        // Deleted batches above the checkpoint hold producer state that lies nowhere else.
+        const keepFrom = Math.min(image.getPartition(stream.topicId, stream.partition)!.logStartOffset, ranges.getStateEnd(stream));
+        streams.push({ stream, maxSpanMs, maxBytes, keepFrom, border: metadata.getCompactedEnd(stream) });
+      }
+      // The pause comes last, so that the next partition is still owned when it is looked at.
+      if (turns.isOver) await turns.next();
+    }
+    return streams;
   }
 }

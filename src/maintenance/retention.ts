@@ -18,6 +18,7 @@ import { assert } from "../base/assert.ts";
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
+import { Turns } from "../base/turns.ts";
 import type { LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
@@ -163,11 +164,16 @@ export class Retention {
     const starts: LogStart[] = [];
     const trims: TopicTrim[] = [];
     const pages = await this.#readFrontPages();
-    const held = this.#listHeld(pages);
+    const held = await this.#listHeld(pages);
     const findings: Findings = { pages, limits: held.length === 0 ? new Map() : await this.#askHold(held) };
     const nowMs = clock.earliestWallMs();
     const guard = new RetentionGuard(this.#options);
-    for (const topic of metadata.image.topics()) {
+    const turns = new Turns(clock, "retention");
+    for (const { topicId } of metadata.image.topics()) {
+      if (turns.isOver) await turns.next();
+      // A topic is planned within one turn, by the settings that it has then.
+      const topic = metadata.image.getTopicById(topicId);
+      if (topic === undefined) continue;
       const first = starts.length;
       if (this.#options.topicRules.get(topic).isDeleted) trims.push(this.#collect(topic, findings, starts, nowMs));
       guard.check(topic, (rules) => starts.slice(first).some((start) => this.#deletesMore(start, pages, rules, nowMs)));
@@ -202,16 +208,20 @@ export class Retention {
   }
 
   /** The logs with a table in which records are due. */
-  #listHeld(pages: ReadPages): readonly DueLog[] {
+  async #listHeld(pages: ReadPages): Promise<readonly DueLog[]> {
     const { metadata, ownership, ranges, topicRules, hold, clock } = this.#options;
-    return [...ownership.list()].flatMap((stream) => {
+    const turns = new Turns(clock, "retention");
+    const held: DueLog[] = [];
+    for (const stream of ownership.list()) {
+      if (turns.isOver) await turns.next();
       const topic = metadata.image.getTopicById(stream.topicId);
-      if (topic === undefined || !topicRules.get(topic).isDeleted || hold?.covers(topic) !== true) return [];
+      if (topic === undefined || !topicRules.get(topic).isDeleted || hold?.covers(topic) !== true) continue;
       const logStartOffset = metadata.image.getPartition(stream.topicId, stream.partition)?.logStartOffset ?? 0;
       const opened = openPages(ranges.getRanges(stream), pages.get(streamKey(stream)));
       const offset = findRetainedStart(opened, logStartOffset, this.#getRules(topic), clock.earliestWallMs());
-      return offset > logStartOffset ? [{ topic, stream, offset }] : [];
-    });
+      if (offset > logStartOffset) held.push({ topic, stream, offset });
+    }
+    return held;
   }
 
   /** A page in which the hold ends stays whole, until `paging/` has paged it in. */
@@ -223,9 +233,11 @@ export class Retention {
 
   /** Reads the pages in which the logs will begin. */
   async #readFrontPages(): Promise<ReadPages> {
-    const { metadata, ownership, topicRules } = this.#options;
+    const { metadata, ownership, topicRules, clock } = this.#options;
+    const turns = new Turns(clock, "retention");
     const pages = new Map<StreamKey, ReadonlyMap<string, readonly CommittedRange[]>>();
     await forEachAtOnce(ownership.list(), PAGES_AT_ONCE, async (stream) => {
+      if (turns.isOver) await turns.next();
       const topic = metadata.image.getTopicById(stream.topicId);
       if (topic === undefined || !topicRules.get(topic).isDeleted || this.#tasks.isClosed) return;
       const own = await this.#readFrontPagesOf(topic, stream);

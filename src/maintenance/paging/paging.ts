@@ -186,17 +186,21 @@ export class Paging {
   }
 
   async *#listRuns(): AsyncGenerator<{ readonly stream: StreamId; readonly run: readonly RangeEntry[] }> {
-    const { metadata, ownership, clock } = this.#options;
-    const streams = [...ownership.list()];
-    for (const { topicId, partitions, hidden } of metadata.isController ? metadata.image.topicsAndHidden() : []) {
-      if (hidden !== undefined) for (const partition of partitions.keys()) streams.push({ topicId, partition });
-    }
+    const { metadata, clock } = this.#options;
     const turns = new Turns(clock, "paging");
-    for (const stream of streams) {
+    for (const stream of this.#listStreams()) {
       if (turns.isOver) await turns.next();
       const topic = this.#findKept(stream);
       if (topic === undefined) continue;
       for (const run of planPageOuts(metadata.image, stream, this.#makeRules(topic, stream))) yield { stream, run };
+    }
+  }
+
+  *#listStreams(): Generator<StreamId> {
+    const { metadata, ownership } = this.#options;
+    yield* ownership.list();
+    for (const { topicId, partitions, hidden } of metadata.isController ? metadata.image.topicsAndHidden() : []) {
+      if (hidden !== undefined) for (const partition of partitions.keys()) yield { topicId, partition };
     }
   }
 

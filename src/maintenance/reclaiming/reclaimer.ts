@@ -62,7 +62,7 @@ export class Reclaimer {
    * Copies up to about `maxBytes`. `listStreams` gives this broker's partitions. True: more is due. Rejects with a Trouble, or with
    * `signal.reason`.
    */
-  async run(listStreams: () => readonly MergeStream[], maxBytes: number, signal: AbortSignal): Promise<boolean> {
+  async run(listStreams: () => Promise<readonly MergeStream[]>, maxBytes: number, signal: AbortSignal): Promise<boolean> {
     const { metadata, merger, config, clock, logger } = this.#options;
     const intervalMs = config.getNumber("merge.interval.ms");
     const waitMs = getRemovalWaitMs(config);
@@ -77,7 +77,7 @@ export class Reclaimer {
     this.#overdueCount = overdue.length;
     if (chosen.length === 0) return false;
 
-    const streams = await this.#freeState(listStreams(), chosen, overdue, signal);
+    const streams = await this.#freeState(await listStreams(), chosen, overdue, signal);
     for (const { stream, keepFrom = 0 } of streams) {
       const logStartOffset = metadata.image.getPartition(stream.topicId, stream.partition)?.logStartOffset ?? keepFrom;
       assert(keepFrom <= logStartOffset, "reclaiming leaves out only deleted records", keepFrom, logStartOffset);
