@@ -81,6 +81,11 @@ export interface TailOptions extends StoreCallOptions {
   readonly objectBytes?: number | undefined;
 }
 
+export interface ListOptions extends StoreCallOptions {
+  /** Asks for short pages. A store may ignore it. */
+  readonly pageLength?: number;
+}
+
 export interface ObjectTail {
   readonly bytes: Uint8Array;
   /** The size of the whole object. */
@@ -114,7 +119,7 @@ export interface ObjectStore {
   head(key: string, options?: StoreCallOptions): Promise<ObjectInfo | undefined>;
 
   /** Keys that begin with `prefix`, in byte order, after `after`. At most 1,000 a page. Directory buckets cannot do this. */
-  list(prefix: string, after?: string, options?: StoreCallOptions): Promise<ListPage>;
+  list(prefix: string, after?: string, options?: ListOptions): Promise<ListPage>;
 
   /**
    * All keys below `folder`, which ends with "/", in any order and at most 1,000 a page. This also works on directory buckets, so it is the
@@ -156,9 +161,14 @@ export interface ObjectStore {
 }
 
 /** All pages of `list`, in the order of the keys. */
-export async function* listPages(store: Pick<ObjectStore, "list">, prefix: string, after?: string): AsyncGenerator<readonly ObjectInfo[]> {
+export async function* listPages(
+  store: Pick<ObjectStore, "list">,
+  prefix: string,
+  after?: string,
+  options?: ListOptions,
+): AsyncGenerator<readonly ObjectInfo[]> {
   do {
-    const page = await store.list(prefix, after);
+    const page = await store.list(prefix, after, options);
     yield page.objects;
     after = page.next;
   } while (after !== undefined);

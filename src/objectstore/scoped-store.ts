@@ -4,6 +4,7 @@ import type {
   FolderPage,
   GetOptions,
   KeptObject,
+  ListOptions,
   ListPage,
   ObjectInfo,
   ObjectStore,
@@ -44,7 +45,7 @@ export class ScopedStore extends StoreDecorator {
     return info === undefined ? undefined : { ...info, key };
   }
 
-  override async list(prefix: string, after?: string, options?: StoreCallOptions): Promise<ListPage> {
+  override async list(prefix: string, after?: string, options?: ListOptions): Promise<ListPage> {
     const page = await this.inner.list(this.#prefix + prefix, after === undefined ? undefined : this.#prefix + after, options);
     const objects = page.objects.map((object) => ({ ...object, key: this.#unscope(object.key) }));
     return { ...page, objects, next: page.next === undefined ? undefined : this.#unscope(page.next) };

@@ -4,6 +4,7 @@ import type {
   FolderPage,
   GetOptions,
   KeptObject,
+  ListOptions,
   ListPage,
   ObjectInfo,
   ObjectStore,
@@ -93,7 +94,7 @@ export abstract class StoreDecorator implements EveryMember {
     return this.#call("head", key, 0, options, (sent) => this.inner.head(key, sent));
   }
 
-  list(prefix: string, after?: string, options?: StoreCallOptions): Promise<ListPage> {
+  list(prefix: string, after?: string, options?: ListOptions): Promise<ListPage> {
     return this.#call("list", prefix, 0, options, (sent) => this.inner.list(prefix, after, sent));
   }
 

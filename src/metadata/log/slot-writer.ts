@@ -75,7 +75,7 @@ export class SlotWriter {
         if (!mayReadAgain(error, ++failures)) throw error;
       }
     }
-    const lowest = await this.#insist(key, signal, () => floor.read(options));
+    const lowest = await this.#insist(key, signal, () => floor.read({ ...options, isAwaited: true }));
     return slot >= lowest ? "won" : "lost";
   }
 

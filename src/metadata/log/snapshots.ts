@@ -47,6 +47,8 @@ interface Listing {
 
 const WHOLE_KEPT = 2;
 const LOAD_ATTEMPTS = 3;
+/** The AWS SDK reads a listing, and writes a deletion, in one turn of the event loop. 1,000 keys take tens of milliseconds. */
+const SLOTS_PER_PAGE = 100;
 
 export class Snapshots {
   readonly #deps: SnapshotsDependencies;
@@ -207,7 +209,7 @@ export class Snapshots {
   async #deleteSlotsBelow(floor: number): Promise<void> {
     const { store } = this.#deps;
     const firstLive = slotKey(floor);
-    for await (const objects of listPages(store, LOG_PREFIX)) {
+    for await (const objects of listPages(store, LOG_PREFIX, undefined, { pageLength: SLOTS_PER_PAGE })) {
       const dead = objects.map((object) => object.key).filter((key) => key < firstLive);
       if (dead.length > 0) await deleteAll(store, dead);
       if (dead.length < objects.length) return;

@@ -71,7 +71,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
   protected abstract readTail(call: Call, lengthBytes: number, objectBytes: number): Promise<Store.ObjectTail | undefined>;
   protected abstract readInfo(call: Call): Promise<Store.ObjectInfo | undefined>;
   /** The page may begin with the key `after`. Its keys have no prefix of the store. */
-  protected abstract readPage(call: Call, after: string | undefined, token: string | undefined): Promise<Store.FolderPage>;
+  protected abstract readPage(call: Call, after: string | undefined, token: string | undefined, length?: number): Promise<Store.FolderPage>;
   protected abstract warmUp(): Promise<unknown>;
   abstract delete(keys: readonly string[], options?: CallOptions): Promise<readonly Store.KeptObject[]>;
 
@@ -132,9 +132,9 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
     return this.call("head", key, options, (call) => this.readInfo(call));
   }
 
-  async list(prefix: string, after?: string, options?: CallOptions): Promise<Store.ListPage> {
+  async list(prefix: string, after?: string, options?: Store.ListOptions): Promise<Store.ListPage> {
     assertListPrefix(prefix);
-    return this.call("list", prefix, options, (call) => this.listAfter(call, after));
+    return this.call("list", prefix, options, (call) => this.listAfter(call, after, options?.pageLength));
   }
 
   async listFolder(folder: string, token?: string, options?: CallOptions): Promise<Store.FolderPage> {
@@ -164,9 +164,9 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
   }
 
   /** A page may be empty although more follow, so only a missing token ends a listing. */
-  protected async listAfter(call: Call, after: string | undefined): Promise<Store.ListPage> {
+  protected async listAfter(call: Call, after: string | undefined, pageLength?: number): Promise<Store.ListPage> {
     for (let token: string | undefined; ; ) {
-      const page = await this.readPage(call, after, token);
+      const page = await this.readPage(call, after, token, pageLength);
       const objects = page.objects.slice(after !== undefined && page.objects[0]?.key === after ? 1 : 0);
       // A page of a versioned bucket may cover only delete markers. It has no key to continue from.
       if (objects.length === 0 && page.token !== undefined) {

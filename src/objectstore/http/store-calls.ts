@@ -113,6 +113,11 @@ export class StoreCalls {
   /** `signal` is that of the call. */
   readonly getProgress = (signal: AbortSignal): Progress | undefined => this.#progresses.get(signal);
 
+  /** `signal` is that of the call. As in `StoreCallOptions`. */
+  isAwaited(signal: AbortSignal): boolean {
+    return this.#awaited.has(signal);
+  }
+
   /** `signal` is that of the call. */
   isBulkWrite(bytes: Uint8Array, signal: AbortSignal): boolean {
     return this.#isLong(bytes) && !this.#awaited.has(signal);

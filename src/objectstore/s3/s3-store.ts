@@ -163,10 +163,15 @@ export class S3Store extends ServerStore<ServerCall> {
     return { key: call.key, sizeBytes: findObjectSize(contentRange, bytes.length), lastModifiedMs: Date.parse(lastModified) || 0 };
   }
 
-  protected async readPage({ key: prefix, signal: abortSignal }: ServerCall, after?: string, token?: string): Promise<FolderPage> {
+  protected async readPage(
+    { key: prefix, signal: abortSignal }: ServerCall,
+    after?: string,
+    token?: string,
+    length = MAX_LIST_PAGE,
+  ): Promise<FolderPage> {
     const { Bucket, Key: Prefix } = this.#locate(prefix);
     const from = token !== undefined ? { ContinuationToken: token } : after === undefined ? {} : { StartAfter: this.#locate(after).Key };
-    const command = new ListObjectsV2Command({ Bucket, Prefix, MaxKeys: MAX_LIST_PAGE, ...from });
+    const command = new ListObjectsV2Command({ Bucket, Prefix, MaxKeys: length, ...from });
     const output = await this.#client.send(command, { abortSignal });
     // The SDK takes any document with status 200, such as a proxy's page, for an empty listing.
     if ((output.IsTruncated ?? output.KeyCount ?? output.Name ?? output.Contents) === undefined)
@@ -228,8 +233,8 @@ export class S3Store extends ServerStore<ServerCall> {
 
   async #get({ key, signal }: ServerCall, read: DirectRead): Promise<Found | undefined> {
     const { range, into, isBulk } = read;
-    // Except for the objects of a WAL, a whole object may be longer than a direct response.
-    const isDirect = this.#options.isDirect === true && (range !== undefined || this.#options.isForSides === true);
+    // A whole object may be longer than a direct response. Those that an acknowledgement or the metadata log waits for are short.
+    const isDirect = this.#options.isDirect === true && (range !== undefined || this.calls.isAwaited(signal));
     try {
       const direct = isDirect ? await this.#direct.trySend(key, read, signal) : undefined;
       if (direct !== undefined) {

@@ -1,10 +1,11 @@
 /** The log's safety: one winner a slot whatever replies are lost, a floor that nothing passes, and image = snapshot + log. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { ImageDraft } from "../../../../src/metadata/image-draft.ts";
 import { chunkKey, floorKey, LOG_PREFIX, manifestKey, SNAPSHOT_PREFIX, slotKey } from "../../../../src/metadata/log/keys.ts";
 import type { MetadataLog } from "../../../../src/metadata/log/metadata-log.ts";
 import type { MetadataRecord } from "../../../../src/metadata/records.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
+import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
 import { RetryingStore } from "../../../../src/objectstore/retrying-store.ts";
 import { FaultyStore, NO_FAULTS } from "../../../support/faulty-store.ts";
 import { countRequests, drive } from "../../controller/cluster-harness.ts";
@@ -133,6 +134,21 @@ describe("the floor", () => {
     await fill(other, 1);
     await other.takeSnapshot();
     expect(await store.get(slotKey(asleepAt + 1))).toBeUndefined();
+  });
+
+  test("is read and raised with requests that cost the event loop little", async () => {
+    const { clock, store } = newWorld();
+    const log = await openLog(store, clock, 1);
+    await fill(log, 1);
+    await log.takeSnapshot();
+    const calls: Pick<ObjectStore, "get" | "list"> = store;
+    const [get, list] = [spyOn(calls, "get"), spyOn(calls, "list")];
+    await propose(log, 1, wonFeature(666));
+    expect(get.mock.calls.map(([key, , options]) => ({ key, isAwaited: options?.isAwaited }))).toEqual([
+      { key: floorKey(1), isAwaited: true },
+    ]);
+    await log.takeSnapshot();
+    expect(list).toHaveBeenCalledWith(LOG_PREFIX, undefined, { pageLength: 100 });
   });
 
   test("is noticed by polling alone", async () => {

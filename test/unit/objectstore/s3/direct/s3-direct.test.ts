@@ -67,6 +67,20 @@ test("only for a backup a put is direct too, and it replaces the object", async 
   expect(takeWays()).toEqual(["sdk", "direct"]);
 });
 
+test("a broker's own store reads a whole object directly only if the metadata log waits for it", async () => {
+  const own = open({ isForSides: false });
+  await own.get("a");
+  await own.get("a", undefined, { isAwaited: true });
+  await own.close();
+  expect(takeWays()).toEqual(["sdk", "direct"]);
+});
+
+test("a listing asks for the length of page that its caller wants", async () => {
+  await store.list("a/");
+  await new ScopedStore(store, "cluster").list("a/", undefined, { pageLength: 100 });
+  expect(s3.requests.map(({ query }) => query.get("max-keys"))).toEqual(["1000", "100"]);
+});
+
 test("the probes use it from their first request, and find a store that ignores the condition", async () => {
   await probeAndRace(store, new SeededRandom(1));
   s3.requests.splice(0, Infinity, ...s3.requests.filter(({ method }) => method === "PUT"));
