@@ -45,6 +45,10 @@ export function sortKeys(value: ExactJson): ExactJson {
 
 const NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
+/** All but the control characters, the quote and the backslash. */
+const UNESCAPED = /[ !#-[\]-\uffff]*/y;
+/** Up to this length, a loop is faster than a regular expression. */
+const SHORT_STRING_LENGTH = 64;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const SPACE = 0x20;
@@ -110,8 +114,9 @@ class Parser {
     let hasEscapes = false;
     for (let code = this.#text.charCodeAt(this.#at); code !== QUOTE; code = this.#text.charCodeAt(this.#at)) {
       if (Number.isNaN(code) || code < SPACE) throw this.#expected("the closing quote of a string");
-      if (code !== BACKSLASH) this.#at++;
-      else if (this.#skip(ESCAPE)) hasEscapes = true;
+      if (code !== BACKSLASH) {
+        if (++this.#at - start > SHORT_STRING_LENGTH) this.#skip(UNESCAPED);
+      } else if (this.#skip(ESCAPE)) hasEscapes = true;
       else throw this.#error("is not valid JSON", "A string has an unknown escape sequence.");
     }
     this.#at++;

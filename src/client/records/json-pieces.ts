@@ -1,6 +1,9 @@
 /** Cuts JSON into its members without parsing them, so that they stay as they were written. */
 import { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from "../../schema/columns/json/json-text.ts";
 
+/** A loop reads so many bytes in about the time that a call of `indexOf` takes. Beyond them, that call is far faster. */
+const NEAR_BYTES = 64;
+
 const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
 
 export function trimJson(bytes: Buffer): Buffer {
@@ -26,15 +29,29 @@ export function measureStructure(json: Buffer): number {
   let bytes = 0;
   for (let at = 0; at < json.length; at++, bytes++) {
     if (json[at] !== QUOTE) continue;
-    at = findStringEnd(json, at);
+    at = findStringEnd(json, at + 1);
     bytes++;
   }
   return bytes;
 }
 
-function findStringEnd(json: Buffer, opening: number): number {
-  let at = opening + 1;
-  while (at < json.length && json[at] !== QUOTE) at += json[at] === BACKSLASH ? 2 : 1;
+/**
+ * The position of the quote that ends a string. `from` is within the string, and not at an escaped byte. Without such a quote the result is
+ * the length of `json`, or one more if its last byte begins an escape.
+ */
+export function findStringEnd(json: Buffer, from: number): number {
+  let at = from;
+  while (at < json.length) {
+    for (const near = Math.min(at + NEAR_BYTES, json.length); at < near; at += json[at] === BACKSLASH ? 2 : 1)
+      if (json[at] === QUOTE) return at;
+    if (at >= json.length) break;
+    const found = json.indexOf(QUOTE, at);
+    const end = found < 0 ? json.length : found;
+    let backslashes = 0;
+    while (end - backslashes > at && json[end - backslashes - 1] === BACKSLASH) backslashes++;
+    if (backslashes % 2 === 0) return end;
+    at = end + 1;
+  }
   return at;
 }
 
@@ -45,7 +62,7 @@ export function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer>
   let depth = 0;
   for (let at = 1; at < end; at++) {
     const byte = json[at];
-    if (byte === QUOTE) at = findStringEnd(json, at);
+    if (byte === QUOTE) at = findStringEnd(json, at + 1);
     else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) depth++;
     else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth--;
     else if (depth === 0 && (byte === COMMA || (isObject && byte === COLON))) {

@@ -24,6 +24,11 @@ export function parseJson(json: Buffer, name: string): ExactJson {
   }
 }
 
+function isBase64(text: string): boolean {
+  const padding = text.indexOf("=");
+  return text.length % 4 !== 1 && /^[A-Za-z0-9+/=]*$/.test(text) && (padding < 0 || ["=", "=="].includes(text.slice(padding)));
+}
+
 export class Fields {
   readonly name: string;
   readonly #members: ReadonlyMap<string, ExactJson>;
@@ -72,7 +77,7 @@ export class Fields {
   getBase64(field: string): Uint8Array | null {
     const json = this.get(field);
     if (json === undefined) return null;
-    if (typeof json === "string" && !/[^A-Za-z0-9+/=]|=[^=]|===/.test(json) && json.length % 4 !== 1) return Buffer.from(json, "base64");
+    if (typeof json === "string" && isBase64(json)) return Buffer.from(json, "base64");
     throw this.reject(field, "must be a string in base64, because it is binary");
   }
 }

@@ -1,7 +1,8 @@
 /** Splits a byte stream of concatenated JSON objects, for the REST Proxy. It does not validate the inside of an object. */
+import { findStringEnd } from "../../client/records/json-pieces.ts";
 import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
-const [QUOTE, BACKSLASH, OPEN, CLOSE] = Buffer.from('"\\{}');
+const [QUOTE, OPEN, CLOSE] = Buffer.from('"{}');
 /** White space, and the bytes of a byte order mark. */
 const BETWEEN = new Set(Buffer.from(" \t\r\n\uFEFF"));
 
@@ -20,8 +21,9 @@ export class ObjectCutter {
     for (let at = 0; at < bytes.length; at++) {
       const byte = bytes[at]!;
       if (this.#isInString) {
-        this.#isInString = this.#isEscaped || byte !== QUOTE;
-        this.#isEscaped = !this.#isEscaped && byte === BACKSLASH;
+        at = findStringEnd(bytes, this.#isEscaped ? at + 1 : at);
+        this.#isInString = at >= bytes.length;
+        this.#isEscaped = at > bytes.length;
       } else if (byte === OPEN) {
         if (this.#depth++ === 0) start = at;
       } else if (this.#depth === 0) {

@@ -25,8 +25,8 @@ export interface RequestV2 {
 
 export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Response> {
   const format = readFormat(request.contentType);
-  const { body, items } = splitBody(request.body, "records", SCHEMA_FIELDS);
   const turns = new Turns(call.services.clock, "an import");
+  const { body, items } = splitBody(request.body, "records", SCHEMA_FIELDS);
   const drafts: Draft[] = [];
   for (const item of items) {
     if (turns.isOver) await turns.next();

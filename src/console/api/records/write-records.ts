@@ -95,6 +95,8 @@ export class RecordWriter {
     if (this.#turns.isOver) await this.#turns.next();
     const { partition } = records[0]!;
     const batch = buildBatch({ records, ...sequence }, services.crc32c);
+    // Building a large batch and encoding its request each copy it.
+    if (this.#turns.isOver) await this.#turns.next();
     const attempts: Attempts = { count: 0, mayBeStored: false, invalid: new Map() };
     try {
       const { baseOffset, logAppendTimeMs } = await kafka.retrying(() => this.#send(partition, batch, attempts));
