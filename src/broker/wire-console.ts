@@ -62,16 +62,16 @@ export function wireConsole(
     });
   const toRegistry = serveRegistry("http");
   const toConsole = serve("http", answerRefusal, async () => {
-    const { makeConsoleApp } = await import("../console/console-app.ts");
-    return makeConsoleApp(services, makeLoginParts("http"), stopGate.closed);
+    const { loadConsoleApp } = await import("../console/load-apps.ts");
+    return loadConsoleApp(services, makeLoginParts("http"), stopGate.closed);
   });
   const toCatalog = serve("http", answerCatalogRefusal, async () => {
     const { makeCatalogApp } = await import("../console/iceberg/catalog-app.ts");
     return makeCatalogApp(services, makeLoginParts("http", FLEET_PENDING_LOGINS));
   });
   const toProxy = serve("http", answerRefusal, async () => {
-    const { makeProxyApp } = await import("../console/rest-proxy/proxy-app.ts");
-    return makeProxyApp(services, makeLoginParts("http", FLEET_PENDING_LOGINS), stopGate);
+    const { loadProxyApp } = await import("../console/load-apps.ts");
+    return loadProxyApp(services, makeLoginParts("http", FLEET_PENDING_LOGINS), stopGate);
   });
   const choose = (request: Request): HttpHandler => {
     if (isForRegistry(request, "http")) return toRegistry;

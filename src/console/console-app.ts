@@ -1,6 +1,7 @@
 /** The one HTTP application behind HTTP and HTTPS: the API and the pages. It is loaded for the first user. */
 
 import { Hono } from "hono";
+import { TrieRouter } from "hono/router/trie-router";
 import { readConsoleUrl } from "../config/security/console-url.ts";
 import { admit } from "./access/admission.ts";
 import { ForeignPages } from "./access/foreign-pages.ts";
@@ -14,16 +15,26 @@ import type { HttpHandler } from "./http-listener.ts";
 import { nameRegistryUrl } from "./misplaced-registry.ts";
 import { servePages } from "./page-files.ts";
 
-/** `closed` aborts when the broker drains or is fenced. */
-export function makeConsoleApp(services: ConsoleServices, parts: LoginParts, closed: AbortSignal): HttpHandler {
+/** `closed` aborts when the broker drains or is fenced. `rest` is awaited between the steps of the construction. */
+export async function makeConsoleApp(
+  services: ConsoleServices,
+  parts: LoginParts,
+  closed: AbortSignal,
+  rest: () => Promise<void>,
+): Promise<HttpHandler> {
+  await rest();
   const logins = new Logins(services, parts);
   const foreignPages = new ForeignPages(services.config);
   const url = readConsoleUrl(services.config);
-  const app = new Hono<ApiEnv>();
+  const api = await makeApi(services, admit(services, logins, closed), logins, rest);
+  // The default router first tries to compile all routes into one regular expression, within the first request.
+  const app = new Hono<ApiEnv>({ router: new TrieRouter() });
   app.onError((error) => answerProblem(error, services));
-  app.route(API_PATH, makeApi(services, admit(services, logins, closed), logins));
+  app.route(API_PATH, api);
+  await rest();
   app.use(nameRegistryUrl(url));
   app.get("*", servePages(url?.prefix ?? ""));
+  await rest();
   return async (request, caller) => {
     const refusal = foreignPages.check(request);
     return refusal === undefined ? protect(await app.fetch(request, { caller })) : answerRefusal(request, refusal);

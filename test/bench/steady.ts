@@ -7,7 +7,8 @@
  * The producer sends 5,000 requests of 1 kB a second, or 2,000 with --express, which mirrors the WAL to a fast bucket. The device is in memory.
  * The bucket has S3's latency, and TLS unless --plain is given. The bucket and the other work's clients run only on idle cores, and the
  * producer has a high priority, so that what remains is the broker's own. Every run has a new broker, which also has 3,000 idle partitions.
- * The row "first" is the first window after its start. Each window is printed, and then the worst figures of each row.
+ * The row "first" is the first window after its start. The row "console" has its first request to the console, so list it before "search".
+ * Each window is printed, and then the worst figures of each row.
  */
 import { parseArgs } from "node:util";
 import { SystemProcessor } from "../../src/machine/processor.ts";
@@ -22,7 +23,7 @@ const { values } = parseArgs({
     server: { type: "string", default: weirExecutable },
     rows: {
       type: "string",
-      default: "first,alone,scrapes,json,lz4,reader,fast-reader,compaction,search,merging,table,100000-partitions,snapshot",
+      default: "first,alone,scrapes,json,lz4,reader,fast-reader,compaction,console,search,merging,table,100000-partitions,snapshot",
     },
     runs: { type: "string", default: "3" },
     windows: { type: "string", default: "2" },
@@ -36,7 +37,7 @@ const { values } = parseArgs({
 });
 const [seconds, windows] = [Number(values.seconds), Number(values.windows)];
 const producer = { ...MEASURED, rate: values.rate ?? (values.express ? 2_000 : 5_000) };
-const allWork: Readonly<Record<string, Work>> = { first: {}, ...listWork(windows) };
+const allWork: Readonly<Record<string, Work>> = { first: { isOnce: true }, ...listWork(windows) };
 const rows = values.rows.split(",").map((name) => {
   const work = allWork[name];
   if (work === undefined) throw new Error(`--rows is a list of ${Object.keys(allWork).join(", ")}, not ${JSON.stringify(name)}`);
@@ -91,7 +92,7 @@ async function serveRows(server: Server, served: typeof rows): Promise<void> {
     if (name !== "first" && !isWarm) await runLoad(server, { ...producer, seconds: served[0]?.name === "first" ? seconds : 2 * seconds });
     isWarm = name !== "first";
     await work.prepare?.(server);
-    for (let window = 0; window < (name === "first" ? 1 : windows); window++) {
+    for (let window = 0; window < (work.isOnce ? 1 : windows); window++) {
       const figures = await measureWindow(server, work, window);
       results.get(name)!.push(figures);
       printRow(name, figures);

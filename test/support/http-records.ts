@@ -1,5 +1,7 @@
 /** The HTTP routes for records of one broker. */
-import type { Produced, RecordPage } from "../../src/console/api/records/record-schemas.ts";
+
+import type { Produced } from "../../src/console/api/records/produce-schemas.ts";
+import type { RecordPage } from "../../src/console/api/records/record-schemas.ts";
 
 export type Answer<Body> = Body & { readonly status: number; readonly code?: string; readonly retryAfter: string | null };
 type HeaderValues = Readonly<Record<string, string>>;

@@ -42,12 +42,18 @@ const PARTS: Readonly<Record<string, readonly ((api: ApiRouter, services: Consol
   Tenants: [addTenantRoutes],
 };
 
-/** `identify` sets the user, or rejects the request. */
-export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<ApiEnv>, logins: Logins): ApiRouter {
+/** `identify` sets the user, or rejects the request. `rest` is awaited between the parts. */
+export async function makeApi(
+  services: ConsoleServices,
+  identify: MiddlewareHandler<ApiEnv>,
+  logins: Logins,
+  rest: () => Promise<void>,
+): Promise<ApiRouter> {
   const api = makeRouter(["Session"]);
   api.use(identify, openUserClient(services));
   addSessionRoutes(api, logins);
   for (const [tag, parts] of Object.entries(PARTS)) {
+    await rest();
     const router = makeRouter([tag]);
     for (const addRoutes of parts) addRoutes(router, services);
     api.route("/", router);
@@ -69,6 +75,7 @@ export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<A
       remedy: `${API_PATH}/openapi.json lists the routes`,
     });
   });
+  await rest();
   return api;
 }
 

@@ -24,6 +24,8 @@ export interface Work {
   readonly end?: (server: Server) => Promise<unknown>;
   /** It must rise in each window. */
   readonly proof?: string;
+  /** A broker does it only once, so it has one window. */
+  readonly isOnce?: boolean;
 }
 
 const TOPIC_RESOURCE = 2;
@@ -88,6 +90,17 @@ async function scrape(server: Server, seconds: number): Promise<undefined> {
   }
 }
 
+/** Loads the page, and makes the first call of the API. */
+async function openConsole({ weir }: Server): Promise<undefined> {
+  if (weir === undefined) return;
+  await Bun.sleep(200);
+  for (const path of ["/", "/api/v1/session"]) {
+    const response = await fetch(`http://${weir.host}:${weir.httpPort}${path}`);
+    if (!response.ok) throw new Error(`GET ${path} answered status ${response.status}`);
+    await response.arrayBuffer();
+  }
+}
+
 /** For a text that no record has, in the old records. */
 async function search({ weir }: Server, seconds: number): Promise<number | undefined> {
   if (weir === undefined) return undefined;
@@ -144,6 +157,7 @@ export function listWork(windows: number): Readonly<Record<string, Work>> {
         configure(server, `keyed-${window}`, { "cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01" }),
       proof: READ_BYTES,
     },
+    console: { run: openConsole, isOnce: true },
     search: { fill: fillOld, run: search, proof: READ_BYTES },
     // A producer of 20 MB/s on 100 partitions keeps it supplied with small ranges.
     merging: {

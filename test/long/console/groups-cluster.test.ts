@@ -1,7 +1,8 @@
 /** Groups over HTTP in a cluster of two brokers. */
 import { expect } from "bun:test";
 import { join } from "node:path";
-import type { GroupList, LetterStep } from "../../../src/console/api/groups/group-schemas.ts";
+import type { LetterStep } from "../../../src/console/api/groups/change-schemas.ts";
+import type { GroupList } from "../../../src/console/api/groups/group-schemas.ts";
 import { fillDeadLetters } from "../../support/group-scenes.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";

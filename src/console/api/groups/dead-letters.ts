@@ -19,8 +19,8 @@ import { AclResource, Operation } from "../../../security/authorizer.ts";
 import { NAME_SETTING, toLetterTopic } from "../../../share/dead-letters/letter-targets.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnAny, mayOnGroup, mayOnTopic, type Scope } from "../scope.ts";
+import type { DeadLetters, LetterReturn, LetterStep } from "./change-schemas.ts";
 import { tryWithLock } from "./group-lock.ts";
-import type { DeadLetters, LetterReturn, LetterStep } from "./group-schemas.ts";
 import { FETCH_WAIT_MS, LetterSources, notReadYet, type Return, type Skip } from "./letter-sources.ts";
 
 const STEP_LETTERS_MAX = 500;

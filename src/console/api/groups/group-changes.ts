@@ -20,7 +20,7 @@ import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { toInt64 } from "../api-router.ts";
 import { ApiProblem, remedyOf } from "../problems.ts";
-import type { GroupCopy, GroupCreation, GroupOffsets, GroupReset, GroupResetPlan, OffsetDeletion } from "./group-schemas.ts";
+import type { GroupCopy, GroupCreation, GroupOffsets, GroupReset, GroupResetPlan, OffsetDeletion } from "./change-schemas.ts";
 
 const CONFLICTS = ["no-offsets", "offsets-exist", "offsets-changed", "wrong-group-type"];
 

@@ -9,28 +9,22 @@ import { busy, Claim, RecordLimits, throttled } from "../records/record-limits.t
 import { mayOnAny, mayOnGroup, type Scope } from "../scope.ts";
 import { readLagHistory } from "../stats/read-stats.ts";
 import { HistoryRange, LagHistory } from "../stats/stats-schemas.ts";
-import { findLetterPermissions, readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
-import { commitForGroup, copyGroup, createGroup, deleteGroupOffsets, resetGroup } from "./group-changes.ts";
-import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
-import { listGroups } from "./group-list.ts";
 import {
   DeadLetters,
   GroupCopy,
   GroupCreation,
-  GroupDetail,
-  GroupList,
-  GroupMemberList,
   GroupOffsets,
-  GroupPartitionList,
-  GroupPath,
-  GroupQuery,
   GroupReset,
   GroupResetPlan,
   LetterReturn,
   LetterStep,
   OffsetDeletion,
-  PartitionQuery,
-} from "./group-schemas.ts";
+} from "./change-schemas.ts";
+import { findLetterPermissions, readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
+import { commitForGroup, copyGroup, createGroup, deleteGroupOffsets, resetGroup } from "./group-changes.ts";
+import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
+import { listGroups } from "./group-list.ts";
+import { GroupDetail, GroupList, GroupMemberList, GroupPartitionList, GroupPath, GroupQuery, PartitionQuery } from "./group-schemas.ts";
 import { addTransactionRoutes } from "./transaction-routes.ts";
 
 const STEPS_AT_ONCE = 8;

@@ -9,7 +9,7 @@ import { ApiProblem } from "../problems.ts";
 import { askAsUser } from "../schemas/user-registry.ts";
 import type { UserScope } from "../scope.ts";
 import { RECORDS_AT_ONCE } from "./decode-records.ts";
-import type { ProduceQuery } from "./record-schemas.ts";
+import type { ProduceQuery } from "./produce-schemas.ts";
 
 /** Beyond the size of the JSON. A schema's defaults can make a record far larger than its text. */
 const MAX_GROWTH_BYTES = 16 * 1024 ** 2;

@@ -23,8 +23,8 @@ import { ApiProblem } from "../problems.ts";
 import { mayOnTopic } from "../scope.ts";
 import { RecordDecoding } from "./decode-records.ts";
 import { ARRAY_TYPE, LINES_TYPE } from "./parse-records.ts";
+import type { Produced } from "./produce-schemas.ts";
 import type { RecordLimits } from "./record-limits.ts";
-import type { Produced } from "./record-schemas.ts";
 import { readSample } from "./search-records.ts";
 
 type Scope = ApiEnv["Variables"];

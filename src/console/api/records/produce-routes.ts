@@ -12,8 +12,8 @@ import { ApiProblem, toProblem } from "../problems.ts";
 import { encodeRecords } from "./encode-records.ts";
 import { ARRAY_TYPE, LINES_TYPE, type NamedRecord, parseRecords } from "./parse-records.ts";
 import { addRemedies, checkRawBody, ProduceChecks } from "./produce-checks.ts";
+import { NewProducer, NewRecord, NotProduced, Produced, ProduceHeaders, ProduceQuery } from "./produce-schemas.ts";
 import { type RecordLimits, throttled } from "./record-limits.ts";
-import { NewProducer, NewRecord, NotProduced, Produced, ProduceHeaders, ProduceQuery } from "./record-schemas.ts";
 import { type PlacedRecord, RecordWriter, type Sequence } from "./write-records.ts";
 
 const HEADER_PREFIX = "weir-header-";

@@ -1,9 +1,8 @@
-/** The request and response schemas of the HTTP routes for records. */
+/** The request and response schemas of the HTTP routes that read records. */
 import { z } from "@hono/zod-openapi";
 import { PARTITIONER_NAMES } from "../../../client/records/key-partitions.ts";
 import { DECODER_CHOICES } from "../../../client/records/plain-decoders.ts";
 import { FILTER_PLACES, FILTER_TYPES } from "../../../client/records/record-filter.ts";
-import { WARNING_CODES } from "../../../client/records/write-warnings.ts";
 import { Count, Flag, INT32_MAX, Int64, Offset, Partition, Problem, TopicPath, wholeNumber } from "../api-router.ts";
 
 export const MAX_RECORDS = 10_000;
@@ -101,8 +100,8 @@ export type RecordPage = z.infer<typeof RecordPage>;
 
 export const CursorGone = Problem.extend({ ranges: z.array(PartitionRange) }).openapi("CursorGone");
 
-const Name = z.string().min(1).max(1000).optional();
-const Version = wholeNumber(1, INT32_MAX).optional().describe("The version of the subject. The default is the latest.");
+export const Name = z.string().min(1).max(1000).optional();
+export const Version = wholeNumber(1, INT32_MAX).optional().describe("The version of the subject. The default is the latest.");
 const ChosenSubject = Name.describe("The subject that decodes the key or value of records without a schema id. It needs `decode`.");
 const ChosenMessage = Name.describe("The name of a Protobuf message. It is needed if the schema has several.");
 
@@ -161,113 +160,3 @@ export const ExportQuery = ReadQuery.omit({ ...NOT_FOR_EXPORTS, scanBytes: true,
   endOffset: Offset.optional().describe("Ends before this offset in each partition."),
   endTime: wholeNumber(0, Number.MAX_SAFE_INTEGER).optional().describe("Ends before the first record of this time."),
 });
-
-const Text = z.string();
-const Base64 = z.base64();
-const Ignored = z.unknown().optional().describe("A field of exported records. It is ignored.");
-const AnyJson = z
-  .unknown()
-  .optional()
-  .describe("The key or the value. A string is stored as UTF-8. Other JSON is stored as it was written.");
-
-/** It describes what `client/records/record-lines.ts` parses. */
-export const NewRecord = z
-  .strictObject({
-    key: AnyJson,
-    keyBase64: Base64.optional(),
-    value: AnyJson,
-    valueBase64: Base64.optional(),
-    headers: z
-      .array(
-        z.strictObject({
-          key: Text.optional(),
-          keyBase64: Base64.optional(),
-          value: Text.nullable().optional(),
-          valueBase64: Base64.optional(),
-        }),
-      )
-      .max(MAX_RECORD_HEADERS)
-      .optional(),
-    partition: Partition.optional(),
-    timestamp: z.union([Count, Int64, z.iso.datetime({ offset: true })]).optional(),
-    topic: Ignored,
-    offset: Ignored,
-    deliveryCount: Ignored,
-  })
-  .openapi("NewRecord");
-export type NewRecord = z.infer<typeof NewRecord>;
-
-const QueryHeader = z.string().max(8000).regex(/:/, "has the form NAME:VALUE");
-
-const Subject = Name.describe("The subject whose schema encodes the key or value of each record, which must then be JSON.");
-const MessageName = Name.describe("The name of a Protobuf message, or its indexes. The default is the first.");
-const SchemaId = wholeNumber(1, INT32_MAX)
-  .optional()
-  .describe("A schema id to use instead of a version. The subject then only names the context.");
-
-export const ProduceQuery = z.object({
-  key: z.string().max(8000).optional().describe("The default for records that do not have this field."),
-  partition: wholeNumber(0, INT32_MAX).optional().describe("The default for records that do not have this field."),
-  partitioner: z
-    .enum(PARTITIONER_NAMES)
-    .optional()
-    .describe("The partitioner of Java, librdkafka or Sarama. The default is the one that matches the topic's keys, or `murmur2`."),
-  header: z
-    .union([QueryHeader, z.array(QueryHeader).max(100)])
-    .optional()
-    .describe("A record header as NAME:VALUE, which is added to each record. The parameter can be repeated."),
-  tombstone: Flag.default("false").describe("Writes a null value. The body must be empty."),
-  keepPartitions: Flag.default("true").describe("With `false`, the partitions that the records name are ignored."),
-  keepTimestamps: Flag.default("true").describe("With `false`, all records get the present time."),
-  firstLine: wholeNumber(1, 1e15).optional().describe("The line of a file with which the body begins. Errors then name line numbers."),
-  dryRun: Flag.default("false").describe("Checks the records and gives the warnings, but stores none."),
-  keySubject: Subject,
-  keyVersion: Version,
-  keySchemaId: SchemaId,
-  keyMessage: MessageName,
-  valueSubject: Subject,
-  valueVersion: Version,
-  valueSchemaId: SchemaId,
-  valueMessage: MessageName,
-});
-export type ProduceQuery = z.infer<typeof ProduceQuery>;
-
-export const ProduceHeaders = z.object({
-  "weir-key": z.string().max(8000).optional().describe("The same as the parameter `key`. `Weir-Header-NAME` adds a header to each record."),
-  "weir-partition": wholeNumber(0, INT32_MAX).optional(),
-  "weir-producer-id": wholeNumber(0, Number.MAX_SAFE_INTEGER).optional().describe("A producer id from `POST /producers`."),
-  "weir-sequence": wholeNumber(0, INT32_MAX).optional().describe("How many records this producer has stored in the partition before."),
-});
-export type ProduceHeaders = z.infer<typeof ProduceHeaders>;
-
-export const RecordOutcome = z
-  .object({
-    status: z.enum(["stored", "not-stored", "unknown"]),
-    partition: Partition,
-    offset: Int64.optional(),
-    code: z.string().optional().describe("The reason why the record was not stored."),
-  })
-  .openapi("RecordOutcome");
-export type RecordOutcome = z.infer<typeof RecordOutcome>;
-
-const WriteWarning = z.object({ code: z.enum(WARNING_CODES), message: z.string(), remedy: z.string() }).openapi("WriteWarning");
-
-export const Produced = z
-  .object({
-    records: z.array(RecordOutcome),
-    warnings: z
-      .array(WriteWarning)
-      .optional()
-      .describe("Reasons why the write may not have the intended effect. It is absent if there are none."),
-  })
-  .openapi("Produced");
-export type Produced = z.infer<typeof Produced>;
-
-export const NotProduced = Problem.extend({
-  records: z
-    .array(RecordOutcome)
-    .optional()
-    .describe("The outcome of each record, in the order of the request. If it is absent, nothing was stored."),
-}).openapi("NotProduced");
-
-export const NewProducer = z.object({ producerId: Int64 }).openapi("NewProducer");

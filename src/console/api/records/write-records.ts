@@ -17,8 +17,8 @@ import { produceApi } from "../../../protocol/messages/produce.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import type { ApiProblem } from "../problems.ts";
+import type { RecordOutcome } from "./produce-schemas.ts";
 import { type RecordLimits, throttled } from "./record-limits.ts";
-import type { RecordOutcome } from "./record-schemas.ts";
 
 /** Below the client's own deadline, so that the broker's response arrives. */
 const TIMEOUT_MS = 10_000;

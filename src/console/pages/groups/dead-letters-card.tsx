@@ -1,6 +1,6 @@
 /** The dead letters of a share group, and the dialog that sends them back step by step. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { DeadLetters, LetterStep } from "../../api/groups/group-schemas.ts";
+import type { DeadLetters, LetterStep } from "../../api/groups/change-schemas.ts";
 import {
   ApiError,
   Await,

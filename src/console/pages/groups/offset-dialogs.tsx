@@ -1,6 +1,7 @@
 /** The dialogs that reset, create, copy and delete the offsets of a group. */
 import { useState } from "preact/hooks";
-import type { GroupDetail, GroupReset, GroupResetPlan } from "../../api/groups/group-schemas.ts";
+import type { GroupReset, GroupResetPlan } from "../../api/groups/change-schemas.ts";
+import type { GroupDetail } from "../../api/groups/group-schemas.ts";
 import {
   api,
   Button,

@@ -1,7 +1,7 @@
 /** The two steps of a change of offsets: its fields, and its dry run. The second step makes exactly the change that it shows. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { GroupOffsets, GroupResetPlan } from "../../api/groups/group-schemas.ts";
+import type { GroupOffsets, GroupResetPlan } from "../../api/groups/change-schemas.ts";
 import { api, Button, type Column, FormDialog, formatCount, formatInteger, groupUrl, Notice, Pager, Table, UserText } from "../kit/kit.ts";
 
 type Move = GroupResetPlan["partitions"][number];

@@ -1,6 +1,6 @@
 /** Writes the records of a file. If that ends early, it says which lines are stored, and can go on with the others. */
 import { useEffect, useId, useRef, useState } from "preact/hooks";
-import type { Produced } from "../../api/records/record-schemas.ts";
+import type { Produced } from "../../api/records/produce-schemas.ts";
 import {
   ApiError,
   api,

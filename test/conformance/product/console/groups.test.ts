@@ -1,15 +1,8 @@
 /** Groups over HTTP, compared with `weir group describe`. Kafka's listener needs no login here, and HTTP does. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { decodeRecords } from "../../../../src/client/consumer.ts";
-import type {
-  DeadLetters,
-  GroupDetail,
-  GroupList,
-  GroupMemberList,
-  GroupPartitionList,
-  GroupResetPlan,
-  LetterStep,
-} from "../../../../src/console/api/groups/group-schemas.ts";
+import type { DeadLetters, GroupResetPlan, LetterStep } from "../../../../src/console/api/groups/change-schemas.ts";
+import type { GroupDetail, GroupList, GroupMemberList, GroupPartitionList } from "../../../../src/console/api/groups/group-schemas.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { alterClientQuotasApi } from "../../../../src/protocol/messages/alter-client-quotas.ts";
 import { createAclsApi, newAclCreation } from "../../../../src/protocol/messages/create-acls.ts";
