@@ -69,12 +69,13 @@ export class BufferPool {
     const usesThen = this.#uses;
     this.#options.clock.schedule(this.#options.idleMs, () => {
       this.#isWatched = false;
-      if (this.#uses === usesThen) this.#drop();
+      if (this.#uses === usesThen) this.clear();
       else if (this.#free.length > 0) this.#watch();
     });
   }
 
-  #drop(): void {
+  /** Frees the buffers that are not in use. */
+  clear(): void {
     for (const buffer of this.#free) freeNow(buffer);
     this.#free.length = 0;
     this.#freeBytes = 0;

@@ -5,7 +5,7 @@
  * `base/transport.ts` is the network.
  */
 
-import { allocateUnfilled, freeNow } from "../base/buffer-pool.ts";
+import { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
@@ -77,12 +77,17 @@ const NO_BYTES = new Uint8Array(0);
 
 export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
 
-/** The memory of answers that came in several chunks. No other answer shares it. */
-const assembledFrames = new WeakSet<ArrayBufferLike>();
+/** One Fetch response of a search. */
+const FRAME_POOL = { retainedBytes: 3 * 1024 * 1024, idleMs: 500 };
+
+/** The memory of answers that came in several chunks, and how it returns to its connection. No other answer shares it. */
+const assembledFrames = new WeakMap<ArrayBufferLike, () => void>();
 
 /** Nothing refers to the answer that `part` is a view of any more. Much memory that is left to the garbage collector makes it pause often. */
 export function freeAnswer(part: Uint8Array): void {
-  if (assembledFrames.delete(part.buffer)) freeNow(new Uint8Array(part.buffer));
+  const giveBack = assembledFrames.get(part.buffer);
+  assembledFrames.delete(part.buffer);
+  giveBack?.();
 }
 
 export class ClientConnection {
@@ -93,6 +98,7 @@ export class ClientConnection {
   readonly #waiting: Waiting[] = [];
   readonly #unsent: Uint8Array[] = [];
   readonly #flushed: { readonly resolve: () => void; readonly reject: (error: Trouble) => void }[] = [];
+  readonly #framePool: BufferPool;
   #socket: TransportConnection | undefined;
   /** The first bytes of the next answer's length. */
   #head: Uint8Array = NO_BYTES;
@@ -110,6 +116,7 @@ export class ClientConnection {
   private constructor(place: Place, options: ConnectionOptions) {
     this.place = place;
     this.#options = options;
+    this.#framePool = new BufferPool({ clock: options.clock, ...FRAME_POOL });
   }
 
   /** Rejects with Trouble "broker-unreachable" (retryable), or with one of `logIn`. */
@@ -343,8 +350,7 @@ export class ClientConnection {
         return;
       }
       if (bytes.length < end) {
-        this.#frame = allocateUnfilled(end - 4);
-        assembledFrames.add(this.#frame.buffer);
+        this.#frame = this.#takeFrame(end - 4);
         this.#filledBytes = 0;
         bytes = this.#fillFrame(this.#frame, bytes.subarray(4));
       } else {
@@ -353,6 +359,15 @@ export class ClientConnection {
       }
     }
     this.#head = bytes.length === 0 ? NO_BYTES : bytes;
+  }
+
+  #takeFrame(lengthBytes: number): Uint8Array {
+    const memory = this.#framePool.take(lengthBytes);
+    assembledFrames.set(memory.buffer, () => {
+      this.#framePool.give(memory);
+      if (this.#isClosed) this.#framePool.clear();
+    });
+    return memory.subarray(0, lengthBytes);
   }
 
   /** Chunk by chunk, because one copy of a large answer would hold a broker's event loop. Gives the bytes that follow the frame. */
@@ -384,6 +399,7 @@ export class ClientConnection {
   #end(reason: string, cause?: Error): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#framePool.clear();
     const trouble = connectionTrouble(formatPlace(this.place), reason, cause);
     const held = this.#held?.splice(0) ?? [];
     for (const { reject } of [...this.#waiting.splice(0), ...this.#flushed.splice(0), ...held]) reject(trouble);

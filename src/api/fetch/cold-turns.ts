@@ -94,7 +94,7 @@ function isDue({ log, fromOffset }: ColdRead): boolean {
 
 /**
  * Reads whose records are at hand only compute, and ask for the next ones. So they run one after the other, in short turns. Once a read
- * has to wait, the rest run side by side. `begin` never rejects.
+ * has to wait, the rest run side by side, but still begin in short turns. `begin` never rejects.
  */
 export async function beginInTurns<Read>(
   reads: readonly Read[],
@@ -107,7 +107,7 @@ export async function beginInTurns<Read>(
     const reading = begin(read, index);
     const turnEnd = waiting.length > 0 ? undefined : new Promise<boolean>((resolve) => clock.defer(() => resolve(false)));
     if (turnEnd === undefined || !(await Promise.race([reading.then(() => true), turnEnd]))) waiting.push(reading);
-    else if (turns.isOver) await turns.next();
+    if (turns.isOver) await turns.next();
   }
   await Promise.all(waiting);
 }

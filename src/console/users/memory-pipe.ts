@@ -3,13 +3,16 @@
  *
  * A write is always taken whole. So the pipe is only for protocols in which each end bounds what it sends without a response.
  */
-import { freeNow } from "../../base/buffer-pool.ts";
+import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 
-/** The receiver copies a chunk into new memory, which is slow. Producers wait meanwhile. */
+/** The receiver copies a chunk, and producers wait meanwhile. */
 const TURN_BYTES = 128 * 1024;
+const MIN_POOLED_BYTES = 16 * 1024;
+/** The chunks of one Fetch response. */
+const POOL = { retainedBytes: 2 * 1024 * 1024, idleMs: 500 };
 
 class PipeEnd implements TransportConnection {
   readonly remoteAddress: string;
@@ -17,24 +20,33 @@ class PipeEnd implements TransportConnection {
   events!: ConnectionEvents;
   readonly #clock: Clock;
   readonly #arrived: Uint8Array[] = [];
+  /** Each end has its own, so memory never passes from one user to another. */
+  readonly #pool: BufferPool;
+  /** By chunk. */
+  readonly #pooled = new WeakMap<Uint8Array, Uint8Array>();
   #state: "open" | "closing" | "ended" = "open";
   #isPaused = false;
   #isScheduled = false;
 
   constructor(clock: Clock, remoteAddress: string) {
     this.#clock = clock;
+    this.#pool = new BufferPool({ clock, ...POOL });
     this.remoteAddress = remoteAddress;
   }
 
   write(bytes: Uint8Array): number {
     if (this.#state !== "open") return 0;
-    for (let at = 0; at < bytes.length; at += TURN_BYTES) this.other.#arrived.push(copyBytes(bytes.subarray(at, at + TURN_BYTES)));
+    for (let at = 0; at < bytes.length; at += TURN_BYTES) this.other.#arrived.push(this.other.#copy(bytes.subarray(at, at + TURN_BYTES)));
     this.other.#schedule();
     return bytes.length;
   }
 
   recycle(chunk: Uint8Array): void {
-    if (chunk.length === TURN_BYTES) freeNow(chunk);
+    const memory = this.#pooled.get(chunk);
+    if (memory === undefined) return;
+    this.#pooled.delete(chunk);
+    this.#pool.give(memory);
+    if (this.#state === "ended") this.#pool.clear();
   }
 
   pause(): void {
@@ -55,6 +67,15 @@ class PipeEnd implements TransportConnection {
   terminate(): void {
     this.other.#arrived.length = 0;
     this.close();
+  }
+
+  #copy(bytes: Uint8Array): Uint8Array {
+    if (bytes.length < MIN_POOLED_BYTES) return copyBytes(bytes);
+    const memory = this.#pool.take(bytes.length);
+    const chunk = memory.subarray(0, bytes.length);
+    chunk.set(bytes);
+    this.#pooled.set(chunk, memory);
+    return chunk;
   }
 
   #beginClosing(): void {
@@ -81,6 +102,7 @@ class PipeEnd implements TransportConnection {
     }
     if (this.#state !== "closing" || this.#arrived.length > 0) return;
     this.#state = "ended";
+    this.#pool.clear();
     this.events.ended();
   }
 }

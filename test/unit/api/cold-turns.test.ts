@@ -1,6 +1,6 @@
 /** Which cold partitions an answer has, and which are announced. */
 import { expect, test } from "bun:test";
-import { findColdTurns } from "../../../src/api/fetch/cold-turns.ts";
+import { beginInTurns, findColdTurns } from "../../../src/api/fetch/cold-turns.ts";
 import type { ConnectionView } from "../../../src/api/handler.ts";
 import type { Readiness } from "../../../src/storage/types.ts";
 import { ManualClock } from "../support/manual-clock.ts";
@@ -68,4 +68,19 @@ test("the first partition does not starve while others always have records", asy
   expect(await listRead()).toEqual([1]);
   await clock.advance(500);
   expect([await listRead(), await listRead()]).toEqual([[1, 0], [1]]);
+});
+
+test("reads that wait for the store also begin in short turns", async () => {
+  const clock = new ManualClock();
+  const begun: number[] = [];
+  const beginSlowly = (read: number): Promise<void> => {
+    begun.push(read);
+    clock.standStill(1);
+    return new Promise(() => {});
+  };
+  void beginInTurns([0, 1, 2, 3], beginSlowly, clock);
+  for (let before = 1; before < 4; before = begun.length) {
+    await clock.endTurn();
+    expect(begun.length - before).toBeLessThanOrEqual(1);
+  }
 });

@@ -1,12 +1,16 @@
 /** Answers in pieces, and a login that lasts for a time only (KIP-368), against a broker that answers when the test says so. */
 import { expect, test } from "bun:test";
 import type { ConnectionEvents, Transport, TransportConnection } from "../../../src/base/transport.ts";
-import { ClientConnection } from "../../../src/client/client-connection.ts";
+import { ClientConnection, freeAnswer } from "../../../src/client/client-connection.ts";
 import { passwordLogin } from "../../../src/client/client-mechanisms.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { apiVersionsApi, newApiVersion, newApiVersionsResponse } from "../../../src/protocol/messages/api-versions.ts";
 import { metadataApi, newMetadataRequest, newMetadataResponse } from "../../../src/protocol/messages/metadata.ts";
-import { newSaslAuthenticateResponse, saslAuthenticateApi } from "../../../src/protocol/messages/sasl-authenticate.ts";
+import {
+  newSaslAuthenticateRequest,
+  newSaslAuthenticateResponse,
+  saslAuthenticateApi,
+} from "../../../src/protocol/messages/sasl-authenticate.ts";
 import { newSaslHandshakeResponse, saslHandshakeApi } from "../../../src/protocol/messages/sasl-handshake.ts";
 import { Writer } from "../../../src/protocol/writer.ts";
 import { ManualClock, settle } from "../support/manual-clock.ts";
@@ -143,4 +147,19 @@ test("answers are put together wherever their chunks end", async () => {
     broker.sendHeld(chunkBytes);
     expect(await asked).toEqual([whole, whole, whole]);
   }
+});
+
+test("the memory of an answer is used again only after it is freed", async () => {
+  const { broker, connection } = await open();
+  broker.held = [];
+  const askForBytes = async (): Promise<Uint8Array> => {
+    const asked = connection.request(saslAuthenticateApi, newSaslAuthenticateRequest());
+    await settle();
+    broker.sendHeld(5);
+    return (await asked).authBytes;
+  };
+  const [kept, freed] = [await askForBytes(), await askForBytes()];
+  expect(freed.buffer).not.toBe(kept.buffer);
+  freeAnswer(freed);
+  expect((await askForBytes()).buffer).toBe(freed.buffer);
 });

@@ -31,6 +31,13 @@ const MAX_BATCH_CONTENT_BYTES = 64 * MEBIBYTE;
 const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
 const FETCH_BYTES = 2 * MEBIBYTE;
 const FIRST_PARTITION_BYTES = 32 * 1024;
+/**
+ * A search backwards asks a broker for so many partitions at a time. Each then gets a window of 128 KiB, which the job skims. Windows of
+ * 32 KiB in each of 100 partitions would be searched on the event loop.
+ */
+const SEARCHED_PARTITIONS = 16;
+/** A partition whose records were not ready is asked again first. If they never come, the others still get their turn. */
+const EMPTY_VISIT = 1 / 8;
 /** For records that are known to exist, and may have to come from the object store. */
 const FETCH_WAIT_MS = 500;
 /** Beyond its budget, for a read that has not moved yet. */
@@ -91,6 +98,8 @@ class RecordRead {
   readonly #scans = new Map<number, PartitionScan>();
   /** By partition: the broker that an answer has named to read from (KIP-392). */
   readonly #replicas = new Map<number, number>();
+  /** By partition: how often it was fetched. */
+  readonly #visits = new Map<number, number>();
   readonly #records: ConsumedRecord[] = [];
   #answerRoomBytes: number;
   #partitionBytes = FIRST_PARTITION_BYTES;
@@ -228,16 +237,24 @@ class RecordRead {
   }
 
   /** An answer fills with its first partitions, so the first one is chosen at random. */
+  #choosePartitions(wanted: readonly number[]): number[] {
+    const first = this.#reading.services.random.nextInt(wanted.length);
+    const rotated = [...wanted.slice(first), ...wanted.slice(0, first)];
+    if (!this.#rules.isBackwards || this.#rules.filter === undefined) return rotated;
+    const getVisits = (partition: number): number => this.#visits.get(partition) ?? 0;
+    return rotated.sort((left, right) => getVisits(left) - getVisits(right)).slice(0, SEARCHED_PARTITIONS);
+  }
+
   #fetch(kafka: KafkaClient, scans: readonly PartitionScan[], maxWaitMs: number): Promise<Fetched>[] {
     this.#hasFetched = true;
     const { topic } = this.#start;
     const wanted = new Set(scans.map(({ partition }) => partition));
     const partitions = topic.partitions.map((each) => ({ ...each, leaderId: this.#replicas.get(each.partition) ?? each.leaderId }));
-    return [...byLeader({ ...topic, partitions }, (partition) => wanted.has(partition))].map(([nodeId, indexes]) => {
-      const first = this.#reading.services.random.nextInt(indexes.length);
+    return [...byLeader({ ...topic, partitions }, (partition) => wanted.has(partition))].map(([nodeId, ofBroker]) => {
+      const indexes = this.#choosePartitions(ofBroker);
       return fetchFrom(kafka, nodeId, {
         topic: topic.name,
-        offsets: [...indexes.slice(first), ...indexes.slice(0, first)].map((index) => [index, this.#scans.get(index)!.fetchOffset]),
+        offsets: indexes.map((index) => [index, this.#scans.get(index)!.fetchOffset]),
         maxWaitMs,
         maxBytes: Math.min(FETCH_BYTES, this.#query.scanBytes),
         partitionMaxBytes: this.#getRoomBytes(indexes.length),
@@ -271,6 +288,8 @@ class RecordRead {
     for (const { partitions } of answers) {
       for (const data of partitions) {
         const batches = listBatches(data);
+        const visits = this.#visits.get(data.partitionIndex) ?? 0;
+        this.#visits.set(data.partitionIndex, visits + (batches.length > 0 ? 1 : EMPTY_VISIT));
         await this.#scans.get(data.partitionIndex)!.take(batches, this.#getRoomBytes(partitions.length));
         this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
       }

@@ -121,3 +121,18 @@ check("an empty key is searched, and does not stand for all records", async () =
   expect(await findAll("blank", "filterType=key&filter=")).toEqual(["empty"]);
   expect(await http.read("blank", "filterType=key")).toMatchObject({ status: 400, code: "invalid-filter" });
 });
+
+check("a search backwards fetches 16 partitions at a time, and still finds each record once, newest first", async () => {
+  const messages = count(400).map((index) => ({ partition: index % 40, timestamp: `${1.7e12 + index}`, value: `${index}`.padEnd(2000) }));
+  await fill("wide", 40, messages);
+  const countFetches = async () => Number(/^weir_requests_total\{[^}]*"Fetch"[^}]*\} (\d+)/m.exec(await weir.metrics())?.[1] ?? 0);
+  const before = await countFetches();
+  expect(await http.read("wide", "order=newest&filter=absent&scanMs=10000")).toMatchObject({ remaining: "0", scanned: { records: 400 } });
+  expect(await countFetches()).toBe(before + 3);
+  const found = await findAll("wide", "order=newest&filter=7&filterIn=value&limit=20&scanMs=10000");
+  expect(found.map(Number)).toEqual(
+    count(400)
+      .filter((index) => `${index}`.includes("7"))
+      .reverse(),
+  );
+});

@@ -62,3 +62,21 @@ test("terminate drops what is under way, and ends a paused end too", async () =>
   await clock.settle();
   expect([far.events, near.events]).toEqual([["ended"], ["ended"]]);
 });
+
+test("a large chunk's memory is used again once it is recycled, and is freed at the end", async () => {
+  const chunks: Uint8Array[] = [];
+  near.data = (chunk) => void chunks.push(chunk);
+  const receive = async (letter: string): Promise<Uint8Array> => {
+    far.say(letter.repeat(100_000));
+    await clock.settle();
+    return chunks.at(-1)!;
+  };
+  const [kept, recycled] = [await receive("a"), await receive("b")];
+  near.connection.recycle?.(recycled);
+  const next = await receive("c");
+  expect(next.buffer).toBe(recycled.buffer);
+  near.connection.recycle?.(next);
+  near.connection.close();
+  await clock.settle();
+  expect({ kept: Buffer.from(kept).toString(), nextBytes: next.length }).toEqual({ kept: "a".repeat(100_000), nextBytes: 0 });
+});
