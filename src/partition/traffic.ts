@@ -6,7 +6,7 @@
 /** A batch or a fetch answer costs as much CPU time as so many bytes, by the figures in docs/performance.md. */
 export const FIXED_BYTES = 12 * 1024;
 /** A byte that is read is neither checked, written nor compressed. */
-const READ_WEIGHT = 0.5;
+export const READ_WEIGHT = 0.5;
 
 /** Longer than producers linger, and shorter than a broker waits for missing clients. */
 const WAITED_FROM_MS = 5_000;

@@ -11,7 +11,7 @@ import { weirExecutable } from "../support/weir-process.ts";
 import type { RawFlags } from "./raw-load.ts";
 import { summarize } from "./statistics.ts";
 import { openStage, readCpu, type Server, type Stage } from "./steady/stage.ts";
-import { createTopic, fillOld, OLD, runLoad } from "./steady/work.ts";
+import { createTopic, fillOld, OLD, runLoad, waitForUploads } from "./steady/work.ts";
 
 const { values } = parseArgs({
   options: {
@@ -45,11 +45,6 @@ const rows = (values.rows?.split(",") ?? Object.keys(ROWS)).map((name) => {
 const COLUMNS = ["MB/s", "Batches/s", "First thread, s/GB", "All threads, s/GB", "All threads, µs a batch"];
 const SETTINGS = { "upload.interval.ms": "2000", "merge.interval.ms": "-1" };
 const RETENTION = "retention.bytes=100000000,segment.bytes=50000000,file.delete.delay.ms=100";
-
-async function waitForUploads({ weir }: Server): Promise<void> {
-  if (weir === undefined) return;
-  while (/^weir_upload_(waiting_bytes|parts) [^0]/m.test(await weir.metrics())) await Bun.sleep(500);
-}
 
 /** In the order of `COLUMNS`. */
 async function measure(server: Server, flags: RawFlags): Promise<readonly number[]> {

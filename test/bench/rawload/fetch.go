@@ -24,6 +24,8 @@ var (
 	partitionBytes = flag.Int("partition-bytes", 1<<20, "max.partition.fetch.bytes")
 
 	fetches, fetchedBatches, fetchedBytes atomic.Int64
+	// A response counts once for each partition that has records in it.
+	partitionReads atomic.Int64
 )
 
 type consumer struct {
@@ -97,6 +99,7 @@ func (c *consumer) advance(partition int, records []byte) {
 	}
 	if batches > 0 {
 		c.moved = append(c.moved, partition)
+		partitionReads.Add(1)
 		fetchedBytes.Add(int64(bytes))
 		fetchedBatches.Add(int64(batches))
 	}

@@ -139,11 +139,13 @@ func prepareProduce() func() figures {
 			log.Fatal("the run was too short for one request")
 		}
 		awaitTail(len(waits) * *per)
+		behind := time.Since(start).Seconds() - took
 		slices.Sort(waits)
 		at := func(share float64) float64 { return waits[int(share*float64(len(waits)-1))] }
 		return figures{
 			"seconds": took, "batches": float64(len(waits) * *per), "bytes": float64(len(waits) * requestBytes),
 			"p50": at(.5), "p99": at(.99), "p99.9": at(.999), "fetches": float64(fetches.Load()),
+			"behindMs": behind * 1000, "partitionReads": float64(partitionReads.Load()), "fetchedBytes": float64(fetchedBytes.Load()),
 		}
 	}
 }

@@ -3,11 +3,14 @@ package main
 
 import (
 	"bufio"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"flag"
 	"io"
 	"log"
 	"net"
+	"os"
 	"slices"
 	"strings"
 )
@@ -24,7 +27,10 @@ const (
 
 var be = binary.BigEndian
 
-var login = flag.String("login", "", "USER:PASSWORD, for SASL PLAIN")
+var (
+	login  = flag.String("login", "", "USER:PASSWORD, for SASL PLAIN")
+	caFile = flag.String("ca", "", "connects with TLS, and trusts the certificates of this PEM file")
+)
 
 type frame []byte
 
@@ -63,7 +69,7 @@ type connection struct {
 
 // connect returns when the broker has answered once, so that accepting the connection is no part of a run.
 func connect() *connection {
-	socket, err := net.Dial("tcp", *addr)
+	socket, err := dial()
 	check(err)
 	c := &connection{socket, bufio.NewReader(socket), make([]byte, 4)}
 	c.call(newFrame(apiVersionsKey, 0))
@@ -71,6 +77,18 @@ func connect() *connection {
 		c.logIn()
 	}
 	return c
+}
+
+func dial() (net.Conn, error) {
+	if *caFile == "" {
+		return net.Dial("tcp", *addr)
+	}
+	pem, err := os.ReadFile(*caFile)
+	check(err)
+	trusted := x509.NewCertPool()
+	trusted.AppendCertsFromPEM(pem)
+	// Java and librdkafka fill their TLS records from the start too.
+	return tls.Dial("tcp", *addr, &tls.Config{RootCAs: trusted, DynamicRecordSizingDisabled: true})
 }
 
 func (c *connection) logIn() {

@@ -49,6 +49,11 @@ export async function runLoad(server: Server, flags: RawFlags, wrapper: readonly
 
 export const createTopic = (server: Server, topic: string, partitions: number) => runLoad(server, { mode: "create", topic, partitions });
 
+export async function waitForUploads({ weir }: Server): Promise<void> {
+  if (weir === undefined) return;
+  while (/^weir_upload_(waiting_bytes|parts) [^0]/m.test(await weir.metrics())) await Bun.sleep(500);
+}
+
 export const fillOld = (server: Server) => runLoad(server, { ...OLD, conns: 2, records: 16, megabytes: 700 });
 
 const beside =
