@@ -31,8 +31,8 @@ export function clampDeadline(timeoutMs: number): number {
  * an offset out of range either way.
  */
 export function toOffset(value: bigint): number {
-  if (value < 0n) return -1;
-  return value > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(value);
+  const offset = Number(value);
+  return offset < 0 ? -1 : Math.min(offset, Number.MAX_SAFE_INTEGER);
 }
 
 export interface Endpoint {

@@ -87,6 +87,8 @@ export interface SerialHandler<Request, Response> {
   readonly maxVersion: number;
   /** True: it may delete the user who asks. The connection then ends after the answer, not before. */
   readonly mayEndOwnLogin?: boolean;
+  /** As in `PipelinedHandler`. */
+  readonly isFrameFreeAfterAnswer?: boolean;
   /** Called when the request is read, so that requests which queue on one connection share a confirmation. */
   noteArrival?(): Arrival;
   /** Begins when every earlier request of the connection has been answered. */
@@ -131,8 +133,8 @@ export interface PipelinedHandler<Request, Response> {
 
 /** What a handler that stands before another one has in common with it: all but what it does. */
 export function factsOf<Request, Response>(handler: SerialHandler<Request, Response>) {
-  const { kind, api, minVersion, maxVersion, mayEndOwnLogin = false } = handler;
-  return { kind, api, minVersion, maxVersion, mayEndOwnLogin };
+  const { kind, api, minVersion, maxVersion, mayEndOwnLogin = false, isFrameFreeAfterAnswer = false } = handler;
+  return { kind, api, minVersion, maxVersion, mayEndOwnLogin, isFrameFreeAfterAnswer };
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: a registry holds handlers of every message type; each is checked where it is made.

@@ -51,10 +51,12 @@ export class EventReader {
 
   async #readAll(stream: EventStream): Promise<void> {
     for (;;) {
-      const broken = await stream.read().then(
-        ({ done }) => (done ? "its stream has ended" : undefined),
-        (error: unknown) => messageOf(error),
-      );
+      let broken: string | undefined;
+      try {
+        if ((await stream.read()).done) broken = "its stream has ended";
+      } catch (error) {
+        broken = messageOf(error);
+      }
       if (this.#stream !== stream) return;
       if (broken !== undefined) {
         this.close();

@@ -74,10 +74,10 @@ class QueuedDevice implements NativeDevice {
     return this.#strategy;
   }
 
-  async write(bytes: Uint8Array, deviceOffset: number): Promise<void> {
-    if (this.#refusal !== undefined) throw this.#refusal;
+  write(bytes: Uint8Array, deviceOffset: number): Promise<void> {
+    if (this.#refusal !== undefined) return Promise.reject(this.#refusal);
     if (this.#closed === undefined) this.#events?.expectEvent();
-    await this.#submit((token) => this.#raw.submitWrite(token, bytes, deviceOffset), bytes);
+    return this.#submit((token) => this.#raw.submitWrite(token, bytes, deviceOffset), bytes) as Promise<void>;
   }
 
   async read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array> {

@@ -1,5 +1,5 @@
 /**
- * Long polls. A waiting fetch is one promise, a place in the waiter sets of its partitions, and a place in a shared deadline heap: no
+ * Long polls. A waiting fetch is one promise, a place in the waiter lists of its partitions, and a place in a shared deadline heap: no
  * timer of its own, no polling. A release wakes only the waiters of the partitions that it touched, and those only when enough bytes came.
  *
  * Waking says "look again", not "there is enough": the handler repeats its read and may wait again.
@@ -9,6 +9,7 @@ import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { FetchWaiter } from "./fetch-waiter.ts";
 import type { PartitionLog } from "./partition-log.ts";
+import type { WaiterPlace } from "./waiter-list.ts";
 
 /** Deadlines are met up to this much late, so that one timer serves many. */
 const TICK_MS = 5;
@@ -18,11 +19,15 @@ export type Awaitable = Pick<PartitionLog, "waiters">;
 
 class Waiter implements FetchWaiter {
   readonly logs: readonly Awaitable[];
+  /** In the order of `logs`. */
+  readonly places: readonly WaiterPlace[];
   readonly deadlineTick: number;
   readonly isReadCommitted: boolean;
   #missingBytes: number;
   readonly #owner: FetchWaiters;
   readonly #resolve: () => void;
+  /** Those that wait with the same abort signal. */
+  readonly ofSignal: Set<Waiter>;
   isDone = false;
 
   constructor(
@@ -31,11 +36,14 @@ class Waiter implements FetchWaiter {
     missingBytes: number,
     deadlineTick: number,
     isReadCommitted: boolean,
+    ofSignal: Set<Waiter>,
     resolve: () => void,
   ) {
+    this.ofSignal = ofSignal;
     this.#owner = owner;
     this.isReadCommitted = isReadCommitted;
     this.logs = logs;
+    this.places = logs.map((log) => log.waiters.add(this));
     this.#missingBytes = missingBytes;
     this.deadlineTick = deadlineTick;
     this.#resolve = resolve;
@@ -59,6 +67,8 @@ export class FetchWaiters {
   readonly #buckets = new Map<number, Set<Waiter>>();
   /** Ticks that have a bucket, as a binary heap, the nearest first. */
   readonly #ticks: number[] = [];
+  /** A connection's fetches share a signal. It keeps one listener, because adding and removing one costs more than the rest of a wait. */
+  readonly #bySignal = new WeakMap<AbortSignal, Set<Waiter>>();
   #timer: TimerHandle | undefined;
   #timerTick = Number.POSITIVE_INFINITY;
   #count = 0;
@@ -92,20 +102,28 @@ export class FetchWaiters {
     if (signal.aborted || this.#isDraining) return Promise.resolve();
     const tick = Math.ceil((this.#clock.monotonicMs() + maxWaitMs) / TICK_MS);
     return new Promise((resolve) => {
-      const abort = () => waiter.wake();
-      const waiter = new Waiter(this, logs, missingBytes, tick, isReadCommitted, () => {
-        signal.removeEventListener("abort", abort);
-        resolve();
-      });
-      signal.addEventListener("abort", abort, { once: true });
-      for (const log of logs) log.waiters.add(waiter);
+      const ofSignal = this.#bySignal.get(signal) ?? this.#listenTo(signal);
+      const waiter = new Waiter(this, logs, missingBytes, tick, isReadCommitted, ofSignal, resolve);
+      ofSignal.add(waiter);
       this.#count += 1;
       this.#addDeadline(waiter);
     });
   }
 
+  #listenTo(signal: AbortSignal): Set<Waiter> {
+    const waiters = new Set<Waiter>();
+    const wakeAll = (): void => {
+      for (const waiter of waiters) waiter.wake();
+    };
+    signal.addEventListener("abort", wakeAll, { once: true });
+    this.#bySignal.set(signal, waiters);
+    return waiters;
+  }
+
   forget(waiter: Waiter): void {
-    for (const log of waiter.logs) log.waiters.delete(waiter);
+    waiter.ofSignal.delete(waiter);
+    const { logs, places } = waiter;
+    for (let at = 0; at < logs.length; at++) logs[at]!.waiters.remove(places[at]!);
     this.#count -= 1;
     this.#buckets.get(waiter.deadlineTick)?.delete(waiter);
   }

@@ -24,7 +24,6 @@ import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } fro
 import { CHECKPOINT_BATCHES, CheckpointPace } from "./checkpoint-pace.ts";
 import type { CopiedBatch } from "./copies/copied-batch.ts";
 import { type CopyOutcome, LogCopy } from "./copies/log-copy.ts";
-import type { FetchWaiter } from "./fetch-waiter.ts";
 import { Flow } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
@@ -43,6 +42,7 @@ import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } fro
 import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
 import { UnreleasedBatches } from "./unreleased-batches.ts";
 import { NO_GUARD, type VerificationStart, Verifications } from "./verification.ts";
+import { WaiterList } from "./waiter-list.ts";
 
 export type AppendOutcome =
   | { readonly kind: "appended"; readonly baseOffset: number }
@@ -65,7 +65,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly partition: number;
   readonly leaderEpoch: number;
   /** Long polls that want to know of the next release. Owned by `fetch-waiters.ts`. */
-  readonly waiters = new Set<FetchWaiter>();
+  readonly waiters = new WaiterList();
   readonly traffic = new Traffic();
   readonly flow: Flow;
 
@@ -491,11 +491,11 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     const followsReleases = stableEnd === durableEnd && !this.#isStableBehind;
     this.#toldStableEnd = stableEnd;
     this.#isStableBehind = stableEnd < durableEnd;
-    for (const waiter of this.waiters) {
+    this.waiters.forEach((waiter) => {
       if (!waiter.isReadCommitted || followsReleases) waiter.addBytes(released);
       else if (hasMoved) waiter.wake();
       else waiter.noteChange?.();
-    }
+    });
   }
 
   // --- reading ---
@@ -537,7 +537,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** Another broker may own the partition by now: nothing is told of it either. */
   markHandedOver(): void {
     this.#isHandedOver = true;
-    for (const waiter of this.waiters) waiter.noteChange?.();
+    this.waiters.forEach((waiter) => void waiter.noteChange?.());
   }
 
   unfreeze(): void {
@@ -573,7 +573,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   #wakeAll(): void {
-    for (const waiter of this.waiters) waiter.wake();
+    this.waiters.forEach((waiter) => void waiter.wake());
   }
 
   takeCheckpoint(force: boolean): Uint8Array | undefined {

@@ -67,16 +67,22 @@ export class Writer {
   /** The writer must not be used after it. */
   finish(): Output {
     this.#fillFrameLength();
-    return this.#cut(this.#buffer.subarray(0, this.#pos));
+    return this.#cut(false);
   }
 
   /** Like `finish`, but the output is a copy, so the writer can be used again after `clear`. For a small output that costs much less than a new writer. */
   finishCopy(): Output {
     this.#fillFrameLength();
-    const copy = new Uint8Array(this.#pos);
-    if (copy.length > LOOP_COPY_BYTES) copy.set(this.#buffer.subarray(0, copy.length));
-    else for (let at = 0; at < copy.length; at++) copy[at] = this.#buffer[at]!;
-    return this.#cut(copy);
+    return this.#cut(true);
+  }
+
+  #getPiece(from: number, to: number, isCopy: boolean): Uint8Array {
+    const buffer = this.#buffer;
+    if (!isCopy) return buffer.subarray(from, to);
+    const copy = new Uint8Array(to - from);
+    if (copy.length > LOOP_COPY_BYTES) copy.set(buffer.subarray(from, to));
+    else for (let at = 0; at < copy.length; at++) copy[at] = buffer[from + at]!;
+    return copy;
   }
 
   clear(): void {
@@ -95,18 +101,18 @@ export class Writer {
     if (this.#framed) this.#view.setInt32(0, this.sizeBytes - 4);
   }
 
-  /** `written`: the bytes of the buffer. */
-  #cut(written: Uint8Array): Output {
+  /** Each piece is copied by itself. A view of one copy would give it an ArrayBuffer, which a garbage collection must visit. */
+  #cut(isCopy: boolean): Output {
     const { sizeBytes } = this;
-    if (this.#cuts === undefined) return { pieces: written.length === 0 ? [] : [written], sizeBytes };
+    if (this.#cuts === undefined) return { pieces: this.#pos === 0 ? [] : [this.#getPiece(0, this.#pos, isCopy)], sizeBytes };
     const pieces: OutputPiece[] = [];
     let from = 0;
     for (const cut of this.#cuts) {
-      if (cut.at > from) pieces.push(written.subarray(from, cut.at));
+      if (cut.at > from) pieces.push(this.#getPiece(from, cut.at, isCopy));
       pieces.push(cut.piece);
       from = cut.at;
     }
-    if (written.length > from) pieces.push(written.subarray(from));
+    if (this.#pos > from) pieces.push(this.#getPiece(from, this.#pos, isCopy));
     return { pieces, sizeBytes };
   }
 

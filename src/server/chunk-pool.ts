@@ -1,5 +1,5 @@
 /**
- * Reused memory for the small chunks of producers. The first view of a chunk from the runtime gives it an ArrayBuffer, and a collection
+ * Reused memory for the small chunks of producers and consumers. The first view of a chunk from the runtime gives it an ArrayBuffer, and a collection
  * stops the event loop while it frees those one by one. A chunk that was only copied has none.
  *
  * Invariant: memory is given back only when nobody uses a view of it. Memory that is never given back is ordinary garbage.

@@ -91,7 +91,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   /** Pooled memory, if the first chunk is a copy. */
   private chunkMemory: Uint8Array | undefined;
   /** The last request has left nothing, so the next chunk will probably come back to the pool. */
-  private isProducing = false;
+  private isRecycling = false;
   private gatheringLease: MemoryLease | undefined;
   private budgetWait: BudgetWait | undefined;
   private heldBytes = 0;
@@ -206,7 +206,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared.metrics.receivedBytes.add(chunk.length);
     this.meter?.noteReceived(chunk.length);
     if (this.isEnding || this.isClosed || chunk.length === 0) return;
-    const isPooled = this.isProducing && this.chunks.length === 0 && chunk.length <= POOLED_CHUNK_BYTES;
+    const isPooled = this.isRecycling && this.chunks.length === 0 && chunk.length <= POOLED_CHUNK_BYTES;
     this.chunks.push(isPooled ? this.copyToPool(chunk) : chunk);
     if (this.chunks.length === 1) this.cutter.position = 0;
     this.cut();
@@ -370,7 +370,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private take(request: RoutedRequest | Rejection, lease: MemoryLease): void {
     this.progress.beginWindow(this.lastActivityMs);
     this.clientId = request.clientId ?? this.clientId;
-    this.isProducing = leavesNothing(request);
+    this.isRecycling = leavesNothing(request);
     if (request.kind === "routed" && !this.isHttpUser)
       this.shared.reached.note(this.listenerName, request.handler.api.key, this.lastActivityMs);
     this.line.add(request, lease);
@@ -588,5 +588,5 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
 /** Nothing of the request's frame is referred to once its answer has settled. */
 function leavesNothing(request: RoutedRequest | Rejection): boolean {
-  return request.kind === "routed" && request.handler.kind === "pipelined" && request.handler.isFrameFreeAfterAnswer === true;
+  return request.kind === "routed" && request.handler.isFrameFreeAfterAnswer === true;
 }

@@ -8,6 +8,7 @@ import type { SharePartitionKey, ShareState, ShareStateRefusal, WindowHolder } f
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 import type { FetchWaiter } from "../partition/fetch-waiter.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
+import type { WaiterPlace } from "../partition/waiter-list.ts";
 import { acquire, type Room } from "./acquisition.ts";
 import { BatchReader } from "./batch-reader.ts";
 import { DeferredRecords } from "./deferred-records.ts";
@@ -68,6 +69,7 @@ export class SharePartition implements FetchWaiter {
   /** Set when it has ended. */
   failure: ShareFailure | undefined;
   readonly #options: SharePartitionOptions;
+  readonly #place: WaiterPlace;
   readonly #life = new AbortController();
   readonly #deferred: DeferredRecords;
   readonly #lockTimer: Timer;
@@ -90,7 +92,7 @@ export class SharePartition implements FetchWaiter {
     this.#settings = options.getSettings();
     this.#lockTimer = timers.create(() => this.#expireLocks());
     this.#frozenTimer = timers.create(() => this.wake());
-    log.waiters.add(this);
+    this.#place = log.waiters.add(this);
     this.#load().catch(options.parts.onBug);
   }
 
@@ -339,7 +341,7 @@ export class SharePartition implements FetchWaiter {
     if (this.failure !== undefined) return;
     this.failure = failure;
     this.#life.abort();
-    this.log.waiters.delete(this);
+    this.log.waiters.remove(this.#place);
     this.#lockTimer.cancel();
     this.#frozenTimer.cancel();
     this.#loaded?.delays.close();

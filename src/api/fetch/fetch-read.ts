@@ -94,6 +94,10 @@ export interface FetchReadOptions {
   readonly namesRanges?: (target: FetchTarget) => boolean;
 }
 
+export function isSameTopic(left: FetchTarget, right: FetchTarget): boolean {
+  return left.topicName === right.topicName && left.topicId === right.topicId;
+}
+
 export function releaseRead(read: FetchRead): void {
   for (const target of read.reads) {
     target.slice?.release();
@@ -118,18 +122,53 @@ function visibleEnd(log: PartitionLog, isReadCommitted: boolean): number {
   return isReadCommitted ? log.lastStableOffset : log.highWatermark;
 }
 
-/** Never rejects: a partition that cannot be read has an error code, the others their records. */
-export async function readTargets(
+/** Never rejects: a partition that cannot be read has an error code, the others their records. It returns a promise only if it must wait. */
+export function readTargets(
   services: ApiServices,
   targets: readonly FetchTarget[],
   options: FetchReadOptions,
+): FetchRead | Promise<FetchRead> {
+  const read = startRead(services, targets, options);
+  return read.reads.some(mayNeedWait) ? openAndRead(services, targets, read, options) : readLogs(services, read, options);
+}
+
+async function openAndRead(
+  services: ApiServices,
+  targets: readonly FetchTarget[],
+  read: FetchRead,
+  options: FetchReadOptions,
   isUpToDate = false,
 ): Promise<FetchRead> {
-  const read = startRead(services, targets, options);
-  const closed = read.reads.filter((one) => one.log === undefined && one.errorCode === ErrorCodes.NONE);
+  const closed = read.reads.filter(isUnopened);
   if (closed.length > 0) await Promise.all(closed.map((one) => openLog(services, one)));
   const reading = !isUpToDate && read.reads.some(mayBeBehind) ? services.metadata.readOn() : undefined;
-  if (reading !== undefined) return reading.then(() => readTargets(services, targets, options, true));
+  if (reading === undefined) return readLogs(services, read, options);
+  await reading;
+  return openAndRead(services, targets, startRead(services, targets, options), options, true);
+}
+
+/**
+ * Looks once more at a read that has found every reader at the end of its log, without looking up each partition again. Undefined: it has
+ * found something else, or the look-ups would end differently now.
+ */
+export function tryReadAgain(
+  services: ApiServices,
+  read: FetchRead,
+  options: FetchReadOptions,
+): FetchRead | Promise<FetchRead> | undefined {
+  let checked: TopicView | undefined;
+  for (const { log, topic, target, errorCode, seenEnd } of read.reads) {
+    if (errorCode !== ErrorCodes.NONE || log?.isServing !== true || seenEnd !== target.fetchOffset) return undefined;
+    if (topic === checked) continue;
+    if (topic !== findTargetTopic(services.metadata.image, target, options.usesTopicIds)) return undefined;
+    if (!mayRead(services, options.context, topic, target.topicName)) return undefined;
+    checked = topic;
+  }
+  return readLogs(services, read, options);
+}
+
+/** It returns a promise only if some records are not in memory. */
+function readLogs(services: ApiServices, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> {
   const cold: TargetRead[] = [];
   /** The first partition with records, if they are not in memory. */
   let first: TargetRead | undefined;
@@ -139,10 +178,32 @@ export async function readTargets(
     if (trySendToReplica(one, options) || !hasRecords) continue;
     if (!tryReadOne(services, read, one, options) && cold.push(one) === 1 && read.bytes === 0) first = one;
   }
-  if (cold.length > 0) await readCold(services, read, cold, first, options);
+  return cold.length === 0 ? noteUrgency(read) : finishCold(services, read, cold, first, options);
+}
+
+async function finishCold(
+  services: ApiServices,
+  read: FetchRead,
+  cold: TargetRead[],
+  first: TargetRead | undefined,
+  options: FetchReadOptions,
+): Promise<FetchRead> {
+  await readCold(services, read, cold, first, options);
   if (first !== undefined) makeRoomFor(first, read, options.maxBytes);
+  return noteUrgency(read);
+}
+
+function noteUrgency(read: FetchRead): FetchRead {
   for (const one of read.reads) if (one.isUrgent) read.isUrgent = true;
   return read;
+}
+
+function mayNeedWait(one: TargetRead): boolean {
+  return isUnopened(one) || mayBeBehind(one);
+}
+
+function isUnopened({ log, errorCode }: TargetRead): boolean {
+  return log === undefined && errorCode === ErrorCodes.NONE;
 }
 
 /** A reader asks for a topic or an offset that does not exist here: another broker, which knows more, may have told it. */
@@ -157,7 +218,16 @@ function isBeyondEnd(log: PartitionLog, offset: number): boolean {
 
 function startRead(services: ApiServices, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead {
   const { image } = services.metadata;
-  const reads = targets.map((target) => startTarget(services, image, target, options));
+  const reads: TargetRead[] = [];
+  /** The topic of the partition before, if the client may read it. Neighbours share the look-up and the check of the ACLs. */
+  let topic: TopicView | undefined;
+  for (const target of targets) {
+    const one = newTargetRead(target);
+    reads.push(one);
+    const isKnown = options.usesTopicIds ? target.topicId === topic?.topicId : target.topicName === topic?.name;
+    if (!isKnown) topic = findReadableTopic(services, image, one, options);
+    if (topic !== undefined) findLog(services, image, one, topic);
+  }
   return { reads, bytes: 0, isUrgent: false };
 }
 
@@ -180,19 +250,24 @@ export function newTargetRead(target: FetchTarget): TargetRead {
   };
 }
 
-function startTarget(services: ApiServices, image: ImageView, target: FetchTarget, options: FetchReadOptions): TargetRead {
-  const one = newTargetRead(target);
+/** Undefined: `one` has got its error. */
+function findReadableTopic(services: ApiServices, image: ImageView, one: TargetRead, options: FetchReadOptions): TopicView | undefined {
+  const { target } = one;
   const topic = findTargetTopic(image, target, options.usesTopicIds);
   if (!mayRead(services, options.context, topic, target.topicName)) {
     one.topic = topic;
     one.errorCode = PERMISSIONS[1].topic.refusal;
-    return one;
+    return undefined;
   }
   if (topic === undefined) {
     if (options.usesTopicIds) failUnknownId(image, one);
     else one.errorCode = ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
-    return one;
   }
+  return topic;
+}
+
+function findLog(services: ApiServices, image: ImageView, one: TargetRead, topic: TopicView): void {
+  const { target } = one;
   one.topic = topic;
   target.topicName = topic.name;
   const found = services.partitions.find(topic.topicId, target.partition);
@@ -202,7 +277,6 @@ function startTarget(services: ApiServices, image: ImageView, target: FetchTarge
     const view = image.getPartition(topic.topicId, target.partition);
     fail(one, codeForEpoch(codeOfUnavailable(found), target.currentLeaderEpoch, view));
   }
-  return one;
 }
 
 /** `name` is empty for an id that has never stood for anything. */

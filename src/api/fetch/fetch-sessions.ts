@@ -8,7 +8,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
-import type { FetchTarget } from "./fetch-read.ts";
+import { type FetchTarget, isSameTopic } from "./fetch-read.ts";
 import { type PartitionName, type PartitionResult, SessionPartitions } from "./session-partitions.ts";
 
 export interface FetchSession {
@@ -50,6 +50,9 @@ export interface FetchSessionRequest {
 export const NO_SESSION = 0;
 /** A session younger than this is not evicted for a larger one; one unused for longer is evicted for any. */
 export const MIN_EVICTION_AGE_MS = 120_000;
+
+/** For `mayRepeat`: by the low bits of a partition's number, its place in the list. What earlier requests have left there does no harm. */
+const lastPlaces = new Int32Array(4096);
 
 function keyOf(usesTopicIds: boolean, target: PartitionName): string {
   return `${usesTopicIds ? target.topicId : target.topicName}:${target.partition}`;
@@ -162,9 +165,32 @@ export class FetchSessions {
   }
 }
 
+/**
+ * False if no partition is named twice. It makes no key for each partition, because clients without sessions name all of theirs in every
+ * request. Such clients list the partitions of a topic together.
+ */
+function mayRepeat(targets: readonly FetchTarget[]): boolean {
+  const topics = new Set<string>();
+  let topicStart = 0;
+  for (let at = 0; at < targets.length; at++) {
+    const target = targets[at]!;
+    if (at === 0 || !isSameTopic(target, targets[topicStart]!)) {
+      const topic = target.topicName || target.topicId;
+      if (topics.has(topic)) return true;
+      topics.add(topic);
+      topicStart = at;
+    }
+    const cell = target.partition & (lastPlaces.length - 1);
+    const place = lastPlaces[cell]!;
+    if (place >= topicStart && place < at && (targets[place]!.partition & (lastPlaces.length - 1)) === cell) return true;
+    lastPlaces[cell] = at;
+  }
+  return false;
+}
+
 /** A partition named twice counts once: the last one, at the first one's place. */
 function dropRepeated(request: FetchSessionRequest): readonly FetchTarget[] {
-  if (request.targets.length < 2) return request.targets;
+  if (!mayRepeat(request.targets)) return request.targets;
   const byKey = new Map<string, FetchTarget>();
   for (const target of request.targets) byKey.set(keyOf(request.usesTopicIds, target), target);
   return byKey.size === request.targets.length ? request.targets : [...byKey.values()];

@@ -18,6 +18,7 @@ import {
   readTargets,
   releaseRead,
   type TargetRead,
+  tryReadAgain,
 } from "./fetch-read.ts";
 import type { SessionFetch } from "./fetch-sessions.ts";
 import type { SessionPartitions } from "./session-partitions.ts";
@@ -40,10 +41,13 @@ export async function readWhenEnough(
   const minBytes = Math.min(options.minBytes, options.maxBytes);
   const deadlineMs = clock.monotonicMs() + maxWaitMs;
   let targets = "session" in wanted ? [] : wanted;
+  /** The last look of a fetch without a session. */
+  let former: FetchRead | undefined;
   for (;;) {
     let session = findSession(wanted);
     if (session !== undefined) targets = listAwake(services, session, options);
-    const read = await readTargets(services, targets, options);
+    const reading = (former && tryReadAgain(services, former, options)) ?? readTargets(services, targets, options);
+    const read: FetchRead = reading instanceof Promise ? await reading : reading;
     // An answer without the lease is about every partition.
     const needsAll = session?.hasSleepers === true && read.bytes === 0 && fencing?.hasLease() === false;
     if (needsAll) continue;
@@ -64,11 +68,18 @@ export async function readWhenEnough(
       return read;
     }
     const missingBytes = Math.max(minBytes - read.bytes, 1);
-    const hasMoved = hasWoken || isOutdated(read, isReadCommitted);
-    const logs: Awaitable[] = session === undefined ? read.reads.flatMap((one) => one.log ?? []) : [session];
+    const hasMoved = hasWoken || (reading instanceof Promise && isOutdated(read, isReadCommitted));
+    const logs: Awaitable[] = session === undefined ? listLogs(read) : [session];
     releaseRead(read);
+    if (!("session" in wanted)) former = read;
     if (!hasMoved) await waiters.wait(logs, missingBytes, leftMs, hurry, isReadCommitted);
   }
+}
+
+function listLogs({ reads }: FetchRead): Awaitable[] {
+  const logs: Awaitable[] = [];
+  for (const { log } of reads) if (log !== undefined) logs.push(log);
+  return logs;
 }
 
 /** Undefined also when a later request has taken the session over. */

@@ -9,6 +9,7 @@
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { FetchWaiter } from "../../partition/fetch-waiter.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
+import { WaiterList, type WaiterPlace } from "../../partition/waiter-list.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { FetchTarget, TargetRead } from "./fetch-read.ts";
 
@@ -35,6 +36,7 @@ class Member implements FetchWaiter {
   readonly topic: SessionTopic;
   readonly #session: SessionPartitions;
   #log: PartitionLog | undefined;
+  #place: WaiterPlace | undefined;
   target: FetchTarget;
   /** Partitions are served in this order. */
   turn: number;
@@ -57,20 +59,20 @@ class Member implements FetchWaiter {
 
   follow(log: PartitionLog | undefined): void {
     if (log === this.#log) return;
-    this.#log?.waiters.delete(this);
-    log?.waiters.add(this);
+    this.#log?.waiters.remove(this.#place!);
+    this.#place = log?.waiters.add(this);
     this.#log = log;
   }
 
   addBytes(sizeBytes: number): void {
     this.noteChange();
-    if (this.#session.waiters.size > 0) for (const waiter of this.#session.waiters) waiter.addBytes(sizeBytes);
+    this.#session.waiters.forEach((waiter) => void waiter.addBytes(sizeBytes));
   }
 
   wake(): void {
     this.#session.wakeMember(this);
     this.follow(undefined);
-    for (const waiter of this.#session.waiters) waiter.wake();
+    this.#session.waiters.forEach((waiter) => void waiter.wake());
   }
 
   noteChange(): void {
@@ -82,7 +84,7 @@ class Member implements FetchWaiter {
 
 export class SessionPartitions {
   /** Fetches that wait for any of the partitions. Owned by `fetch-waiters.ts`. */
-  readonly waiters = new Set<FetchWaiter>();
+  readonly waiters = new WaiterList();
   /** The isolation level of the newest fetch. */
   isReadCommitted = false;
   readonly #usesTopicIds: boolean;
@@ -215,7 +217,7 @@ export class SessionPartitions {
   close(): void {
     this.#isClosed = true;
     for (const { members } of this.#topics.values()) for (const member of members.values()) member.wake();
-    for (const waiter of this.waiters) waiter.wake();
+    this.waiters.forEach((waiter) => void waiter.wake());
   }
 
   wakeMember(member: Member): void {

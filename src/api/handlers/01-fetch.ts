@@ -26,6 +26,7 @@
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
+  type AbortedTransaction,
   type FetchRequest,
   type FetchResponse,
   fetchApi,
@@ -39,7 +40,15 @@ import { streamKey } from "../../storage/types.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import { listNodeEndpoints, toOffset } from "../answers.ts";
 import { attachCause } from "../applications/error-causes.ts";
-import { type FetchRead, type FetchReadOptions, type FetchTarget, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
+import {
+  type AbortedStart,
+  type FetchRead,
+  type FetchReadOptions,
+  type FetchTarget,
+  isSameTopic,
+  releaseRead,
+  type TargetRead,
+} from "../fetch/fetch-read.ts";
 import { FetchSessions, NO_SESSION, type OpenFetch } from "../fetch/fetch-sessions.ts";
 import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
 import type { PartitionResult } from "../fetch/session-partitions.ts";
@@ -52,6 +61,9 @@ import { measureRead, RecordCounts } from "../topics/record-counts.ts";
 
 const NO_RECORDS = new Uint8Array(0);
 const REPLICAS_FROM_VERSION = 11;
+/** The partitions of all responses share the parts of this one, so a part is replaced and never changed. */
+const BLANK = newPartitionData();
+const NONE_ABORTED: AbortedTransaction[] = [];
 const UNKNOWN_ENDS = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
 
 /** As Kafka, which refuses these before it looks into a log. */
@@ -65,6 +77,8 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
   readonly api = fetchApi;
   readonly minVersion = 4;
   readonly maxVersion = 18;
+  /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
+  readonly isFrameFreeAfterAnswer = true;
   readonly #counts: RecordCounts;
   readonly #sessions: FetchSessions;
   readonly #relayed: RelayedFetch | undefined;
@@ -200,13 +214,14 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
 
   /** Neighbours of one topic share an entry, in the order asked for. */
   #fill(response: FetchResponse, reads: readonly TargetRead[], partitions: readonly PartitionData[]): void {
-    let last: FetchTarget | undefined;
-    reads.forEach(({ target }, index) => {
-      const isSameTopic = last !== undefined && last.topicName === target.topicName && last.topicId === target.topicId;
-      if (!isSameTopic) response.responses.push(newFetchableTopicResponse({ topic: target.topicName, topicId: target.topicId }));
-      response.responses.at(-1)?.partitions.push(partitions[index] as PartitionData);
-      last = target;
-    });
+    let start = 0;
+    for (let end = 1; end <= reads.length; end++) {
+      const { target } = reads[start]!;
+      if (end < reads.length && isSameTopic(reads[end]!.target, target)) continue;
+      const { topicName: topic, topicId } = target;
+      response.responses.push(newFetchableTopicResponse({ topic, topicId, partitions: partitions.slice(start, end) }));
+      start = end;
+    }
   }
 
   /** KIP-951: who leads now, for partitions that this broker does not serve or not under that epoch. */
@@ -263,6 +278,7 @@ function listTargets(request: FetchRequest): FetchTarget[] {
 }
 
 function listForgotten(request: FetchRequest): { topicName: string; topicId: string; partition: number }[] {
+  if (request.forgottenTopicsData.length === 0) return [];
   return request.forgottenTopicsData.flatMap((topic) =>
     topic.partitions.map((partition) => ({ topicName: topic.topic, topicId: topic.topicId, partition })),
   );
@@ -280,12 +296,20 @@ function describeRange({ target: { fetchOffset, partition }, log }: TargetRead):
 function describePartition(one: TargetRead, apiVersion: number, isReadCommitted: boolean): PartitionData {
   const { errorCode, slice, divergingEpoch } = one;
   const ends = one.ends ?? one.log;
-  const data = newPartitionData({
+  // `newPartitionData` would make five objects. A client without a session gets all its partitions in every response.
+  const data: PartitionData = {
     partitionIndex: one.target.partition,
+    errorCode: ErrorCodes.NONE,
     highWatermark: -1n,
+    lastStableOffset: -1n,
+    logStartOffset: -1n,
+    divergingEpoch: BLANK.divergingEpoch,
+    currentLeader: BLANK.currentLeader,
+    snapshotId: BLANK.snapshotId,
     abortedTransactions: null,
+    preferredReadReplica: -1,
     records: NO_RECORDS,
-  });
+  };
   if (errorCode !== ErrorCodes.NONE || ends === undefined) {
     // Clients of v5 and below do not know KAFKA_STORAGE_ERROR and would not retry.
     const isUnknownToClient = errorCode === ErrorCodes.KAFKA_STORAGE_ERROR && apiVersion <= 5;
@@ -294,19 +318,21 @@ function describePartition(one: TargetRead, apiVersion: number, isReadCommitted:
     if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) attachCause(data, describeRange(one));
     return data;
   }
-  data.highWatermark = BigInt(ends.highWatermark);
-  data.lastStableOffset = BigInt(ends.lastStableOffset);
-  data.logStartOffset = BigInt(ends.logStartOffset);
+  const { highWatermark, lastStableOffset, logStartOffset } = ends;
+  data.highWatermark = BigInt(highWatermark);
+  data.lastStableOffset = lastStableOffset === highWatermark ? data.highWatermark : BigInt(lastStableOffset);
+  data.logStartOffset = BigInt(logStartOffset);
   data.preferredReadReplica = one.replica ?? -1;
   // As Kafka, which reads no record of a log that diverges.
-  if (isReadCommitted && divergingEpoch === undefined) {
-    data.abortedTransactions = one.aborted.map(({ producerId, firstOffset }) =>
-      newAbortedTransaction({ producerId: BigInt(producerId), firstOffset: BigInt(firstOffset) }),
-    );
-  }
+  if (isReadCommitted && divergingEpoch === undefined)
+    data.abortedTransactions = one.aborted.length === 0 ? NONE_ABORTED : one.aborted.map(describeAborted);
   if (slice !== undefined) data.records = slice;
   if (divergingEpoch !== undefined) data.divergingEpoch = { epoch: divergingEpoch.epoch, endOffset: BigInt(divergingEpoch.endOffset) };
   return data;
+}
+
+function describeAborted({ producerId, firstOffset }: AbortedStart): AbortedTransaction {
+  return newAbortedTransaction({ producerId: BigInt(producerId), firstOffset: BigInt(firstOffset) });
 }
 
 function toResult(one: TargetRead): PartitionResult {

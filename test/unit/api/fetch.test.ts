@@ -240,6 +240,23 @@ describe("Fetch", () => {
     expect(api.storage.stream(topicId, 0).durableEndOffset).toBe(1);
   });
 
+  test("a record that becomes durable while the read is awaited is not missed", async () => {
+    const api = await harness(1);
+    const { topicId } = api.metadata.addTopic("later", 1);
+    api.storage.isDurableAtOnce = false;
+    void produce(api, 0);
+    await settle();
+    const log = (await api.partitions.open(topicId, 0)) as PartitionLog;
+    // The first log must be opened, so the read is awaited. The record becomes durable during the look at the second log.
+    spyOn(api.partitions, "find").mockImplementationOnce(() => undefined);
+    spyOn(log, "endOfEpoch").mockImplementationOnce(() => {
+      api.storage.release();
+      return { epoch: 0, endOffset: 0 };
+    });
+    const response = await fetch(api, ask([{}, { topic: "later", lastEpoch: 0 }], { maxWaitMs: 60_000 }));
+    expect(rows(response)[0]).toEqual([0, 0, [0]]);
+  });
+
   test("10,000 waiting fetches: one record wakes its own, a deletion wakes all of its partition, a closed connection leaves", async () => {
     const api = await harness(2);
     const quiet = Array.from({ length: 10_000 }, () => fetch(api, ask([{ partition: 1 }], { maxWaitMs: 60_000 })));

@@ -211,6 +211,15 @@ describe("a fetch", () => {
     expect((await waiting).responses[0]?.partitions[0]?.errorCode).toBe(29);
   });
 
+  test("is checked for each of its topics, also when they alternate", async () => {
+    const { ask, topics } = await start("READ");
+    const parts = [topics.open, topics.secret, topics.open].map(({ topicId }, partition) =>
+      newFetchTopic({ topicId, partitions: [newFetchPartition({ partition: partition >> 1, partitionMaxBytes: 1000 })] }),
+    );
+    const { responses } = await ask(fetchApi, 13, newFetchRequest({ sessionEpoch: -1, maxBytes: 1000, topics: parts }));
+    expect(responses.map(({ partitions }) => partitions[0]?.errorCode === 29)).toEqual([false, true, false]);
+  });
+
   test("or a produce of an internal topic needs a permission on the cluster too", async () => {
     const { ask, api, allow } = await start();
     const { topicId } = api.metadata.addTopic("__consumer_offsets");

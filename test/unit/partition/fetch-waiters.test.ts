@@ -25,11 +25,11 @@ describe("waiting fetches", () => {
     const logs = [makeLog(0), makeLog(1)];
     const waiting = watch(waiters.wait(logs, 100, 1000, NEVER));
     for (const bytes of [60, 39]) {
-      for (const waiter of logs[bytes % 2]?.waiters ?? []) waiter.addBytes(bytes);
+      logs[bytes % 2]?.waiters.forEach((waiter) => void waiter.addBytes(bytes));
       await settle();
       expect(waiting.isDone).toBe(false);
     }
-    for (const waiter of logs[0]?.waiters ?? []) waiter.addBytes(1);
+    logs[0]?.waiters.forEach((waiter) => void waiter.addBytes(1));
     await settle();
     expect(waiting.isDone).toBe(true);
     expect(logs.map((log) => log.waiters.size)).toEqual([0, 0]);

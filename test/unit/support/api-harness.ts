@@ -263,7 +263,7 @@ export class ApiHarnessOver<Held extends Storage> {
     const { namePrefix = "" } = this.connection;
     const answer = await this.call(api, apiVersion, api.readRequest(Object.assign(new Reader(frame), { namePrefix }), apiVersion));
     if (answer === undefined) throw new Error(`${api.name} has no answer`);
-    if (handler.kind === "pipelined" && handler.isFrameFreeAfterAnswer === true) frame.fill(POISON_BYTE);
+    if (handler.isFrameFreeAfterAnswer === true) frame.fill(POISON_BYTE);
     const received = Object.assign(new Writer(), { namePrefix });
     api.writeResponse(received, answer, apiVersion);
     const reader = new Reader(received.toBytes());

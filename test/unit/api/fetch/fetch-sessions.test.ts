@@ -80,6 +80,18 @@ describe("the session cache", () => {
     ]);
   });
 
+  test.each([
+    ["t0 u0 t0", "t0 u0"],
+    ["t0 t1 u1 u0 u1", "t0 t1 u1 u0"],
+    ["t0 u0 t1", "t0 u0 t1"],
+    ["t1 t4097 t-1", "t1 t4097 t-1"],
+    ["t1 t4097 t1", "t1 t4097"],
+  ])("a request for the partitions %s is about %s", (asked, expected) => {
+    const targets = asked.split(" ").map((name) => ({ ...target(Number(name.slice(1))), topicName: name[0] }));
+    const context = made(1).sessions.open(request({ sessionEpoch: -1, targets }));
+    expect("targets" in context && context.targets.map((one) => one.topicName + one.partition).join(" ")).toBe(expected);
+  });
+
   for (let seed = 1; seed <= 20; seed++) {
     test(`a client that only hears news knows everything, seed ${seed}`, () => {
       const random = new SeededRandom(seed);
