@@ -4,10 +4,14 @@
  * At most `MAX_APPLICATIONS` are remembered. An application without connections makes room for a new one, first those without problems.
  * If all have connections, further clients are added up in one entry. So a program that invents a client id for each connection pushes out
  * neither a running application nor, while there are others to forget, one that has failed.
+ *
+ * Entries are replaced at a limited rate, because the garbage collector frees an old entry late. Clients above that rate also share one entry,
+ * until their connection has lasted a second.
  */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { hostOf } from "../../base/ip-address.ts";
+import { RateMeter } from "../../base/rates/rate-meter.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { ClientsReport } from "../../protocol/clients/clients-report.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
@@ -22,6 +26,8 @@ import type { Explanation, TransactionalClaim } from "./error-reasons.ts";
 export const MAX_APPLICATIONS = 2_000;
 /** The client id of the entry for all further clients. */
 export const OTHER_CLIENTS = "(further clients)";
+const REPLACED_PER_S = 20;
+const REPLACED_WINDOW_S = 10;
 const MAX_CLAIMS = 1_000;
 
 export interface ApplicationsOptions {
@@ -48,6 +54,7 @@ export class Applications {
   /** The keys of the applications without connections, in the order in which they have left. */
   readonly #gone = { quiet: new Map<Application, string>(), troubled: new Map<Application, string>() };
   #others: Application | undefined;
+  readonly #replaced = new RateMeter(0);
   #forgotten = { count: 0, lastMs: 0 };
   /** By API, error code and kind. All come from fixed sets. */
   readonly #errorCounts = new Map<string, Map<number, Map<ErrorKind, number>>>();
@@ -76,15 +83,19 @@ export class Applications {
     }
   }
 
-  /** A connection now belongs to this application, until `leave`. */
-  join(principal: string | null, clientId: string | null, host: string, nowMs: number): Application {
+  /** A connection now belongs to this application, until `leave`. `isLasting`: the connection has used the shared entry for a while. */
+  join(principal: string | null, clientId: string | null, host: string, nowMs: number, isLasting = false): Application {
     const key = toKey(principal, clientId, host);
-    const application = this.#all.get(key) ?? this.#add(key, principal, clientId, nowMs);
+    const application = this.#all.get(key) ?? this.#add(key, principal, clientId, nowMs, isLasting);
     this.#gone.quiet.delete(application);
     this.#gone.troubled.delete(application);
     application.connections++;
     application.remember(application.addresses, host);
     return application;
+  }
+
+  isShared(application: Application): boolean {
+    return application === this.#others;
   }
 
   leave(application: Application, host: string): void {
@@ -139,8 +150,8 @@ export class Applications {
     };
   }
 
-  #add(key: string, principal: string | null, clientId: string | null, nowMs: number): Application {
-    if (this.#all.size >= MAX_APPLICATIONS && !this.#tryMakeRoom(nowMs)) {
+  #add(key: string, principal: string | null, clientId: string | null, nowMs: number, isLasting: boolean): Application {
+    if (this.#all.size >= MAX_APPLICATIONS && !this.#tryMakeRoom(nowMs, isLasting)) {
       this.#others ??= new Application(null, OTHER_CLIENTS, nowMs);
       return this.#others;
     }
@@ -149,13 +160,17 @@ export class Applications {
     return application;
   }
 
-  #tryMakeRoom(nowMs: number): boolean {
+  #tryMakeRoom(nowMs: number, isLasting: boolean): boolean {
     const { quiet, troubled } = this.#gone;
     // Old problems would otherwise fill the table in the end.
     const gone = quiet.size === 0 || troubled.size > MAX_APPLICATIONS / 2 ? troubled : quiet;
-    const oldest = gone.keys().next().value;
-    if (oldest !== undefined) this.#forget(gone, oldest);
-    if (oldest === undefined || nowMs - oldest.lastMs <= REMEMBERED_MS) {
+    const mayReplace = isLasting || this.#replaced.waitMs(nowMs, REPLACED_PER_S, REPLACED_WINDOW_S) === 0;
+    const oldest = mayReplace ? gone.keys().next().value : undefined;
+    if (oldest !== undefined) {
+      this.#replaced.count(nowMs);
+      this.#forget(gone, oldest);
+    }
+    if (oldest === undefined ? !isLasting : nowMs - oldest.lastMs <= REMEMBERED_MS) {
       const before = nowMs - this.#forgotten.lastMs > REMEMBERED_MS ? 0 : this.#forgotten.count;
       this.#forgotten = { count: before + 1, lastMs: nowMs };
     }

@@ -28,6 +28,9 @@ import { MAX_IN_FLIGHT, SHORT_WAIT_MS } from "./hints.ts";
 /** Further errors of one response are only counted. */
 const MAX_ERRORS_OF_RESPONSE = 10;
 
+/** A connection that had to share an entry asks for one of its own again after so long. */
+const SHARED_MS = 1_000;
+
 /** What a connection has said about itself so far. */
 export interface ObservedClient {
   readonly principal: string;
@@ -60,6 +63,7 @@ export class ClientActivity {
   /** What the connection was called when it joined `#application`. */
   #principal = "";
   #clientId: string | null = null;
+  #joinsAgainMs = Number.POSITIVE_INFINITY;
   #rack: string | undefined;
   #softwareName = "";
   #denial: Denial | undefined;
@@ -159,12 +163,14 @@ export class ClientActivity {
   /** Undefined until the client has authenticated. */
   #findApplication(clientId: string | null, nowMs: number): Application | undefined {
     const { principal, login } = this.#client;
-    if (this.#application !== undefined && clientId === this.#clientId && principal === this.#principal) return this.#application;
+    const isSame = this.#application !== undefined && clientId === this.#clientId && principal === this.#principal;
+    if (isSame && nowMs < this.#joinsAgainMs) return this.#application;
     if (login?.isDone === false) return undefined;
     if (this.#application !== undefined) this.#applications.leave(this.#application, this.#client.host);
     this.#principal = principal;
     this.#clientId = clientId;
-    this.#application = this.#applications.join(principal, clientId, this.#client.host, nowMs);
+    this.#application = this.#applications.join(principal, clientId, this.#client.host, nowMs, isSame);
+    this.#joinsAgainMs = this.#applications.isShared(this.#application) ? nowMs + SHARED_MS : Number.POSITIVE_INFINITY;
     this.#describeClient(this.#application);
     return this.#application;
   }

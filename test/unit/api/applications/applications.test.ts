@@ -152,8 +152,23 @@ describe("bounds", () => {
       .end();
     for (let id = 0; id < 3 * MAX_APPLICATIONS; id++) rig.connect(`job-${id}`).produce().end();
     const { applications, forgottenCount } = rig.applications.report();
-    expect({ count: applications.length, forgottenCount }).toEqual({ count: MAX_APPLICATIONS, forgottenCount: 2 * MAX_APPLICATIONS + 2 });
+    expect({ count: applications.length, forgottenCount }).toEqual({
+      count: MAX_APPLICATIONS + 1,
+      forgottenCount: 2 * MAX_APPLICATIONS + 2,
+    });
     expect(applications.slice(0, 2).map(({ clientId }) => clientId)).toEqual(["running", "failed"]);
+  });
+
+  test("during a flood of client ids few entries are replaced, and a connection that lasts gets its own", async () => {
+    const rig = new Rig();
+    for (let id = 0; id < 3 * MAX_APPLICATIONS; id++) rig.connect(`job-${id}`).produce().end();
+    const client = rig.connect("shop").produce();
+    const before = { hasOldJob: rig.find("job-200") !== undefined, hasShop: rig.find("shop") !== undefined };
+    await rig.clock.advance(1_000);
+    for (let id = 0; id < 100; id++) rig.connect(`later-${id}`).produce().end();
+    client.produce();
+    expect(before).toEqual({ hasOldJob: true, hasShop: false });
+    expect({ shop: rig.find("shop").connections, shared: rig.find(OTHER_CLIENTS).connections }).toEqual({ shop: 1, shared: 0 });
   });
 
   test("above the limit, connected clients share one entry, which has their errors", () => {
