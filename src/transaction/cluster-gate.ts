@@ -23,6 +23,11 @@ export interface ClusterGateOptions {
 interface VerifyBody extends VerificationRequest {
   /** The highest coordinator epoch of the producer's markers in these partitions, or -1. Absent: the sender cannot tell. */
   readonly markerEpoch?: number;
+  /**
+   * The sender verifies again if a marker voids its guard while the request is held. A broker of release 0.2 does not, and would give the
+   * producer the fatal INVALID_TXN_STATE for its offsets.
+   */
+  readonly mayBeHeld?: boolean;
 }
 
 /** The reply has a Kafka error code for each partition, in the order of the request. */
@@ -42,7 +47,7 @@ export class ClusterGate implements TransactionGate {
     this.options = options;
     options.peers.handle(
       VERIFY,
-      (_from, request) => options.local.verify(request),
+      (_from, request) => options.local.verify(request, request.mayBeHeld === true),
       (request, codes) => this.#isSafeIfStale(request, codes),
     );
   }
@@ -67,7 +72,7 @@ export class ClusterGate implements TransactionGate {
     if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return local.verify(request);
     const coordinator = await local.findCoordinator(request.transactionalId);
     if (coordinator === nodeId || typeof coordinator !== "number") return local.verify(request);
-    return peers.request(coordinator, VERIFY, this.#addMarkerEpoch(request), ANSWER_WITHIN_MS).catch(ignoreTrouble);
+    return peers.request(coordinator, VERIFY, { ...this.#addMarkerEpoch(request), mayBeHeld: true }, ANSWER_WITHIN_MS).catch(ignoreTrouble);
   }
 
   #addMarkerEpoch(request: VerificationRequest): VerifyBody {

@@ -190,10 +190,10 @@ export class TransactionCoordinator implements TransactionGate {
     return typeof shard === "string" ? shard : shard.abort(request);
   }
 
-  async addPartitions(request: AddPartitionsRequest): Promise<TransactionError | undefined> {
+  async addPartitions(request: AddPartitionsRequest, mayBeHeld = true): Promise<TransactionError | undefined> {
     if (request.transactionalId === "") return "invalid-request";
     const shard = await this.#shards.shardOf(request.transactionalId);
-    return typeof shard === "string" ? shard : shard.addPartitions(request);
+    return typeof shard === "string" ? shard : shard.addPartitions(request, mayBeHeld);
   }
 
   /** Per partition, or for all of them: undefined when it is in the producer's transaction. */
@@ -210,13 +210,16 @@ export class TransactionCoordinator implements TransactionGate {
     return typeof shard === "string" ? shard : shard.end(request);
   }
 
-  async verify({ mode, partitions, transactionVersion = 2, ...producer }: VerificationRequest): Promise<readonly number[]> {
+  async verify(
+    { mode, partitions, transactionVersion = 2, ...producer }: VerificationRequest,
+    mayBeHeld = true,
+  ): Promise<readonly number[]> {
     const request: AddPartitionsRequest = {
       ...producer,
       partitions: partitions.map(({ topicName, partition }) => ({ topic: topicName, partition })),
       transactionVersion,
     };
-    const result = mode === "add" ? await this.addPartitions(request) : await this.verifyPartitions(request);
+    const result = mode === "add" ? await this.addPartitions(request, mayBeHeld) : await this.verifyPartitions(request);
     return partitions.map((_, index) => transactionErrorCode(Array.isArray(result) ? result[index] : result));
   }
 

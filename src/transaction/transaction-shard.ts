@@ -263,8 +263,8 @@ export class TransactionShard implements LogShard {
   }
 
   /** Resolves with undefined when the partitions are in the transaction, durably. */
-  addPartitions(request: AddPartitionsRequest): Promise<TransactionError | undefined> {
-    return this.#hold(request, () => this.#tryAdd(request));
+  addPartitions(request: AddPartitionsRequest, mayBeHeld = true): Promise<TransactionError | undefined> {
+    return mayBeHeld ? this.#hold(request, () => this.#tryAdd(request)) : this.#tryAdd(request);
   }
 
   async #tryAdd(request: AddPartitionsRequest): Promise<TransactionError | undefined> {

@@ -254,7 +254,15 @@ export const CALL_SAMPLES: readonly CallSample[] = [
   ),
   asked(
     VERIFY,
-    { transactionalId: "payments", ...producer, partitions: [{ topicName: "orders", ...stream }], mode: "add", markerEpoch: 4 },
+    {
+      transactionalId: "payments",
+      ...producer,
+      partitions: [{ topicName: "orders", ...stream }],
+      mode: "add",
+      transactionVersion: 0,
+      markerEpoch: 4,
+      mayBeHeld: true,
+    },
     [0],
   ),
   asked(

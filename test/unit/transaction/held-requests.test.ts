@@ -1,5 +1,7 @@
 /** What a producer's requests do while its last transaction ends, and how many durable writes its next one takes (decision 0049). */
 import { expect, test } from "bun:test";
+import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
+import { ClusterGate, type ClusterGateOptions } from "../../../src/transaction/cluster-gate.ts";
 import { HOLD_MS } from "../../../src/transaction/held-requests.ts";
 import type { ProducerIdentity } from "../../../src/transaction/transaction-types.ts";
 import type { ApiHarness } from "../support/api-harness.ts";
@@ -56,6 +58,16 @@ test("a request is held for a limited time", async () => {
   await rounds(30);
   await broker.clock.advance(HOLD_MS);
   expect(await adding).toBe("concurrent-transactions");
+});
+
+test("the verification of a broker of release 0.2 is not held", async () => {
+  const { broker, who } = await commitFirst(2);
+  const handlers: ((from: number, request: object) => Promise<readonly number[]>)[] = [];
+  const peers = { handle: (_: unknown, handler: (typeof handlers)[0]) => handlers.push(handler) };
+  new ClusterGate({ local: broker.services.transactions, peers } as unknown as ClusterGateOptions);
+  const request = { transactionalId: "x", ...who, partitions: [{ topicName: "t", topicId: "", partition: 0 }], mode: "add" };
+  expect(await countWrites(broker, handlers[0]!(2, request))).toEqual({ writes: 0, result: [ErrorCodes.CONCURRENT_TRANSACTIONS] });
+  expect(await countWrites(broker, handlers[0]!(2, { ...request, mayBeHeld: true }))).toEqual({ writes: 2, result: [ErrorCodes.NONE] });
 });
 
 test("a held request is sent elsewhere when its coordinator closes", async () => {
