@@ -125,13 +125,14 @@ export class FakeS3 implements AsyncDisposable {
   private list(query: URLSearchParams): Response {
     const [prefix, after] = [query.get("prefix") ?? "", query.get("start-after") ?? atob(query.get("continuation-token") ?? "")];
     const keys = [...this.objects.keys()].filter((key) => key.startsWith(prefix) && key > after).sort(this.order);
-    const contents = keys.slice(0, LIST_PAGE).map((key) => {
+    const length = Math.min(Number(query.get("max-keys") ?? LIST_PAGE), LIST_PAGE);
+    const contents = keys.slice(0, length).map((key) => {
       const bytes = this.objects.get(key)!;
       const storedAt = this.#storedAt.get(bytes);
       const time = storedAt === undefined ? "" : `<LastModified>${storedAt.toISOString()}</LastModified>`;
       return `<Contents><Key>${key}</Key><Size>${bytes.length}</Size>${time}</Contents>`;
     });
-    const token = keys.length > LIST_PAGE ? `<NextContinuationToken>${btoa(keys[LIST_PAGE - 1]!)}</NextContinuationToken>` : "";
+    const token = keys.length > length ? `<NextContinuationToken>${btoa(keys[length - 1]!)}</NextContinuationToken>` : "";
     return xml(200, `<ListBucketResult><IsTruncated>${token !== ""}</IsTruncated>${token}${contents.join("")}</ListBucketResult>`);
   }
 

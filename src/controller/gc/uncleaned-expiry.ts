@@ -91,6 +91,7 @@ export class UncleanedExpiry {
     const releases: UncleanedRelease[] = [];
     let keptBytes = 0;
     for (const { topicId, partitions } of log.image.topics()) {
+      if (turns.isOver) await turns.next();
       for (const [partition, { uncleaned }] of partitions.entries()) {
         if (uncleaned === undefined) continue;
         for (const { ranges } of uncleaned) for (const { sizeBytes } of ranges) keptBytes += sizeBytes;

@@ -2,7 +2,6 @@ import { expect, test } from "bun:test";
 import type { Clock } from "../../../src/base/clock.ts";
 import { forEachAtOnce } from "../../../src/base/collections/lists.ts";
 import { findTurnBytes, Turns } from "../../../src/base/turns.ts";
-import { ManualClock } from "../support/manual-clock.ts";
 
 const STEP_MS = 1 / 8;
 
@@ -25,22 +24,21 @@ test("a turn is short on an idle event loop, grows with the others' time, and ha
 });
 
 test("the lanes of one work share a turn", async () => {
-  const clock = new ManualClock();
-  const turns = new Turns(clock, "a test");
-  let steps = 0;
-  const lanes = forEachAtOnce(Array(20).keys(), 8, async () => {
+  let nowMs = 0;
+  const defer = (callback: () => void): void => void setImmediate(callback);
+  const turns = new Turns({ monotonicMs: () => nowMs, defer } as Clock, "a test");
+  const lanes = forEachAtOnce(Array(100).keys(), 8, async () => {
     while (turns.isOver) await turns.next();
-    clock.standStill(STEP_MS);
-    steps += 1;
+    nowMs += STEP_MS;
   });
-  const stepsByTurn: number[] = [];
-  for (let turn = 0; turn < 10; turn++) {
-    stepsByTurn.push(steps);
-    steps = 0;
-    await clock.endTurn();
+  const lengthsMs: number[] = [];
+  for (let turn = 0; turn < 4; turn++) {
+    const beganMs = nowMs;
+    await new Promise(setImmediate);
+    lengthsMs.push(nowMs - beganMs);
   }
   await lanes;
-  expect(stepsByTurn).toEqual(Array(10).fill(2));
+  expect(Math.max(...lengthsMs)).toBe(0.25);
 });
 
 test("a turn moves few bytes on a quiet event loop, and more on a busy one", () => {
