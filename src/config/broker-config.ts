@@ -233,7 +233,7 @@ export class BrokerConfig implements Config {
     if (name === "table.store" && !set?.value) return deriveTableStore(this.get("object.store"));
     if (set !== undefined) return set.value;
     const setting = SETTINGS.get(name);
-    assert(setting !== undefined, `no setting is named ${name}`);
+    assert(setting !== undefined, "no setting has this name", name);
     if (name === "cluster.brokers" && parseWalSides(this.get("wal"), this.sourceOf("wal")).remote !== undefined) return "many";
     if (name === "deleted.records.removal.ms") return String(Math.max(Number(setting.default), getNeededRemovalMs(this)));
     const value = setting.default;
@@ -248,9 +248,9 @@ export class BrokerConfig implements Config {
 
   getNumber(name: SettingName): number {
     const value = this.find(name);
-    assert(value !== null, `${name} has no value`);
+    assert(value !== null, "a setting has no value", name);
     const number = Number(value);
-    assert(!Number.isNaN(number), `${name}=${value} is not a number`);
+    assert(!Number.isNaN(number), "a setting is not a number", name);
     return number;
   }
 
