@@ -1,11 +1,12 @@
 /**
  * The highest rate that one broker holds with TLS, while three groups of four consumers read at the end of 24 partitions. Needs root and Go.
  *
- *   bun test/bench/fan-out.ts [--server EXECUTABLE] [--rows 16k,lz4-256k] [--seconds 3] [--plain]
+ *   bun test/bench/fan-out.ts [--server EXECUTABLE] [--rows 16k,lz4-256k] [--seconds 2] [--plain]
  *
  * The stage is that of `throughput.ts`. A run at full speed gives an upper bound, and the rate is lowered from there until it holds.
  * It holds if p99 of the acknowledgements is at most 100 ms, and all groups have the last record 100 ms after its acknowledgement.
  * Rates are those of the values before compression. "Work" is the load as the balancer counts it (docs/balancing.md).
+ * "Capacity" is the work for one second of the event loop's thread. Compare it with `broker.capacity`.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -23,7 +24,7 @@ const { values } = parseArgs({
   options: {
     server: { type: "string", default: weirExecutable },
     rows: { type: "string" },
-    seconds: { type: "string", default: "3" },
+    seconds: { type: "string", default: "2" },
     plain: { type: "boolean", default: false },
   },
 });
@@ -36,7 +37,16 @@ const ROWS: Readonly<Record<string, { readonly records: number; readonly codec: 
 const LIMIT_MS = 100;
 /** Of the rate at full speed. */
 const SHARES = [0.9, 0.75, 0.6, 0.45, 0.3];
-const COLUMNS = ["Batches", "Full speed, MB/s", "Held, MB/s", "p99, ms", "First thread, s/GB", "All threads, s/GB", "Work, MB/s"];
+const COLUMNS = [
+  "Batches",
+  "Full speed, MB/s",
+  "Held, MB/s",
+  "p99, ms",
+  "First thread, s/GB",
+  "All threads, s/GB",
+  "Work, MB/s",
+  "Capacity, MB/s",
+];
 
 const rows = (values.rows?.split(",") ?? Object.keys(ROWS)).map((name) => {
   const batch = ROWS[name];
@@ -88,14 +98,14 @@ async function findHeldRate(batch: RawFlags): Promise<readonly number[]> {
     if (load.p99! > LIMIT_MS || load.behindMs! > LIMIT_MS) continue;
     const gigabytes = load.bytes! / 1e9;
     const work = FIXED_BYTES * (load.batches! + load.partitionReads!) + load.fetchedBytes! * (1 / LOAD.groups + READ_WEIGHT);
-    return [fullRate, load["MB/s"]!, load.p99!, first / gigabytes, all / gigabytes, work / 1e6 / load.seconds!];
+    return [fullRate, load["MB/s"]!, load.p99!, first / gigabytes, all / gigabytes, work / 1e6 / load.seconds!, work / 1e6 / first];
   }
   return [fullRate];
 }
 
 await runLoad(server, { ...client, mode: "create", topic: LOAD.topic, partitions: LOAD.partitions });
 // This run warms the broker up.
-await run({ records: 16, rate: 2_000, seconds: 2 });
+await run({ records: 4, seconds: 6 });
 console.log(`| ${COLUMNS.join(" | ")} |\n|${"---|".repeat(COLUMNS.length)}`);
 for (const { name, batch } of rows) {
   const figures = await findHeldRate(batch);
