@@ -7,9 +7,8 @@
 
 import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
-import type { FetchWaiter } from "./fetch-waiter.ts";
+import type { FetchWaiter, WaiterPlace } from "./fetch-waiter.ts";
 import type { PartitionLog } from "./partition-log.ts";
-import type { WaiterPlace } from "./waiter-list.ts";
 
 /** Deadlines are met up to this much late, so that one timer serves many. */
 const TICK_MS = 5;

@@ -24,6 +24,7 @@ import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } fro
 import { CHECKPOINT_BATCHES, CheckpointPace } from "./checkpoint-pace.ts";
 import type { CopiedBatch } from "./copies/copied-batch.ts";
 import { type CopyOutcome, LogCopy } from "./copies/log-copy.ts";
+import { WaiterList } from "./fetch-waiter.ts";
 import { Flow } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
@@ -42,7 +43,6 @@ import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } fro
 import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
 import { UnreleasedBatches } from "./unreleased-batches.ts";
 import { NO_GUARD, type VerificationStart, Verifications } from "./verification.ts";
-import { WaiterList } from "./waiter-list.ts";
 
 export type AppendOutcome =
   | { readonly kind: "appended"; readonly baseOffset: number }

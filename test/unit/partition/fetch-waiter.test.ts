@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
-import type { FetchWaiter } from "../../../src/partition/fetch-waiter.ts";
-import { WaiterList } from "../../../src/partition/waiter-list.ts";
+import { type FetchWaiter, WaiterList } from "../../../src/partition/fetch-waiter.ts";
 
 function makeList(names: string) {
   const list = new WaiterList();
