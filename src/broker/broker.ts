@@ -254,6 +254,7 @@ export class Broker {
     if (ended === "late") return "the drain deadline has passed; records that are not uploaded yet stay in the WAL";
     if (ended !== "done") return messageOf(ended);
     const count = Math.max(recovered.left.count, owned.storage.heldStreamCount);
+    if (!isWalEmpty && count === 0) return "some records were written after the last upload, and stay in the WAL";
     if (!isWalEmpty)
       return `all records are in the object store, except those of ${count} recovered partitions that were never opened; they stay in the WAL`;
     if (!this.isStopRecorded) return "all records are in the object store, but the stop is not recorded there, so the WAL is still needed";

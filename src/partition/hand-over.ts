@@ -44,6 +44,8 @@ export interface Destination {
   readonly why?: string | undefined;
   /** In bytes a second. The controller weighs the partitions by it. */
   readonly getWork?: (id: StreamId) => number;
+  /** For how long appends may wait for the upload, if that is longer than usual. */
+  readonly freezeLimitMs?: number | undefined;
 }
 
 /** A batch that is moving or has moved. */
@@ -126,7 +128,7 @@ export class HandOver {
       await this.#uploadMost(partitions);
       const holding = this.#beforeFreeze?.(partitions);
       if (holding !== undefined) endHold = await holding;
-      result = await this.#move(partitions, destination, FREEZE_LIMIT_MS);
+      result = await this.#move(partitions, destination, Math.max(FREEZE_LIMIT_MS, destination.freezeLimitMs ?? 0));
     } finally {
       endHold?.();
       this.#notes = this.#notes.filter((other) => other !== note);

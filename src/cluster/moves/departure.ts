@@ -60,7 +60,8 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
     const waitedMs = await awaitReachedReceiver(options);
     for (let round = 0; round < MAX_ROUNDS && listAnswering(options).length > 0; round++) {
       if (!isEmpty(options) && !hasReceivers(options)) break;
-      await handOverAll(options, () => true);
+      // The broker stops in any case. If one slow PUT ended the hand-over, its clients would wait for a failover instead.
+      await handOverAll(options, () => true, options.linger.untilMs - options.clock.monotonicMs());
       await linger(options, waitedMs);
       if (!(await whenReleased)) break;
       if (options.beforeLeaving !== undefined && isEmpty(options)) await options.beforeLeaving();
@@ -102,14 +103,14 @@ async function linger(options: DepartureOptions, waitedMs: number): Promise<void
 }
 
 /** One round, the largest partitions first, for as long as `mayGoOn`. Returns how many have moved. Rejects with a Trouble. */
-export async function handOverAll(giver: Giver, mayGoOn: () => boolean): Promise<number> {
+export async function handOverAll(giver: Giver, mayGoOn: () => boolean, freezeLimitMs?: number): Promise<number> {
   const { owned, getWork } = giver;
   const ids = Array.from(owned.ownership.list(), (id) => ({ id, work: getWork(id) }))
     .sort((left, right) => right.work - left.work)
     .map(({ id }) => id);
   let movedCount = 0;
   for (let first = 0; first < ids.length && mayGoOn() && hasReceivers(giver); first += BATCH_PARTITIONS) {
-    movedCount += (await owned.handOver.handOver(ids.slice(first, first + BATCH_PARTITIONS), { getWork })).moved.length;
+    movedCount += (await owned.handOver.handOver(ids.slice(first, first + BATCH_PARTITIONS), { getWork, freezeLimitMs })).moved.length;
   }
   return movedCount;
 }

@@ -15,6 +15,8 @@ export interface Hiccup {
   isNeededBy(client: Client): boolean;
   /** A broker is restarted, so partitions move. */
   readonly isRestart?: boolean;
+  /** The node id of a restarted broker that had not finished its drain at the deadline. */
+  findLateBroker?(): number | undefined;
 }
 
 interface Stage {
@@ -161,17 +163,22 @@ const withholdCpu: Draw = (stage) => {
   };
 };
 
+/** The default of `drain.timeout.ms`. */
+const DRAIN_TIMEOUT_MS = 25_000;
+
 /** No client needs the restarted broker, because the other two can lead everything. */
 const restartWithLateName: Draw = (stage) => {
   const { cluster, random } = stage;
   const [host, lateMs, how] = [random.pick(cluster.hosts), drawBetween(random, 30_000, 120_000), random.pick(["refuse", "drop"] as const)];
+  let drainMs = 0;
   return {
     description: `broker ${host.nodeId} restarts, and for ${lateMs} ms its address ${how === "drop" ? "is silent" : "refuses connections"}`,
     isRestart: true,
+    findLateBroker: () => (drainMs >= DRAIN_TIMEOUT_MS ? host.nodeId : undefined),
     isNeededBy: () => false,
     run: async () => {
       // A host without CPU neither takes the signal nor starts a process, so both are repeated.
-      for (; host.current !== undefined; await sleep(stage, 100)) cluster.brokers.drain(host);
+      for (; host.current !== undefined; await sleep(stage, 100), drainMs += 100) cluster.brokers.drain(host);
       cluster.hidden.add(host);
       const mend = cluster.network.breakAddress(host.address, KAFKA_PORT, how);
       await sleep(stage, 2_000);

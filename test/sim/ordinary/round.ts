@@ -1,7 +1,7 @@
 /**
  * One hiccup or two, the calm after them, and the checks. `client-checks.ts` has those of clients.
  *
- *   takeover      a broker was taken over, or has ended by itself
+ *   takeover      a broker was taken over, or has ended by itself. A broker whose drain another hiccup has outlasted is excused
  *   mark-stays    a broker has a mark 30 s after the hiccup
  *   unready       a broker is not ready by then
  *   broker-wanted autoscalers were asked for a further broker. With the default `scaling.window.ms` that lasts for 30 minutes
@@ -70,7 +70,9 @@ export class Rounds {
     const after = { fromMs: during.toMs + RECOVERY_MS, toMs: during.toMs + RECOVERY_MS + CHECKED_MS };
     const settledMs = after.fromMs + this.#findCatchUpMs(during.toMs);
     this.#runUntil(() => this.#nowMs >= during.toMs + VERDICTS_END_MS);
-    this.#checkBrokers(before, find);
+    // Another hiccup may outlast a drain. That broker has then really ended with records in its WAL, and must be taken over.
+    const lateNodeId = hiccups.length > 1 ? hiccups.find(({ isRestart }) => isRestart)?.findLateBroker?.() : undefined;
+    this.#checkBrokers({ ...before, lateNodeId }, find);
     this.#runUntil(() => this.#nowMs >= settledMs + 2 * CHECKED_MS);
     const settled = { fromMs: settledMs, toMs: this.#nowMs - OPEN_MS };
     for (const client of cluster.clients) {
@@ -130,10 +132,14 @@ export class Rounds {
       : 0;
   }
 
-  #checkBrokers(before: { wanted: number; use: number; eventCount: number }, find: (anomaly: string, detail: string) => void): void {
+  #checkBrokers(
+    before: { wanted: number; use: number; eventCount: number; lateNodeId: number | undefined },
+    find: (anomaly: string, detail: string) => void,
+  ): void {
     const cluster = this.#cluster;
     for (const { event, process, message } of cluster.events.slice(before.eventCount))
-      if (event === "takeover.started" || event === "broker.fenced") find("takeover", `${process.name} logs ${event}: ${message}`);
+      if ((event === "takeover.started" && !message.startsWith(`broker ${before.lateNodeId} `)) || event === "broker.fenced")
+        find("takeover", `${process.name} logs ${event}: ${message}`);
     for (const host of cluster.hosts) {
       const marks = cluster.listMarks(host);
       const problems = host.current?.broker?.getReadinessProblems() ?? ["it does not serve"];

@@ -121,6 +121,16 @@ describe("a hand-over", () => {
     expect((await cluster.drive(a.handOver.handOver(ids, { toNodeId: 2 }))).moved).toEqual(ids);
   });
 
+  test("of a broker that stops outlasts seconds without the bucket", async () => {
+    const { cluster, a, topicId, ids } = await startTwo();
+    await write(cluster, a, topicId, 0, 0);
+    cluster.isBucketAway = true;
+    cluster.clock.schedule(4_000, () => {
+      cluster.isBucketAway = false;
+    });
+    expect((await cluster.drive(a.handOver.handOver(ids, { toNodeId: 2, freezeLimitMs: 10_000 }))).moved).toEqual(ids);
+  });
+
   test("that was sent waits for its outcome, however long the bucket is away: nothing is appended here meanwhile", async () => {
     const { cluster, a, b, topicId, ids } = await startTwo(1);
     await write(cluster, a, topicId, 0, 0);
