@@ -73,7 +73,7 @@ def count_values(least):
         if message is None:
             continue
         if message.error() is None:
-            values[message.value().decode()] += 1
+            values[message.value().decode() if message.value() in (b"committed", b"aborted") else "other"] += 1
         elif message.error().code() == KafkaError._PARTITION_EOF:
             ended.add(message.partition())
     return values
