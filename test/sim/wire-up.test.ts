@@ -39,6 +39,9 @@ const sizes = {
   checkpointBatches: 100,
 };
 
+/** These only describe the real process, for a bug report or a profile. No decision of a broker depends on them. */
+const OF_PROCESS = ["describeMachine", "profiler", "recentLog"];
+
 test.skipIf(!hasAddon)("the simulated world has what the real one has, and some options more", () => {
   const scheduler = new Scheduler(1);
   const process = new SimProcess({ number: 1, name: "broker", host: "machine", scheduler, seed: 1, onBug: () => {} });
@@ -52,7 +55,11 @@ test.skipIf(!hasAddon)("the simulated world has what the real one has, and some 
     Object.keys(simulated)
       .filter((key) => !extra.includes(key))
       .sort(),
-  ).toEqual(Object.keys(real).sort());
+  ).toEqual(
+    Object.keys(real)
+      .filter((key) => !OF_PROCESS.includes(key))
+      .sort(),
+  );
 });
 
 test("production code does not know that it is simulated", () => {

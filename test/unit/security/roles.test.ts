@@ -20,9 +20,14 @@ type Key = keyof typeof PERMISSIONS;
 
 /**
  * Permissions that only some requests need: to find the coordinator of share state, to read an internal topic, to create the topics of a
- * topology.
+ * topology, to write a bug report.
  */
-const OCCASIONAL: Partial<Record<Key, readonly string[]>> = { 10: ["share"], 78: ["internalTopic"], 88: ["created", "any"] };
+const OCCASIONAL: Partial<Record<Key, readonly string[]>> = {
+  10: ["share"],
+  60: ["bugReport"],
+  78: ["internalTopic"],
+  88: ["created", "any"],
+};
 
 /** Keys of the APIs of which a user with the role gets all permissions of the table, on the resources of that name. */
 function listServed(role: RoleName, scope: Parameters<typeof expandRole>[2], keys: readonly Key[]): readonly Key[] {
