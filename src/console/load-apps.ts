@@ -1,6 +1,6 @@
 /**
  * Loads the code of the HTTP applications in short steps, because producers wait while the event loop evaluates a module
- * (docs/decisions/0052-the-console-stays-on-the-event-loop.md).
+ * (docs/decisions/0050-the-console-stays-on-the-event-loop.md).
  *
  * Nearly all of that time builds zod schemas. So each library and each file of schemas is a step, and comes after those that it imports.
  * `test/unit/console/load-apps.test.ts` finds a file that is missing here.
