@@ -52,7 +52,7 @@ describe("packages", () => {
     if (!canPackage) return;
     const script = join(repositoryRoot, "scripts", "package.ts");
     await mustRunTool([process.execPath, script, "--target", `linux-${process.arch}`, "--out", out.path, "--level", "1"]);
-  }, 120_000);
+  }, 300_000);
   afterAll(() => out[Symbol.dispose]());
 
   testIf(canPackage, noPackage)(

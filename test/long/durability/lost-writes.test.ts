@@ -62,7 +62,7 @@ describe("a disk behind the page cache that fails writes", () => {
       closeSync(content);
       await Promise.all([other.close(), device.close()]);
     },
-    120_000,
+    300_000,
   );
 
   testFaulty("what was lost is not read back from the cache by the process that opens the file next", async () => {

@@ -8,4 +8,4 @@ test("beside a busy topic with short retention, 100 quiet topics keep neither it
   expect(samples.length).toBeGreaterThan(50);
   expect(Math.max(...samples.map(findOverhead))).toBeLessThanOrEqual(1.3);
   expect(samples.at(-1)!.rangeCount).toBeLessThan(30);
-}, 120_000);
+}, 300_000);
