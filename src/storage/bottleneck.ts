@@ -40,6 +40,8 @@ const CONTROL = { forMs: 3_000, pauseMs: 1_000 };
 const NEARLY_FULL = 7 / 8;
 /** An upload whose bytes cannot be seen counts as sending for `unwatchedMs`. */
 const UPLOAD_SENDING = { afterMs: 1_000, pauseMs: 1_000, unwatchedMs: 12_000 };
+/** While uploads are behind, producers get this part of what uploads deliver. The rest shortens the backlog. */
+const PRODUCERS_SHARE = 3 / 4;
 /** A resource counts as full for so long after its last queue. */
 const FULL_FOR_MS = 3_000;
 
@@ -55,6 +57,8 @@ export class Bottleneck {
   /** Since when the window has kept deliveries at its target time, and the last of them that has queued. */
   readonly #control = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #countedMs = Number.NEGATIVE_INFINITY;
+  /** The backlog of uploads at the last look, and up to which size producers may add to it while uploads are behind. */
+  readonly #backlog = { bytes: 0, allowedBytes: 0 };
   #logged: { readonly resource: Resource; readonly sinceMs: number } | undefined;
 
   constructor(options: BottleneckOptions) {
@@ -90,6 +94,16 @@ export class Bottleneck {
     return (isLong || wal.usedShare >= NEARLY_FULL) && this.#isUploadSending(UPLOAD_SENDING.afterMs);
   }
 
+  /**
+   * A backlog is no debt. Example: a burst has left 800 MB, and uploads deliver 40 MB/s. Producers do not wait 20 s for all of it. They may
+   * append 30 MB/s meanwhile.
+   */
+  get mustAwaitUploads(): boolean {
+    const { wal, getBacklogBytes, isUploadAwaited } = this.#options;
+    if (!this.areUploadsBehind) return false;
+    return getBacklogBytes() >= this.#backlog.allowedBytes || wal.usedShare >= NEARLY_FULL || isUploadAwaited();
+  }
+
   /** As in `Wal.onDelivered`. `hasLine`: producers wait for room in the window. */
   noteDelivered(bytes: number, tookMs: number, isSideLast: boolean, hasLine: boolean): void {
     const { wal, bandwidth, clock } = this.#options;
@@ -117,6 +131,7 @@ export class Bottleneck {
     } else if (hasLine && this.areUploadsBehind) this.#noteQueue("network", LOOK_EVERY_MS);
     else if (hasLine && this.resource !== undefined) this.#countWait(this.resource, LOOK_EVERY_MS);
     this.#wasSideSending = isSideSending;
+    this.#followBacklog();
     this.#logEnd();
   }
 
@@ -124,6 +139,15 @@ export class Bottleneck {
   noteGivingWay(): void {
     this.#countWait("network", LOOK_EVERY_MS);
     this.#options.bandwidth.noteFull();
+  }
+
+  #followBacklog(): void {
+    const { bandwidth, getBacklogBytes } = this.#options;
+    const [backlog, bytes] = [this.#backlog, getBacklogBytes()];
+    const sentBytes = Math.max(0, backlog.bytes - bytes);
+    const allowedBytes = Math.min(backlog.allowedBytes - (1 - PRODUCERS_SHARE) * sentBytes, bytes + bandwidth.uploads.window.bytes);
+    backlog.allowedBytes = this.areUploadsBehind ? allowedBytes : Math.max(allowedBytes, bytes);
+    backlog.bytes = bytes;
   }
 
   #isUploadSending(afterMs: number): boolean {

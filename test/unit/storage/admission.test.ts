@@ -144,6 +144,33 @@ test("producers wait for uploads that are behind and still send, but not for one
   expect(admitted).toEqual(["a"]);
 });
 
+test("after a burst, producers get three quarters of what uploads deliver, and do not wait for the whole backlog", async () => {
+  const { clock, bandwidth, wal, uploads, admission } = makeAdmission();
+  const backlogBytes = 4 * bandwidth.uploads.window.bytes;
+  const fill = (): number => {
+    let count = 0;
+    for (; admission.tryAdmit({}, LARGE); count++) uploads.backlogBytes += LARGE;
+    return count;
+  };
+  uploads.backlogBytes = backlogBytes;
+  admission.tryAdmit({}, LARGE);
+  wal.pendingBytes = 1;
+  const progress = bandwidth.watch("uploads", LARGE);
+  progress.watch(() => ({ bytes: clock.monotonicMs(), agoMs: 0, isSending: true }));
+  bandwidth.uploads.begin({ bytes: LARGE, progress }, undefined);
+  await clock.advance(2_000);
+  expect(fill()).toBe(0);
+  for (let upload = 0; upload < 3; upload++) {
+    uploads.backlogBytes -= 40 * LARGE;
+    await clock.advance(500);
+    expect(fill()).toBe(30);
+    await clock.advance(500);
+  }
+  uploads.backlogBytes -= 40 * LARGE;
+  wal.usedShare = 0.9;
+  expect(fill()).toBe(0);
+});
+
 test("producers do not wait for an upload whose bytes the bucket has received", async () => {
   const { clock, bandwidth, uploads, admitted, send } = makeAdmission();
   const progress = bandwidth.watch("uploads", LARGE);
