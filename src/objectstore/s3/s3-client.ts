@@ -22,6 +22,9 @@ export interface S3Place {
   readonly access?: S3Access | undefined;
 }
 
+/** Without a logger, the SDK prints a hint on the console for each response that an abort has interrupted. */
+const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
+
 interface BuiltRequest {
   readonly protocol: string;
   readonly hostname: string;
@@ -90,6 +93,7 @@ export function makeS3Client(
   client.middlewareStack.add(
     (next, context) => (args) => {
       const request = args.request as BuiltRequest;
+      context.logger = SILENT;
       if (config.region === undefined && access.region === undefined) void noteRegion(client, access);
       // With an IP address as the endpoint, the SDK puts two slashes after a directory bucket's name. Every key would begin with one.
       if (endpoint !== undefined) request.path = request.path.replace(/(--xa?-s3\/)\//, "$1");

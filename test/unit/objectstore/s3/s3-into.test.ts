@@ -1,5 +1,5 @@
 /** The S3 body reads ranges into its caller's memory, and leaves that memory alone once the call is over. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { S3Store } from "../../../../src/objectstore/s3/s3-store.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
@@ -61,4 +61,14 @@ test("a body longer than the range is refused, and nothing is written beyond the
   expect([...memory.subarray(0, 4), ...memory.subarray(12)]).toEqual(new Array(8).fill(0));
   await server.stop();
   await store.close();
+});
+
+test("a response that an abort interrupts prints nothing", async () => {
+  using warn = spyOn(console, "warn");
+  const body = new ReadableStream({ pull: (controller) => controller.error(new DOMException("aborted", "AbortError")) });
+  using _fetch = spyOn(globalThis, "fetch").mockResolvedValue(new Response(body));
+  const { server, store } = serve(new ReadableStream(), 0);
+  await expect(store.list("")).rejects.toThrow();
+  await Promise.all([server.stop(), store.close()]);
+  expect(warn).not.toHaveBeenCalled();
 });
