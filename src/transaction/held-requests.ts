@@ -2,7 +2,8 @@
  * Holds the requests that find their transactional id busy. Kafka responds with CONCURRENT_TRANSACTIONS at once, and clients then pause for 20 to
  * 100 ms. librdkafka even fails for good if it aborts during that pause.
  *
- * A held request is decided again whenever its id changes. That is what the client's retry would do, so holding adds no new order of events.
+ * A held request is decided again whenever its id changes, as the client's retry would be. But its client may have given up on it
+ * meanwhile. `TransactionShard.end` therefore makes sure that a held EndTxn does not end a later transaction.
  */
 import type { Clock } from "../base/clock.ts";
 import { withDeadline } from "../base/waits/deadline.ts";

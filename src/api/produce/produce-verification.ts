@@ -86,12 +86,12 @@ export async function verifyAppends(
   const concerned = appends.filter((append) => append.log !== undefined && isTransactional(append));
   const retryMs = Math.min(config.getNumber("add.partitions.to.txn.retry.backoff.max.ms"), config.getNumber("request.timeout.ms"));
   const deadlineMs = clock.monotonicMs() + retryMs;
-  for (let round = 1; ; round++) {
+  for (let voidedCount = 0; ; ) {
     const codes = await askOnce(services, transaction, concerned, adds);
     // The marker of the producer's last transaction has arrived while the coordinator held the request, and has voided a guard.
     const isVoided = (append: VerifiedAppend, index: number): boolean =>
       codes[index] === ErrorCodes.NONE && append.guard !== NO_GUARD && startVerification(append, adds, clock) !== append.guard;
-    if (adds && round < MAX_VERIFICATIONS && concerned.some(isVoided)) continue;
+    if (adds && concerned.some(isVoided) && ++voidedCount < MAX_VERIFICATIONS) continue;
     if (adds && codes.includes(ErrorCodes.CONCURRENT_TRANSACTIONS) && clock.monotonicMs() < deadlineMs) {
       // A coordinator of release 0.2 does not hold the request. Waiting here is cheaper than the client's sending all of it again.
       await clock.sleep(config.getNumber("add.partitions.to.txn.retry.backoff.ms"));
