@@ -65,6 +65,8 @@ const SLOWEST_SHOWN = 20;
 
 /** Default limit of one test. It is generous because the machine may be busy, and only ends a hang. */
 const TIMEOUT_MS = 300_000;
+/** At a low priority beside four other files, a test gets as little as a twentieth of a core. */
+const BACKGROUND_TIMEOUT_MS = 4 * TIMEOUT_MS;
 
 /** Apache Kafka and its tools live for seconds in a test, which is too short for the JVM's second compiler to pay off. */
 const QUICK_JAVA = { TEST_JVM_OPTS: "-XX:TieredStopAtLevel=1" };
@@ -116,7 +118,8 @@ async function runSuite({ name, lanes, listArguments }: Suite, isBackground: boo
   }
   const junit = join("build", "test", `${name}.xml`);
   rmSync(junit, { force: true });
-  const options = [`--timeout=${TIMEOUT_MS}`, `--parallel=${lanes}`, "--reporter=junit", `--reporter-outfile=${junit}`];
+  const timeoutMs = isBackground ? BACKGROUND_TIMEOUT_MS : TIMEOUT_MS;
+  const options = [`--timeout=${timeoutMs}`, `--parallel=${lanes}`, "--reporter=junit", `--reporter-outfile=${junit}`];
   const args = listArguments();
   const variables = args.includes(SHARED_MODULES) ? QUICK_SIMULATION : {};
   const { output, exitCode } = await runProgram([localBinary("bun"), "test", ...options, ...args], repositoryRoot, isBackground, variables);

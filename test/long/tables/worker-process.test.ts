@@ -78,6 +78,9 @@ test("a worker frees what its addon has decompressed, and takes a batch that is 
   );
   for (let count = 0; count < 500; count++) await rig.store(tombstones.slice());
   await rig.produce([["large", "v".repeat(5_000_000)]]);
-  expect(await rig.catchUp()).toMatchObject([{ errorRows: 0, added: [{ rowCount: 1 }] }]);
+  // A job ends after 30 s, so a busy machine needs several.
+  const results = await rig.catchUp();
+  expect(results.filter(({ errorRows }) => errorRows > 0)).toEqual([]);
+  expect(results.flatMap(({ added }) => added)).toMatchObject([{ content: "rows", rowCount: 1 }]);
   expect(listWarnings(rig)).toEqual([]);
 });

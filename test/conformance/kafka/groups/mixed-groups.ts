@@ -24,7 +24,7 @@ export interface Finding {
   readonly lines: readonly string[];
 }
 
-async function record(script: Script, port: number, groupId: string, topics: TopicIds): Promise<readonly string[]> {
+async function record(script: Script, port: number, groupId: string, topics: TopicIds): Promise<Side> {
   const side = new Side(port, groupId, topics);
   try {
     await script.run(side);
@@ -33,7 +33,7 @@ async function record(script: Script, port: number, groupId: string, topics: Top
   } finally {
     side.end();
   }
-  return side.lines;
+  return side;
 }
 
 export interface Ports {
@@ -41,27 +41,40 @@ export interface Ports {
   readonly kafka: number;
 }
 
-/** Runs them all at once: most of them wait for a time-out. */
+/** How often a script is run alone after a slow server has let a time-out overtake its steps. */
+const REPEATS = 4;
+
+/**
+ * Runs many at once, because most of them wait for a time-out. Example of a run that proves nothing: a member has a session of 900 ms, and
+ * a starved server needs a second for the three requests before the script describes it. Such a run is repeated. Any other difference
+ * is a finding at once.
+ */
 export async function compare(ports: Ports, chosen: readonly Script[], show = false): Promise<readonly Finding[]> {
   const suffix = `-${process.pid}-${Math.floor(performance.now())}`;
   const [weirTopics, kafkaTopics] = await Promise.all([makeTopics(ports.weir, suffix), makeTopics(ports.kafka, suffix)]);
   const findings: Finding[] = [];
-  const runOne = async (script: Script, index: number): Promise<void> => {
+  const runOne = async (script: Script, name: string, mayRepeat: boolean): Promise<"compared" | "overtaken"> => {
     const started = performance.now();
-    const groupId = `mixed-${index}${suffix}`;
+    const groupId = `mixed-${name}${suffix}`;
     const [weir, kafka] = await Promise.all([
       record(script, ports.weir, groupId, weirTopics),
       record(script, ports.kafka, groupId, kafkaTopics),
     ]);
-    if (show) console.log([`== ${script.name} ${Math.round(performance.now() - started)} ms`, ...kafka].join("\n"));
-    const lines = differences(weir, kafka);
+    if (show) console.log([`== ${script.name} ${Math.round(performance.now() - started)} ms`, ...kafka.lines].join("\n"));
+    const lines = differences(weir.lines, kafka.lines);
+    if (lines.length > 0 && mayRepeat && (weir.wasOvertaken || kafka.wasOvertaken)) return "overtaken";
     if (lines.length > 0) findings.push({ script: script.name, lines });
+    return "compared";
   };
   const waiting = [...chosen.entries()];
+  const overtaken: typeof waiting = [];
   const work = async (): Promise<void> => {
-    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) await runOne(next[1], next[0]);
+    for (let next = waiting.shift(); next !== undefined; next = waiting.shift())
+      if ((await runOne(next[1], `${next[0]}`, true)) === "overtaken") overtaken.push(next);
   };
   await Promise.all(Array.from({ length: 12 }, work));
+  for (const [index, script] of overtaken)
+    for (let repeat = 1; (await runOne(script, `${index}.${repeat}`, repeat < REPEATS)) === "overtaken"; repeat++);
   return findings;
 }
 

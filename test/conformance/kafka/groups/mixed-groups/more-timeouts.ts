@@ -1,9 +1,8 @@
 /** Time-outs that end a group's protocol, that must not end a member, and that come too late. */
 import { ClassicActor, ConsumerActor, classicGroup, rejoin } from "./actors.ts";
 import type { Script } from "./script.ts";
-import type { Side } from "./side.ts";
+import { SHORT_MS, type Side } from "./side.ts";
 
-const SHORT_MS = 900;
 /** Of all members of a group: those who are not to go have to get their heartbeats through meanwhile. */
 const SESSION_MS = 1500;
 /** Ends well after a short one: who should have gone by then has gone. */

@@ -20,6 +20,8 @@ import { viewAssignment } from "../../differential/embedded-view.ts";
 /** Partitions of the topics that the scripts share. */
 export const TOPICS: Readonly<Record<string, number>> = { t: 6, u: 2 };
 
+/** The shortest session or rebalance time-out of a script. */
+export const SHORT_MS = 900;
 const WAIT_MS = 15_000;
 const POLL_MS = 40;
 /** Kafka's RESOURCE type of groups. */
@@ -66,6 +68,8 @@ export class Side {
   readonly #names = new Map<string, string>();
   #admin: KafkaConnection | undefined;
   #startedMs = 0;
+  /** The script's steps since its start or since its last pause, and the longest such run. */
+  readonly #steps = { sinceMs: performance.now(), longestMs: 0 };
 
   constructor(port: number, groupId: string, topics: TopicIds) {
     this.#port = port;
@@ -80,7 +84,17 @@ export class Side {
     return connection;
   }
 
+  /** True: the script has short time-outs, and its steps took so long that one may have ended in their midst. */
+  get wasOvertaken(): boolean {
+    return this.#startedMs > 0 && this.#steps.longestMs >= SHORT_MS;
+  }
+
+  #endSteps(): void {
+    this.#steps.longestMs = Math.max(this.#steps.longestMs, performance.now() - this.#steps.sinceMs);
+  }
+
   end(): void {
+    this.#endSteps();
     for (const connection of this.#connections) connection.close();
   }
 
@@ -205,6 +219,8 @@ export class Side {
         this.say(`never: ${what}`, false);
         return;
       }
+      this.#endSteps();
+      this.#steps.sinceMs = performance.now();
       await Bun.sleep(POLL_MS);
     }
   }

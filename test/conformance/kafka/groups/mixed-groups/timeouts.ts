@@ -1,8 +1,8 @@
 /** What becomes of members that are silent, or slow: sessions and rebalance time-outs of either protocol. Short ones end; all others are far longer than a script. */
 import { ClassicActor, ConsumerActor, classicGroup } from "./actors.ts";
 import type { Script } from "./script.ts";
+import { SHORT_MS } from "./side.ts";
 
-const SHORT_MS = 900;
 /** Of all members of a group: those who are not to go have to get their heartbeats through meanwhile. */
 const SESSION_MS = 1500;
 const shortSession = { "consumer.session.timeout.ms": String(SESSION_MS), "consumer.heartbeat.interval.ms": "200" };
