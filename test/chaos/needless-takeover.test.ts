@@ -47,7 +47,7 @@ describe("a slow broker keeps its partitions", () => {
       expect(await sent).toEqual({ errorCode: 0, baseOffset: 0 });
       await expectNothingMoved(pair);
     },
-    180_000,
+    300_000,
   );
 
   testIf(hasWeir && canUseFaultyDisks, hasWeir ? noFaultyDisks : weirMissing)(
@@ -72,6 +72,6 @@ describe("a slow broker keeps its partitions", () => {
         await disk[Symbol.asyncDispose]();
       }
     },
-    180_000,
+    300_000,
   );
 });

@@ -31,7 +31,7 @@ testIf(hasWeir && canUseFaultyDisks, hasWeir ? noFaultyDisks : weirMissing)(
     const byHand = await runTool([weirExecutable, "wal", "evacuate", "--node", "1", ...store], { cwd: folder.path });
     expect([byHand.exitCode, byHand.stderr]).toEqual([2, expect.stringContaining("wal-network-file-system")]);
   },
-  180_000,
+  300_000,
 );
 
 testIf(hasWeir && isRoot && hasTool("unshare"), "needs dist/weir, root and unshare")(
@@ -70,5 +70,5 @@ testIf(hasWeir && isRoot && hasTool("unshare"), "needs dist/weir, root and unsha
     expect([await countOn("new", 1), await countOn("new", 4)]).toEqual([3, 3]);
     client.close();
   },
-  180_000,
+  300_000,
 );

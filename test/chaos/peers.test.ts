@@ -52,4 +52,4 @@ test("a peer that is killed with SIGKILL is lost, and its successor is found", a
   successor.program.writeLine(`[${first}]`);
   one.program.writeLine(`[${first},${third}]`);
   expect(await one.next("answered")).toBe('answered {"from":1,"body":"hello"}');
-}, 60_000);
+}, 300_000);

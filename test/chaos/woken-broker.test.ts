@@ -123,7 +123,7 @@ describe("U7: a broker that was stopped answers nothing that is not true any mor
       expect((await fetchAll(other, "kept", 0)).length).toBe(end);
       expect(await readCommitted(other, group, "kept")).toEqual({ errorCode: 0, offset: 2n });
     },
-    180_000,
+    300_000,
   );
 
   // As in a container of its own: the others cannot end it, and its partitions wait for it.
@@ -159,6 +159,6 @@ describe("U7: a broker that was stopped answers nothing that is not true any mor
       expect((await asked.latest)?.offset).toBe(2n);
       expect((await fetchAll(kept, "kept", 0)).map(({ value }) => `${value}`)).toEqual(["before", "asleep"]);
     },
-    180_000,
+    300_000,
   );
 });

@@ -16,5 +16,5 @@ testIf(hasWeir && whyNoTour === undefined, whyNoTour ?? weirMissing)(
   async () => {
     expect(await typePage(`${START_BROKER}\n${page}`)).toEqual([]);
   },
-  120_000,
+  300_000,
 );

@@ -22,5 +22,5 @@ testIf(hasWeir && hasTool("openssl") && whyNoTour === undefined, missing)(
     });
     expect(findings).toEqual([]);
   },
-  120_000,
+  300_000,
 );

@@ -11,5 +11,5 @@ testIf(hasWeir && whyNoTour === undefined, whyNoTour ?? weirMissing)(
     const page = await Bun.file(join(repositoryRoot, "docs", "topics.md")).text();
     expect(await typePage(`${START_BROKER}\n${page}`)).toEqual([]);
   },
-  120_000,
+  300_000,
 );

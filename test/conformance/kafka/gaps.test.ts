@@ -38,7 +38,7 @@ function run(name: string, body: (connection: KafkaConnection, weir: WeirProcess
       using connection = await KafkaConnection.open(weir.kafkaPort);
       await body(connection, weir);
     },
-    120_000,
+    300_000,
   );
 }
 

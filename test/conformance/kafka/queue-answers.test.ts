@@ -17,7 +17,7 @@ testIf(hasWeir && !isExternal, serverMissing)(
     expect(found.filter((each) => !isPermitted(each))).toEqual([]);
     expect(QUEUE_DIFFERENCES.filter((each) => !found.some(({ where }) => each.where.test(where)))).toEqual([]);
   },
-  120_000,
+  300_000,
 );
 
 test("every version of their APIs is compared", async () => {

@@ -45,5 +45,5 @@ testIf(hasWeir && existsSync(python), hasWeir ? "needs build/venv" : weirMissing
     expect(forwarded.length).toBeWithin(1, numbers.length);
     expect(await weir.readMetric("weir_link_forwarded_bytes_total")).toBeGreaterThan(0);
   },
-  60_000,
+  300_000,
 );

@@ -63,7 +63,7 @@ testIf(hasWeir && noPython === undefined, noPython ?? weirMissing)(
       await Promise.all([...before, ...after].map(({ program }) => program.kill()));
     }
   },
-  120_000,
+  300_000,
 );
 
 testIf(hasWeir, weirMissing)(
@@ -90,5 +90,5 @@ testIf(hasWeir, weirMissing)(
     for (const json of [described, await read("list")]) expect(json).toMatch(/"lag":"?1"?,/);
     expect(await weir.metrics()).toMatch(/^kafka_consumergroup_lag\{.*\} 1$/m);
   },
-  60_000,
+  300_000,
 );

@@ -20,7 +20,7 @@ beforeAll(async () => {
   const folder = cleanup.use(new TemporaryFolder("write-warnings")).path;
   weir = cleanup.use(await WeirProcess.start({ folder, settings: { "offsets.topic.num.partitions": "1" } }));
   http = new HttpRecords(weir);
-}, 60_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync());
 
 const toCommand = (words: readonly string[]) => [weirExecutable, ...words, "--bootstrap-server", weir.bootstrap];

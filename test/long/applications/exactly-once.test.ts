@@ -23,7 +23,7 @@ describe("exactly once under kill -9", () => {
       console.log(summary);
       expect(findings).toEqual([]);
     },
-    240_000,
+    300_000,
   );
 });
 

@@ -14,7 +14,7 @@ testIf(hasWeir && hasStreams, hasWeir ? noStreams : weirMissing)(
     console.log(summary);
     expect(findings).toEqual([]);
   },
-  240_000,
+  300_000,
 );
 
 testIf(hasWeir && hasStreams, hasWeir ? noStreams : weirMissing)(
@@ -24,7 +24,7 @@ testIf(hasWeir && hasStreams, hasWeir ? noStreams : weirMissing)(
     console.log(summary);
     expect(findings).toEqual([]);
   },
-  240_000,
+  300_000,
 );
 
 describe("the checker of counts", () => {

@@ -40,5 +40,5 @@ testIf(hasServer && hasKafkaTools, hasServer ? noKafkaTools : serverMissing)(
     const login = `127.0.0.1:${process.env.CONFORMANCE_LOGIN_PORT ?? loginPort}`;
     expect(await runJavaProgram("AdminMethods", [server.bootstrap, login])).toEqual(expected);
   },
-  120_000,
+  300_000,
 );

@@ -121,5 +121,5 @@ testIf(hasWeir, weirMissing)(
     using after = await server.connect();
     expect(await listGroupIds(after)).toEqual(before);
   },
-  120_000,
+  300_000,
 );

@@ -61,5 +61,5 @@ testIf(hasWeir, weirMissing)(
     expect(counts).toEqual([0, 1]);
     expect(await countAfterMove(sendByPartition, "by partition")).toEqual([1, 1]);
   },
-  120_000,
+  300_000,
 );

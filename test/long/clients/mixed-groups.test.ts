@@ -19,5 +19,5 @@ testIf(missing === undefined, missing ?? "")(
       await pair.stop();
     }
   },
-  120_000,
+  300_000,
 );

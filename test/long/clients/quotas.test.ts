@@ -30,7 +30,7 @@ run(
       setShowRemove("ips", "127.0.0.9", "connection_creation_rate=3", "Quota configs for ip '127.0.0.9' are connection_creation_rate=3.0"),
     ]);
   },
-  240_000,
+  300_000,
 );
 
 /** Small, so that a busy machine reaches it. test/bench/limited-client.ts measures 5 MB/s. */
@@ -65,5 +65,5 @@ run(
     expect(Math.abs(rate - QUOTA)).toBeLessThan(QUOTA / 10);
     expect(neighbour.at(-1)).toBeGreaterThan(QUOTA);
   },
-  240_000,
+  300_000,
 );

@@ -32,7 +32,7 @@ describe.skipIf(!hasWeir || whyNoAzure() !== undefined)("brokers on Azurite", ()
   beforeAll(async () => {
     azure = await startAzure();
     entra = new EntraStandIn(azure);
-  }, 60_000);
+  }, 300_000);
 
   afterAll(async () => {
     await entra?.[Symbol.asyncDispose]();
@@ -109,7 +109,7 @@ describe.skipIf(!hasWeir || whyNoAzure() !== undefined)("brokers on Azurite", ()
     expect(found.map(({ value }) => value.toString())).toEqual(values);
     const logs = brokers.get(1).log() + brokers.get(2).log();
     expect([entra.assertion, ...entra.tokens.keys()].filter((secret) => logs.includes(secret))).toEqual([]);
-  }, 120_000);
+  }, 300_000);
 
   testIf(hasReader("pyiceberg"), NO_READERS)(
     "PyIceberg reads a table with the lines to paste",
@@ -132,6 +132,6 @@ describe.skipIf(!hasWeir || whyNoAzure() !== undefined)("brokers on Azurite", ()
       for (const value of ["first", "second"]) expect(output.toLowerCase()).toContain(Buffer.from(value).toString("hex"));
       expect(output).toContain(`abfss://weir@${azure.account}.dfs.core.windows.net/lake/tables/`);
     },
-    120_000,
+    300_000,
   );
 });

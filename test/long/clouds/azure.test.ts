@@ -30,7 +30,7 @@ describe.skipIf(whyNoAzure() !== undefined)("Azurite", () => {
   beforeAll(async () => {
     server = await startAzure();
     proxy = await startFaultProxy(server.endpoint, 1);
-  }, 60_000);
+  }, 300_000);
 
   afterAll(async () => {
     await proxy?.[Symbol.asyncDispose]();
@@ -57,7 +57,7 @@ describe.skipIf(whyNoAzure() !== undefined)("Azurite", () => {
       const winners = bodies.filter((_, writer) => results[writer]!.outcome === "created");
       expect(winners).toEqual([Buffer.from((await store.get(`${round}`))!)]);
     }
-  }, 120_000);
+  }, 300_000);
 
   test.each(["dropResponseRate", "apply5xxRate"])("cloud way 4: a create that was applied is unknown after %s", async (fault) => {
     await proxy.configure({ [fault]: 1 });

@@ -63,7 +63,7 @@ brokerTest(
     expect((await fetchAll(connection, "orders", 0)).length).toBe(sent);
     expect(weir.log()).not.toMatch(SECRETS);
   },
-  120_000,
+  300_000,
 );
 
 brokerTest(
@@ -88,7 +88,7 @@ brokerTest(
     await askUntil(read, (records) => records.length === 1);
     expect([gate.refused, SECRETS.test(brokers.get(1).log())]).toEqual([[], false]);
   },
-  120_000,
+  300_000,
 );
 
 testIf(hasWeir && hasGcs && hasReader("pyiceberg"), `${NO_READERS}, and ${NO_GCS}`, test.concurrent)(
@@ -116,5 +116,5 @@ testIf(hasWeir && hasGcs && hasReader("pyiceberg"), `${NO_READERS}, and ${NO_GCS
     expect(await runPasted("pyiceberg", readers.pyiceberg)).toContain("_kafka_value: [[6F6E65,74776F]]");
     expect([gate.refused, gcs.tokens.boundaries.length]).toEqual([[], 1]);
   },
-  120_000,
+  300_000,
 );

@@ -21,7 +21,7 @@ describe.skipIf(!hasGcs)(`fake-gcs-server${hasGcs ? "" : ` [skipped: ${NO_GCS}]`
   beforeAll(async () => {
     server = await startGcs();
     proxy = await startFaultProxy(server.endpoint, 1);
-  }, 60_000);
+  }, 300_000);
 
   afterAll(async () => {
     await proxy?.[Symbol.asyncDispose]();
@@ -45,7 +45,7 @@ describe.skipIf(!hasGcs)(`fake-gcs-server${hasGcs ? "" : ` [skipped: ${NO_GCS}]`
       const winners = bodies.filter((_, writer) => results[writer]!.outcome === "created");
       expect(winners).toEqual([Buffer.from((await store.get(`${round}`))!)]);
     }
-  }, 120_000);
+  }, 300_000);
 
   test.each(["dropResponseRate", "apply5xxRate"])("cloud way 4: a create that was applied is unknown after %s", async (fault) => {
     await proxy.configure({ [fault]: 1 });

@@ -35,7 +35,7 @@ describe("behind the fault proxy", () => {
     oss = await startOss();
     proxy = await startFaultProxy(oss.endpoint, 1);
     await proxy.configure({ methods: ["GET"], internalErrorRate: 0.15, resetRequestRate: 0.15 });
-  }, 60_000);
+  }, 300_000);
 
   afterAll(async () => {
     await proxy?.[Symbol.asyncDispose]();

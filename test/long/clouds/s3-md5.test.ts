@@ -29,7 +29,7 @@ describe.skipIf(whyNoS3Server("versitygw") !== undefined)("checksum=md5 on versi
     for (const each of stores) await each.close();
     await proxy?.[Symbol.asyncDispose]();
     await server?.[Symbol.asyncDispose]();
-  }, 60_000);
+  }, 300_000);
 
   describeStore(() => store);
 

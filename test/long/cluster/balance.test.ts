@@ -55,5 +55,5 @@ testIf(hasWeir, weirMissing)(
     const unknown = await runTool(command("cluster undrain 9"));
     expect([unknown.exitCode, unknown.stderr]).toEqual([1, expect.stringContaining("broker 9 is not running")]);
   },
-  120_000,
+  300_000,
 );

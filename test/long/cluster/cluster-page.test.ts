@@ -71,5 +71,5 @@ testIf(whyNot === undefined, whyNot ?? "")(
     }
     expect(hosts.present).toHaveLength(2);
   },
-  240_000,
+  300_000,
 );

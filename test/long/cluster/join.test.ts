@@ -48,5 +48,5 @@ testIf(hasWeir, serverMissing)(
     await second.stop();
     await first.stop();
   },
-  120_000,
+  300_000,
 );

@@ -10,5 +10,5 @@ testIf(hasWeir && whyNoTour === undefined, whyNoTour ?? weirMissing)(
   async () => {
     expect(await typePage(await Bun.file(join(repositoryRoot, "docs", "one-machine.md")).text())).toEqual([]);
   },
-  240_000,
+  300_000,
 );

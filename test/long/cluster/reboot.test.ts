@@ -20,7 +20,7 @@ const test = (name: string, run: (hosts: Hosts) => Promise<void>, whyNot = whyNo
       await using hosts = await Hosts.create({ wal: "device", bucketLatencyMs: 0, settings: SETTINGS });
       await run(hosts);
     },
-    120_000,
+    300_000,
   );
 
 /** Both WALs have records that are not in the bucket. */

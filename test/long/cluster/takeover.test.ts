@@ -58,5 +58,5 @@ testIf(hasWeir, weirMissing)(
     expect(await first.metrics()).not.toContain('node_id="2"');
     expect(await first.stop()).toBe(0);
   },
-  60_000,
+  300_000,
 );

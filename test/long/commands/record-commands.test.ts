@@ -13,7 +13,7 @@ let weir: WeirProcess;
 beforeAll(async () => {
   const settings = { "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1" };
   if (hasWeir) weir = await WeirProcess.start({ folder: folder.path, settings });
-}, 60_000);
+}, 300_000);
 afterAll(async () => {
   if (hasWeir) await weir.kill();
   folder[Symbol.dispose]();

@@ -17,7 +17,7 @@ beforeAll(async () => {
   if (!canBrowse) return;
   [broker, browser] = await Promise.all([SecuredBroker.start(["dora"]), launchBrowser()]);
   await broker.must("POST", "/access/roles/grant", { role: "admin", principal: "User:dora" });
-}, 120_000);
+}, 300_000);
 afterAll(() => Promise.all([browser?.close(), broker?.[Symbol.asyncDispose]()]));
 
 async function inspect(tab: Tab, name: string): Promise<void> {

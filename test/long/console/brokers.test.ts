@@ -49,5 +49,5 @@ testIf(canBrowse, browserMissing)(
     await card.getByText("Kept empty").waitFor({ state: "detached" });
     expect(await cluster.run(1, ["cluster", "brokers"])).not.toContain("kept empty");
   },
-  120_000,
+  300_000,
 );

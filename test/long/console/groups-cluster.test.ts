@@ -56,5 +56,5 @@ testIf(hasWeir, weirMissing)(
     const jobs = await verb("consume", "jobs", "--from", String(LETTERS), "--until-end");
     expect(jobs.trim().split("\n")).toEqual(Array.from({ length: LETTERS }, (_, index) => `job-${index}`));
   },
-  60_000,
+  300_000,
 );

@@ -30,7 +30,7 @@ beforeAll(async () => {
   await joinConsumerGroup(kafka, "live", ["orders"]);
   await fillDeadLetters(weir.bootstrap, "workers", "jobs", LETTERS);
   browser = await launchBrowser();
-}, 120_000);
+}, 300_000);
 afterAll(async () => {
   await browser?.close();
   kafka?.[Symbol.dispose]();

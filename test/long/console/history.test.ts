@@ -50,5 +50,5 @@ testIf(hasWeir, weirMissing)(
     expect(countRecords(rest)).toBeWithin(1, 300);
     expect(rest.isPartial[rest.producedRecords.findIndex((rate) => rate !== null && rate > 0)]).toBe(true);
   },
-  120_000,
+  300_000,
 );

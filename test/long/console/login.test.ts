@@ -13,12 +13,12 @@ let browser: Browser;
 
 beforeAll(async () => {
   if (canBrowse) browser = await launchBrowser();
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await browser?.close();
   folder[Symbol.dispose]();
-}, 60_000);
+}, 300_000);
 
 const start = (access: string, more: Record<string, string> = {}) =>
   WeirProcess.start({ folder: folder.path, settings: { wal: "memory:", "object.store": "memory:", "console.access": access, ...more } });

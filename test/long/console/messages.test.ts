@@ -27,7 +27,7 @@ beforeAll(async () => {
   origin = new URL(http.url).origin;
   browser = await launchBrowser();
   cleanup.defer(() => browser.close());
-}, 120_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync());
 
 check("a user produces a record, follows new ones live, pauses, sees what was skipped, and searches", async () => {

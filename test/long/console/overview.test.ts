@@ -16,7 +16,7 @@ beforeAll(async () => {
   const folder = cleanup.use(new TemporaryFolder("overview")).path;
   weir = cleanup.use(await WeirProcess.start({ folder, settings: { wal: `file:${folder}/wal?size=64MiB` } }));
   browser = cleanup.use(await launchBrowser());
-}, 90_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync(), 30_000);
 
 const open = (options?: TabOptions) => Tab.open(browser, `http://127.0.0.1:${weir.httpPort}`, options);

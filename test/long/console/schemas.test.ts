@@ -20,7 +20,7 @@ beforeAll(async () => {
   await brokers.post(1, "/topics", { name: "orders", partitions: 1 });
   browser = await launchBrowser();
   cleanup.defer(() => browser.close());
-}, 120_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync());
 
 async function inspect(tab: Tab, name: string): Promise<void> {

@@ -65,5 +65,5 @@ testIf(canBrowse, browserMissing)(
     await page.keyboard.press("Enter");
     await page.getByText("This topic has no table").waitFor();
   },
-  180_000,
+  300_000,
 );

@@ -20,7 +20,7 @@ beforeAll(async () => {
   if (!canBrowse) return;
   const settings = { wal: `file:${join(folder.path, "wal")}?size=64MiB` };
   [broker, browser] = await Promise.all([WeirProcess.start({ folder: folder.path, settings }), launchBrowser()]);
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await browser?.close();

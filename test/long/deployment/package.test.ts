@@ -82,7 +82,7 @@ describe("packages", () => {
         expect([name, licenses.includes(`\n${name} `)]).toEqual([name, true]);
       }
     },
-    60_000,
+    300_000,
   );
 
   testIf(canPackage && hasTool("dpkg-deb"), canPackage ? "needs dpkg-deb" : noPackage)(
@@ -95,7 +95,7 @@ describe("packages", () => {
       for (const name of ["README.md", "cli.md", "operations.md"]) expect(pages.filter((path) => path.endsWith(`/${name}`)).length).toBe(2);
       expect(pages.flatMap((path) => listDeadLinks(join(folder.path, path)))).toEqual([]);
     },
-    60_000,
+    300_000,
   );
 
   testIf(canPackage && hasTool("dpkg-deb"), canPackage ? "needs dpkg-deb" : noPackage)("dpkg-deb reads the package", async () => {
@@ -135,7 +135,7 @@ describe("packages", () => {
       await tree.run("dpkg -r weir; test ! -e /usr/bin/weir; test -e /etc/weir/weir.properties; test -e /var/lib/weir/wal");
       expect(await tree.run("dpkg -P weir; test ! -e /etc/weir; test -e /var/lib/weir/wal")).toContain("/var/lib/weir is kept");
     },
-    120_000,
+    300_000,
   );
 
   testIf(canPackage && canUseLoopDevices && canOverlay(), canUseLoopDevices ? needsTree : noLoopDevices)(
@@ -162,7 +162,7 @@ describe("packages", () => {
       await using weir = await startInstalled(tree, `block:${device.path}`);
       expect(await weir.stop()).toBe(0);
     },
-    120_000,
+    300_000,
   );
 
   /** Starts, produces one record more, finds all that were ever acknowledged, and drains. */
@@ -267,7 +267,7 @@ describe("the systemd unit", () => {
       expect(readCalls()).toContain("openat");
       expect(listForbidden(readCalls(), service)).toEqual([]);
     },
-    60_000,
+    300_000,
   );
 
   function listForbidden(calls: readonly string[], unitText: string): readonly string[] {

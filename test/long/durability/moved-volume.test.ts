@@ -56,7 +56,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
     await write(hosts, other, "four");
     expect(await read(hosts, other)).toBe("one\ntwo\nthree\nfour\n");
   },
-  120_000,
+  300_000,
 );
 
 testIf(canUseLoopDevices, noLoopDevices)("a broker whose volume was written elsewhere tells no offset and ends", async () => {

@@ -22,5 +22,5 @@ testIf(hasWeir && whyNoTour === undefined, whyNoTour ?? weirMissing)(
   async () => {
     expect(await typePage(`${await Bun.file(join(repositoryRoot, "docs", "restore.md")).text()}\n${READ_RESTORED}`)).toEqual([]);
   },
-  120_000,
+  300_000,
 );

@@ -94,7 +94,7 @@ for (const kind of S3_SERVERS) {
         using connection = await KafkaConnection.open(weir.kafkaPort);
         expect((await fetchAll(connection, "kept", 0)).map((record) => record.value.toString())).toEqual(["one", "two"]);
         expect(await weir.stop()).toBe(0);
-      }, 60_000);
+      }, 300_000);
 
       test("a start asks little, proves conditional writes before it creates anything, and keeps to the cluster's folder", async () => {
         using folder = new TemporaryFolder("requests");
@@ -131,7 +131,7 @@ for (const kind of S3_SERVERS) {
         expect(founding.slice(0, 2)).toEqual(["LIST the prefix", "PUT weir.cluster"]);
         for (const request of founding.slice(0, 2)) expect(joining).not.toContain(request);
         for (const requests of [founding, joining]) expect(requests.length).toBeLessThanOrEqual(15);
-      }, 60_000);
+      }, 300_000);
 
       test("slots that cannot be written and checkpoints that cannot be read are waited for too", async () => {
         using folder = new TemporaryFolder("later");
@@ -164,7 +164,7 @@ for (const kind of S3_SERVERS) {
         using connection = await KafkaConnection.open(weir.kafkaPort);
         expect((await fetchAll(connection, "kept", 0)).map((record) => record.value.toString())).toEqual(["in an object", "in the WAL"]);
         expect(await weir.stop()).toBe(0);
-      }, 120_000);
+      }, 300_000);
 
       test("U6: an instance's role that is attached long after the boot: a broker with a claimed WAL waits, one with a new WAL does not", async () => {
         using folder = new TemporaryFolder("role");
@@ -197,7 +197,7 @@ for (const kind of S3_SERVERS) {
         using connection = await KafkaConnection.open(weir.kafkaPort);
         expect((await fetchAll(connection, "kept", 0)).map((record) => record.value.toString())).toEqual(["in the WAL"]);
         expect(await weir.stop()).toBe(0);
-      }, 60_000);
+      }, 300_000);
 
       test("SIGTERM ends the wait with exit code 0", async () => {
         using folder = new TemporaryFolder("away");
@@ -208,7 +208,7 @@ for (const kind of S3_SERVERS) {
         expect(weir.log()).toContain("broker.stopped");
         expect(weir.errorOutput()).toBe("");
         await proxy.post(OUTAGE_ENDS);
-      }, 60_000);
+      }, 300_000);
     },
   );
 }

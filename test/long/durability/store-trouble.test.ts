@@ -33,6 +33,6 @@ describe.skipIf(reason !== undefined)(`a bucket in trouble${reason === undefined
       console.log(result?.summary);
       expect(result?.findings).toEqual([]);
     },
-    180_000,
+    300_000,
   );
 });

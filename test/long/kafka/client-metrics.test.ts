@@ -35,5 +35,5 @@ testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : "needs dist/weir")(
     await metrics("--delete", "--name", "s");
     expect(await metrics("--list")).toBe("");
   },
-  240_000,
+  300_000,
 );

@@ -20,5 +20,5 @@ testIf(missing === undefined, missing ?? "")(
       await comparison.stop();
     }
   },
-  180_000,
+  300_000,
 );

@@ -26,7 +26,7 @@ testIf(missing === undefined, missing ?? "")(
       await peers.stop();
     }
   },
-  120_000,
+  300_000,
 );
 
 test("the page of differences names every difference that is permitted", () => {

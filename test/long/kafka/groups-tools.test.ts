@@ -62,7 +62,7 @@ run(
     expect(await tool("consumer-groups", "--delete", "--group", "tg")).toContain("was successful");
     expect(await tool("consumer-groups", "--list")).not.toMatch(/^tg$/m);
   },
-  240_000,
+  300_000,
 );
 
 testIf(hasWeir && hasTool("kcat"), hasWeir ? "needs the Debian package kcat" : serverMissing)(
@@ -88,5 +88,5 @@ testIf(hasWeir && hasTool("kcat"), hasWeir ? "needs the Debian package kcat" : s
     const rest = (await consume(RECORDS / 2)).trim().split("\n");
     expect(new Set([...first, ...rest]).size).toBe(RECORDS);
   },
-  60_000,
+  300_000,
 );

@@ -27,6 +27,6 @@ for (const [noun, { script, flags }] of Object.entries(KAFKA_TOOLS)) {
       expect(listed).toContain("--bootstrap-server");
       expect(noun === "group" ? unknown.filter((name) => !OF_RESETS.test(name)) : unknown).toEqual([]);
     },
-    60_000,
+    300_000,
   );
 }

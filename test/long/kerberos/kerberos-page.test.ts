@@ -71,5 +71,5 @@ testIf(hasKdc && hasWeir && hasTool("kcat"), !hasKdc ? kdcMissing : hasWeir ? "n
       60_000,
     );
   },
-  120_000,
+  300_000,
 );

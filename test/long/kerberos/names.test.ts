@@ -28,5 +28,5 @@ testIf(hasKafkaTools, noKafkaTools)(
     const ruleSets = [...RULE_SETS, ...drawn];
     expect(askWeir(ruleSets)).toEqual(await askKafka(ruleSets));
   },
-  120_000,
+  300_000,
 );

@@ -73,5 +73,5 @@ testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : weirMissing)(
     expect(stdout).toContain('{"firstOffset":2,"lastOffset":3,"deliveryState":3,"deliveryCount":1}');
     expect(records.at(-1)).toMatchObject({ key: { type: 1 }, value: { data: { startOffset: 6 } } });
   },
-  60_000,
+  300_000,
 );

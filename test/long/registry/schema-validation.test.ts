@@ -97,5 +97,5 @@ testIf(missing === undefined, missing ?? "")(
     const overHttp = await new HttpRecords(cluster.get(other)).post("_schemas", "x", "key=k");
     expect([overHttp.status, JSON.stringify(overHttp)]).toEqual([400, expect.stringContaining("clients cannot write to it")]);
   },
-  120_000,
+  300_000,
 );

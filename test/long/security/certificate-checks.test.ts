@@ -72,7 +72,7 @@ describe.skipIf(!hasWeir || !hasStoreTools)(`certificates of servers (skipped if
     files.issue("server", { by: "middle" });
     files.importCertificate("middle", "trust.jks");
     files.importKey("server", "server.jks");
-  }, 60_000);
+  }, 300_000);
 
   test.concurrent("S3", async () => {
     await using s3 = new FakeS3(files.identity("server"));

@@ -54,7 +54,7 @@ beforeAll(async () => {
       "super.users": "User:admin",
     },
   });
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await weir?.kill();

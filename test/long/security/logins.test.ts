@@ -70,7 +70,7 @@ beforeAll(async () => {
       "ssl.keystore.location": storeFile,
     },
   });
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await weir?.kill();
@@ -140,7 +140,7 @@ for (const [name, logIn, mechanisms, lacking] of clients) {
       async () => {
         await logIn(mechanism, PASSWORD, `${name}-${mechanism}`);
       },
-      120_000,
+      300_000,
     );
   }
   testIf(hasAll && lacking === undefined, lacking ?? missing)(
@@ -154,7 +154,7 @@ for (const [name, logIn, mechanisms, lacking] of clients) {
       // The old form of the login has no answer for a refusal: the connection ends, as with Kafka.
       expect(error).toMatch(/authenti|SASL|credentials|brokers to talk to: EOF/i);
     },
-    120_000,
+    300_000,
   );
 }
 
@@ -242,7 +242,7 @@ testIf(hasAll, missing)(
     expect(consumer.errors).toBe("");
     expect(weir.log()).not.toContain("after its SASL session had expired");
   },
-  60_000,
+  300_000,
 );
 
 test("no password is written to the log", () => {

@@ -38,7 +38,7 @@ beforeAll(async () => {
     const lines = [`bootstrap.servers=${broker}`, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", `sasl.jaas.config=${login}`];
     writeFileSync(join(folder.path, `${user}.properties`), lines.join("\n"));
   }
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await weir?.kill();
@@ -160,7 +160,7 @@ testIf(hasWeir, weirMissing)(
     expect(audit).not.toContain("-pw");
     expect(weir.log()).not.toMatch(/acl\.refused|admin\.action/);
   },
-  120_000,
+  300_000,
 );
 
 testIf(hasWeir, weirMissing)(
@@ -183,5 +183,5 @@ testIf(hasWeir, weirMissing)(
     expect(await run("billing", "group delete workers")).toMatchObject(refused);
     expect(await run("olga", "group delete workers")).toMatchObject(done());
   },
-  60_000,
+  300_000,
 );

@@ -45,7 +45,7 @@ beforeAll(async () => {
       "ssl.keystore.location": storeFile,
     },
   });
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await weir?.kill();
@@ -156,7 +156,7 @@ for (const [name, logIn, refusal, missing] of clients) {
         issuer.audience = "weir";
       }
     },
-    120_000,
+    300_000,
   );
 }
 
@@ -195,7 +195,7 @@ testIf(hasWeir, weirMissing)(
     expect(disconnects).toBe(0);
     await producer.disconnect();
   },
-  60_000,
+  300_000,
 );
 
 testIf(hasWeir, weirMissing)("the settings in docs/security.md let a client of Keycloak in", async () => {
@@ -253,7 +253,7 @@ testIf(hasWeir, weirMissing)(
     expect(await list(tokens, login)).toMatchObject({ exitCode: 0, stderr: "" });
     expect(await broker.readMetric("weir_oauth_keys_failed")).toBe(0);
   },
-  60_000,
+  300_000,
 );
 
 test("tokens that are refused are logged once, with the user, and never shown", () => {

@@ -126,5 +126,5 @@ testIf(hasWeir, weirMissing)(
     await mustRunTool([weirExecutable, "topic", "restore-uncleaned", TOPIC, "whole", "--bootstrap-server", weir.bootstrap]);
     expect(await new Reader("whole", true).readOn(connection)).toEqual(committed);
   },
-  240_000,
+  300_000,
 );

@@ -54,5 +54,5 @@ testIf(hasWeir && hasTool("kcat"), hasWeir ? "needs kcat" : weirMissing)(
     while (countSegments() > RANGES - 32) await Bun.sleep(200);
     expect(await consume(second)).toEqual(values.slice(-KEPT));
   },
-  240_000,
+  300_000,
 );

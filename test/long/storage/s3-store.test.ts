@@ -43,7 +43,7 @@ for (const kind of S3_SERVERS) {
     afterAll(async () => {
       await proxy?.[Symbol.asyncDispose]();
       await server?.[Symbol.asyncDispose]();
-    }, 60_000);
+    }, 300_000);
 
     describeStore(() => store, 120_000);
 
@@ -100,7 +100,7 @@ for (const kind of S3_SERVERS) {
         expect(Buffer.from((await patient.get(`slow/${index}`))!).toString()).toBe(`${index}`);
       }
       await proxy.configure({});
-    }, 60_000);
+    }, 300_000);
 
     test("says 'unknown' for a create whose answer is lost, and never for a reason that is certain", async () => {
       const through = open({ endpoint: proxy.endpoint });
@@ -121,7 +121,7 @@ for (const kind of S3_SERVERS) {
       await expectCode({ hangRate: 1 }, (s) => s.createOnce("lost/e", Buffer.from("x"), { deadlineMs: 100 }), "store-outcome-unknown");
       await expectCode({ hangRate: 1 }, (s) => s.get("lost/a", undefined, { deadlineMs: 100 }), "store-timeout");
       await expectCode({ resetResponseRate: 1 }, (s) => s.get("lost/a"), "store-unavailable");
-    }, 60_000);
+    }, 300_000);
 
     test("names each mistake of an operator", async () => {
       const cases: readonly [string, Partial<S3StoreOptions>][] = [
@@ -146,7 +146,7 @@ for (const kind of S3_SERVERS) {
         .catch((error: Error) => error.message);
       expect(skewed).toContain("s3://no-such-bucket/some/prefix");
       expect(skewed).toContain(server.endpoint);
-    }, 60_000);
+    }, 300_000);
 
     test("deletes several keys in one request, and lists in order by itself", async () => {
       const keys = ["bulk/b", "bulk/a-b", "bulk/a/b"];

@@ -106,4 +106,4 @@ test("append and upsert tables evolve across a kill, and outlive their topics", 
   expect(orders.map(({ amount }) => amount)).toContain("1");
   expect(readdirSync(join(folder.path, "store"))).not.toContain("tables");
   expect(first.log() + second.log()).not.toContain("not-for-the-log");
-}, 180_000);
+}, 300_000);

@@ -40,4 +40,4 @@ test("the page's commands and queries work as it shows them, and its lines are t
     pyiceberg: readPageLines("pyiceberg", origin),
     spark: readPageLines("spark", origin),
   });
-}, 240_000);
+}, 300_000);

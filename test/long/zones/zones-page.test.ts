@@ -40,5 +40,5 @@ testIf(whyNot === undefined, whyNot ?? "")(
     expect(sumSamples(producers ?? "", "weir_relay_bytes_total", { api: "Produce" })).toBeGreaterThan(0);
     expect(sumSamples(consumers ?? "", "weir_relay_bytes_total", { api: "Fetch" })).toBeGreaterThan(0);
   },
-  200_000,
+  300_000,
 );

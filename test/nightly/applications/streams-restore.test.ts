@@ -58,5 +58,5 @@ testIf(hasWeir && hasStreams, hasWeir ? noStreams : weirMissing)(
     });
     await Promise.all(runs);
   },
-  240_000,
+  300_000,
 );

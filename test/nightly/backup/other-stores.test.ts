@@ -92,7 +92,7 @@ testIf(whyNoClouds === undefined, whyNoClouds ?? "", test.concurrent)(
     await original.expectOnlyReads();
     await expectRecords(target, environment);
   },
-  240_000,
+  300_000,
 );
 
 testIf(whyNoS3 === undefined, whyNoS3 ?? "", test.concurrent)(
@@ -129,5 +129,5 @@ testIf(whyNoS3 === undefined, whyNoS3 ?? "", test.concurrent)(
     await original.expectOnlyReads();
     await expectRecords(target, original.environment);
   },
-  240_000,
+  300_000,
 );

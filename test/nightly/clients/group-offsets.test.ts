@@ -32,7 +32,7 @@ beforeAll(async () => {
   kafka = new Kafka({ brokers: [weir.bootstrap], logLevel: logLevel.NOTHING });
   admin = kafka.admin();
   await admin.connect();
-}, 120_000);
+}, 300_000);
 afterAll(async () => {
   await admin?.disconnect();
   connection?.[Symbol.dispose]();

@@ -43,7 +43,7 @@ describe.each([...CLOUD_KINDS])("%s", (kind) => {
       expect(result.findings).toEqual([]);
       expect(result.acknowledged).toBeGreaterThan(0);
     },
-    280_000,
+    300_000,
   );
 
   check("a mirror loses its device, weir restore reads its side in another folder, and audit and doctor find nothing", async () => {

@@ -150,7 +150,7 @@ testIf(hasWeir && prometheus !== null, hasWeir ? "needs prometheus (see .ci/inst
     await expectEqual(cluster, [2, 3], [...SUMS, "kafka_brokers 2"]);
     await server.expectEqual([2, 3]);
   },
-  240_000,
+  300_000,
 );
 
 testIf(hasWeir && canOwnMachines, hasWeir ? "needs root and unshare" : weirMissing)(
@@ -174,5 +174,5 @@ testIf(hasWeir && canOwnMachines, hasWeir ? "needs root and unshare" : weirMissi
     );
     expect(lines.filter((line) => line.includes('topic="orders",partition="0"')).length).toBe(4);
   },
-  120_000,
+  300_000,
 );

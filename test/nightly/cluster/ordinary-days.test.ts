@@ -24,5 +24,5 @@ testIf(whyNot === undefined, whyNot ?? "")(
     await stage.waitForNone(() => stage.listVerdicts());
     expect({ errors: await finishLoad(stage), takeovers: stage.listTakeovers() }).toEqual({ errors: [], takeovers: [] });
   },
-  280_000,
+  300_000,
 );

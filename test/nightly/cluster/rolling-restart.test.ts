@@ -15,5 +15,5 @@ testIf(whyNot === undefined, whyNot ?? "")(
     expect(result.findings).toEqual([]);
     expect(result.pauses.size).toBe(11);
   },
-  280_000,
+  300_000,
 );

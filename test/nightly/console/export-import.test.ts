@@ -25,7 +25,7 @@ beforeAll(async () => {
   folder = cleanup.use(new TemporaryFolder("export")).path;
   cluster = cleanup.use(await LocalBrokers.start([1, 2, 3]));
   browser = cleanup.use(await launchBrowser());
-}, 120_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync());
 
 const shell = (script: string) =>

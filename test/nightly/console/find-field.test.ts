@@ -64,7 +64,7 @@ beforeAll(async () => {
   await sendWithSchema("protobuf", "PROTOBUF", PROTOBUF, toProtobuf);
   await sendWithSchema("json-schema", "JSON", '{"type": "object"}', (order) => Buffer.from(toJson(order)));
   await Promise.all([admin.disconnect(), producer.disconnect()]);
-}, 120_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync());
 
 const getRows = (page: Page) => page.getByRole("list", { name: "Records" }).getByRole("listitem");

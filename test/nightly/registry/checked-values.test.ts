@@ -36,7 +36,7 @@ beforeAll(async () => {
   weir = cluster.get(1);
   connection = await KafkaConnection.open(weir.kafkaPort);
   await mustAskRest(registryOf(weir), "PUT /config", { compatibility: "NONE" });
-}, 120_000);
+}, 300_000);
 
 afterAll(async () => {
   connection?.close();

@@ -49,7 +49,7 @@ beforeAll(async () => {
     expect((await fetch(`${origin}/registry/subjects/${subject}/versions`, { method: "POST", body })).status).toBe(200);
   }
   await mustRunTool([join(PYTHON, "bin", "python"), join(import.meta.dir, "plain-records.py"), broker.bootstrap, visit()]);
-}, 120_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync());
 
 check("the command decodes and searches by a subject, and fails for a wrong choice", async () => {

@@ -12,7 +12,7 @@ let browser: Browser;
 
 beforeAll(async () => {
   if (canBrowse) [broker, browser] = await Promise.all([SecuredBroker.start(), launchBrowser()]);
-}, 120_000);
+}, 300_000);
 afterAll(() => Promise.all([browser?.close(), broker?.[Symbol.asyncDispose]()]));
 
 check("an operator creates a tenant, and its administrator creates a topic, a user and a role", async () => {

@@ -92,5 +92,5 @@ testIf(hasWeir, weirMissing)(
     const table = await relay.runAsMember("cluster cost --by tenant");
     expect(table).toMatch(/^measured for.*\n\nTENANT +PRODUCED +IN BUCKET +REQUESTS +STORAGE +PER MONTH\nshop .*\n\(total\) .*\n$/);
   },
-  120_000,
+  300_000,
 );

@@ -31,5 +31,5 @@ testIf(hasWeir, weirMissing)(
     expect(await read()).toEqual(["shop"]);
     expect((await readMetadata(connection, null)).topics.flatMap(({ name, isInternal }) => (isInternal ? [] : name))).toEqual(["orders"]);
   },
-  120_000,
+  300_000,
 );

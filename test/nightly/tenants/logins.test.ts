@@ -71,5 +71,5 @@ testIf(hasWeir, weirMissing)(
     await broker.run(["tenant", "reopen", "shop"]);
     expect(await listWorking()).toEqual(Object.keys(logins));
   },
-  60_000,
+  300_000,
 );

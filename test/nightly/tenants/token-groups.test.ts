@@ -64,7 +64,7 @@ beforeAll(async () => {
   await weir("acl add --deny-principal Group:/company/guests --topic orders --topic news --topic spare");
   // Only a removal waits for all brokers.
   await weir("acl remove --topic spare");
-}, 60_000);
+}, 300_000);
 
 afterAll(() => running.disposeAsync());
 

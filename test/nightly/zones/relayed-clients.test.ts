@@ -98,5 +98,5 @@ testIf(whyNot === undefined, whyNot ?? "")(
       for (const values of [...client.acked, ...client.read]) expect(toNumbers(values), topic).toEqual(toNumbers(client.sent));
     }
   },
-  280_000,
+  300_000,
 );

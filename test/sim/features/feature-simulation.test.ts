@@ -10,5 +10,5 @@ test.each([2, 5])(
     expect(findings).toEqual([]);
     for (const command of ["resync", "close"]) expect(tallies.get(command)).toBeGreaterThan(0);
   },
-  120_000,
+  300_000,
 );

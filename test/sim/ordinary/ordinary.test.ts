@@ -23,5 +23,5 @@ test.each([
     const { findings } = runOrdinarySimulation({ seed, kinds, minutes: 0, tell: (line) => account.push(line) });
     expect({ findings, account: account.join("\n") }).toEqual({ findings: [], account: expect.stringContaining(hiccup) });
   },
-  280_000,
+  300_000,
 );

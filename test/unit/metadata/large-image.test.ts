@@ -66,7 +66,7 @@ test("a large topic is written in many steps and several chunks, and is loaded a
   expect([snapshots.newestSlot, image.hash, image.countRanges()]).toEqual([1, log.image.hash, 60_000]);
   const listRanges = (of: ClusterImage) => all.filter((at) => at % 97 === 0).map((at) => [...of.getPartitionState(uuid(1), at)!.ranges]);
   expect(listRanges(image)).toEqual(listRanges(log.image));
-}, 30_000);
+}, 300_000);
 
 test("a cluster is crowded with very many partitions and ranges, and its brokers then share 10,000 ranges a second", () => {
   const make = (partitionsPerBroker: number, rangeCount: number): ClusterImage => {

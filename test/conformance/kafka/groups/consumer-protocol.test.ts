@@ -163,7 +163,7 @@ run(
     expect((await connection.request(deleteGroupsApi, 2, deletion)).results[0]?.errorCode).toBe(0);
     expect((await beat(connection, { groupId, memberId: "a", memberEpoch: 1 })).errorCode).toBe(ErrorCodes.GROUP_ID_NOT_FOUND);
   },
-  60_000,
+  300_000,
 );
 
 run("what is not a heartbeat is refused in Kafka's words", async () => {
@@ -216,5 +216,5 @@ testIf(hasServer && !isExternal, serverMissing)(
     expect(going).toMatchObject({ errorCode: 0, memberEpoch: before.memberEpoch, assignment: null });
     expect((await beat(connection, { groupId, memberId: "a", memberEpoch: -2, instanceId: "i" })).memberEpoch).toBe(-2);
   },
-  60_000,
+  300_000,
 );

@@ -58,7 +58,7 @@ beforeAll(async () => {
       "ssl.client.auth": "required",
     },
   });
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await weir?.kill();

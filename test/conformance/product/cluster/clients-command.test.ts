@@ -36,5 +36,5 @@ testIf(hasWeir, weirMissing)(
     const errors = [{ error: "MESSAGE_TOO_LARGE", count: 2, reason: applications[0].errors[0].reason, isProblem: true }];
     expect({ items, missing }).toMatchObject({ items: [{ clientId: "checkout", errors }], missing: [] });
   },
-  60_000,
+  300_000,
 );

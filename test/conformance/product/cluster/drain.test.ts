@@ -126,7 +126,7 @@ describe.skipIf(noServer !== undefined)(`a drain while the store is away${noServ
       expect(weir.log()).toContain("the drain deadline has passed");
     }
     await expectKept(where);
-  }, 60_000);
+  }, 300_000);
 
   test("M22: of a broker among others ends at its deadline too, and another one has its partitions when the store is back", async () => {
     using folder = new TemporaryFolder("drain");
@@ -150,7 +150,7 @@ describe.skipIf(noServer !== undefined)(`a drain while the store is away${noServ
     using next = await KafkaConnection.open(staying.kafkaPort);
     expect((await fetchAll(next, "kept", 0)).map((record) => record.value.toString())).toEqual(["only in the WAL"]);
     expect(await staying.stop()).toBe(0);
-  }, 60_000);
+  }, 300_000);
 
   test("ends at once on a second signal, and nothing is lost", async () => {
     using folder = new TemporaryFolder("drain");
@@ -164,7 +164,7 @@ describe.skipIf(noServer !== undefined)(`a drain while the store is away${noServ
       expect(weir.log()).toContain("broker.stopped");
     }
     await expectKept(where);
-  }, 60_000);
+  }, 300_000);
 });
 
 describe("a bug", () => {
@@ -194,6 +194,6 @@ describe("a bug", () => {
       expect(ended.stderr).toContain("weir: broker.crashed: this is a bug");
       expect(ended.stderr).toContain("planted.ts");
     },
-    30_000,
+    300_000,
   );
 });

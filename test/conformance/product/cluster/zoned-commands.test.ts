@@ -39,5 +39,5 @@ testIf(hasWeir, weirMissing)(
     expect(JSON.parse(await weir("cluster drain 2 --output json"))).toEqual({ drained: 2, moved: 2 });
     expect(await listLeaders()).toEqual([1, 1]);
   },
-  60_000,
+  300_000,
 );

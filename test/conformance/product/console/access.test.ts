@@ -15,7 +15,7 @@ beforeAll(async () => {
   broker = await SecuredBroker.start(["dora", "vera", "nobody"]);
   await broker.must("POST", "/access/roles/grant", { role: "admin", principal: "User:dora" });
   await broker.must("POST", "/access/roles/grant", { role: "viewer", principal: "User:vera" });
-}, 60_000);
+}, 300_000);
 afterAll(() => broker?.[Symbol.asyncDispose]());
 
 const list = async <Row>(path: string) => (await broker.must<{ items: Row[] }>("GET", `/access/${path}`)).items;

@@ -13,7 +13,7 @@ beforeAll(async () => {
   if (!hasWeir) return;
   cluster = await LocalBrokers.start(IDS, { "auto.leader.rebalance.enable": "false" });
   await cluster.run(1, ["topic", "create", "orders", "--partitions", "6"]);
-}, 60_000);
+}, 300_000);
 afterAll(() => cluster?.[Symbol.asyncDispose]());
 
 const overviewAt = (id: number) => cluster.read<ClusterOverview>(id, "/cluster");

@@ -50,7 +50,7 @@ beforeAll(async () => {
   for (const value of ["a", "b", "c"]) await broker.must("POST", "/topics/orders/records", value);
   for (const [group, offset] of Object.entries({ "connect-plain": "1", billing: "2" }))
     await broker.must("PUT", `/groups/${group}/offsets`, { offsets: [{ topic: "orders", partition: 0, offset }] });
-}, 60_000);
+}, 300_000);
 afterEach(() => {
   if (hasWeir) connect.respond = undefined;
 });

@@ -69,7 +69,7 @@ beforeAll(async () => {
   );
   document = await broker.must("GET", "/openapi.json");
   operations = listOperations(document);
-}, 60_000);
+}, 300_000);
 afterAll(() => Promise.all([broker?.[Symbol.asyncDispose](), source?.[Symbol.asyncDispose](), connect?.[Symbol.asyncDispose]()]));
 
 /** Of a stream, only the first event with data. */

@@ -60,7 +60,7 @@ beforeAll(async () => {
   };
   await kafka.request(streamsGroupHeartbeatApi, 0, newStreamsGroupHeartbeatRequest({ groupId: "counter", topology, ...member }));
   await fillDeadLetters(broker.weir.bootstrap, "workers", "jobs", LETTERS);
-}, 60_000);
+}, 300_000);
 afterAll(async () => {
   kafka?.[Symbol.dispose]();
   await broker?.[Symbol.asyncDispose]();

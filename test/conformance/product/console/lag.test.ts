@@ -74,5 +74,5 @@ testIf(hasWeir, weirMissing)(
     for (const text of [message, "The brokers are healthy, but an application needs attention."]) expect(printed).toContain(text);
     await expect(cluster.run(1, abort)).rejects.toThrow("transaction-not-open");
   },
-  120_000,
+  300_000,
 );

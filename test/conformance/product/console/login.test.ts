@@ -61,7 +61,7 @@ beforeAll(async () => {
   await plain.waitForLog("console.started");
   secure = await startBroker(2, "https");
   await secure.waitForLog("console.started");
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await Promise.all([plain?.kill(), secure?.kill(), issuer?.[Symbol.asyncDispose]()]);

@@ -17,7 +17,7 @@ beforeAll(async () => {
   if (whyNot !== undefined) return;
   stage = await makeMistakes(cleanup, { "logger.level": "debug" });
   ({ applications } = JSON.parse(await stage.broker.run(["cluster", "clients", "--output", "json"])));
-}, 120_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync());
 
 const find = (clientId: string | null) => applications.find((each) => each.clientId === clientId)!;

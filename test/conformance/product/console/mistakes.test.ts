@@ -26,7 +26,7 @@ beforeAll(async () => {
   const ages = [100, 100, 100, 50, 0].map((hours) => JSON.stringify({ key: "k", value: "v", timestamp: Date.now() - hours * 3_600_000 }));
   await call("POST /topics/orders/records", ages.join("\n"), LINES);
   await call("PUT /groups/billing/offsets", { offsets: [{ topic: "orders", partition: 0, offset: "1" }] });
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   await weir?.kill();

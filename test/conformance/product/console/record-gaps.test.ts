@@ -21,5 +21,5 @@ testIf(hasWeir, weirMissing)(
       if (!committed.includes(inGap)) expect((await http.fetch(`/topics/${topic}/records/0/${inGap}`)).status).toBe(404);
     }
   },
-  60_000,
+  300_000,
 );

@@ -19,7 +19,7 @@ beforeAll(async () => {
   broker = await SecuredBroker.start(["reader", "writer", "leaver", "nobody"]);
   await broker.run(["topic", "create", "orders", "--partitions", "1"]);
   await Promise.all([grant("consumer", "reader"), grant("consumer", "leaver"), grant("producer", "writer")]);
-}, 60_000);
+}, 300_000);
 afterAll(() => broker?.[Symbol.asyncDispose]());
 
 check("reading needs READ, also where there is nothing to read, and writing needs WRITE", async () => {

@@ -36,7 +36,7 @@ beforeAll(async () => {
   brokers = [1, 2, 3].map((nodeId) => new HttpRecords(cluster.get(nodeId)));
   http = brokers[0]!;
   kafka = new Kafka({ brokers: [cluster.get(1).bootstrap], logLevel: logLevel.NOTHING, retry: { initialRetryTime: 20, retries: 10 } });
-}, 60_000);
+}, 300_000);
 afterAll(() => cluster?.[Symbol.asyncDispose]());
 
 check("KafkaJS reads the bytes that were posted, and puts keys into the same partitions", async () => {

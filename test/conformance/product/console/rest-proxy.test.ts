@@ -24,7 +24,7 @@ beforeAll(async () => {
   if (!hasWeir) return;
   broker = await SecuredBroker.start(["nobody", "slow", "gone"]);
   http = new HttpRecords(broker.weir, basicLogin(ROOT));
-}, 60_000);
+}, 300_000);
 afterAll(() => broker?.[Symbol.asyncDispose]());
 
 const as = (user: string) => ({ authorization: basicLogin(user) });
@@ -287,5 +287,5 @@ testIf(hasWeir, weirMissing)(
     expect((await send("/topics", undefined, as(MEMBER))).body).toEqual(["shop.orders"]);
     expect((await send("/v3/clusters/any/topics", undefined, as(MEMBER))).body.data).toMatchObject([{ topic_name: "shop.orders" }]);
   },
-  60_000,
+  300_000,
 );

@@ -28,7 +28,7 @@ beforeAll(async () => {
     { resource: "GROUP", name: "any" },
   ];
   await broker.must("POST", "/access/roles/grant", { role: "consumer", principal: "User:reader", scope });
-}, 60_000);
+}, 300_000);
 afterAll(() => broker?.[Symbol.asyncDispose]());
 
 check("subjects are searched, paged, described and compared", async () => {

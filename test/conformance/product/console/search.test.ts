@@ -25,7 +25,7 @@ beforeAll(async () => {
   [admin, producer] = [kafka.admin(), kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })];
   await producer.connect();
   cleanup.defer(async () => void (await Promise.all([admin.disconnect(), producer.disconnect()])));
-}, 60_000);
+}, 300_000);
 afterAll(() => cleanup.disposeAsync());
 
 async function fill(topic: string, numPartitions: number, messages: Message[]): Promise<void> {

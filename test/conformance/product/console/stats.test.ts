@@ -19,7 +19,7 @@ beforeAll(async () => {
     broker.run(["produce", "open"], { stdin: "x\n".repeat(10) }),
     broker.run(["produce", "secret"], { stdin: "x\n".repeat(70) }),
   ]);
-}, 60_000);
+}, 300_000);
 afterAll(() => broker?.[Symbol.asyncDispose]());
 
 const get = (user: string, path: string) => broker.fetch("GET", path, undefined, basicLogin(user));

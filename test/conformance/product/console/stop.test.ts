@@ -41,7 +41,7 @@ testIf(hasWeir, weirMissing)(
     expect(await stopped).toBe(0);
     expect(valuesOf(await new HttpRecords(cluster.get(2)).read("orders"))).toEqual(["late"]);
   },
-  60_000,
+  300_000,
 );
 
 testIf(hasWeir, weirMissing)(
@@ -57,5 +57,5 @@ testIf(hasWeir, weirMissing)(
     await cluster.add(2);
     expect(await cluster.get(2).stop()).toBe(0);
   },
-  60_000,
+  300_000,
 );

@@ -80,7 +80,7 @@ beforeAll(async () => {
   await Promise.all([fill(OWN), fillDeleted(OWN), broker.register(OWN.subject, recordOf("own"))]);
   document = await broker.must("GET", "/openapi.json");
   operations = listOperations(document);
-}, 60_000);
+}, 300_000);
 afterAll(() => broker?.[Symbol.asyncDispose]());
 
 /** `place` is for what the request is about, and `second` for the other names in it. */

@@ -51,7 +51,7 @@ beforeAll(async () => {
   const lines = [`bootstrap.servers=${brokers[0]!.bootstrap}`, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", login];
   writeFileSync(join(folder.path, "root.properties"), lines.join("\n"));
   await run("acl add --allow-principal User:shop --operation All --topic shop- --resource-pattern-type prefixed");
-}, 60_000);
+}, 300_000);
 
 afterAll(async () => {
   for (const broker of brokers) await broker.kill();

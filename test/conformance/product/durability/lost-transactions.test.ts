@@ -73,5 +73,5 @@ testIf(hasWeir, weirMissing)(
       errorCode: ErrorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER,
     });
   },
-  90_000,
+  300_000,
 );

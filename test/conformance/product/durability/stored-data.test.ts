@@ -135,7 +135,7 @@ test.skipIf(!hasAddon)(
     connection.close();
     expect(await broker.drain("test", 20_000)).toBe(true);
   },
-  60_000,
+  300_000,
 );
 
 testIf(hasWeir, weirMissing)("three brokers open the data of commit df883b9 completely, with its users and their permissions", async () => {

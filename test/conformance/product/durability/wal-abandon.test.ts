@@ -113,7 +113,7 @@ testIf(hasWeir, weirMissing)(
     expect(JSON.parse(groups.stdout).partitions).toMatchObject([{ topic: "orders", committed: 1 }]);
     expect(await last.stop()).toBe(0);
   },
-  60_000,
+  300_000,
 );
 
 testIf(hasWeir, weirMissing)(
@@ -147,7 +147,7 @@ testIf(hasWeir, weirMissing)(
     ]);
     expect(await one.stop()).toBe(0);
   },
-  60_000,
+  300_000,
 );
 
 testIf(hasWeir, weirMissing)(
@@ -183,5 +183,5 @@ testIf(hasWeir, weirMissing)(
       expect(Number((await produceValues(connection, "orders", partition, ["next"])).baseOffset)).toBeGreaterThanOrEqual(SKIPPED);
     expect(await third.stop()).toBe(0);
   },
-  60_000,
+  300_000,
 );

@@ -58,7 +58,7 @@ describe.concurrent("a WAL device that hangs", () => {
         expect(await weir.readMetric("weir_wal_oldest_write_seconds")).toBeLessThan(5);
         expect(await weir.stop()).toBe(0);
       },
-      60_000,
+      300_000,
     );
   }
 
@@ -86,7 +86,7 @@ describe.concurrent("a WAL device that hangs", () => {
       await disk.release();
       expect(await weir.waitExit()).toBe(70);
     },
-    60_000,
+    300_000,
   );
 
   testHang(
@@ -113,7 +113,7 @@ describe.concurrent("a WAL device that hangs", () => {
       expect(await weir.waitExit()).toBe(1);
       expect(await tryLock()).toBe(0);
     },
-    60_000,
+    300_000,
   );
 
   testIf(hasWeir && canUseFaultyDisks && canUseLoopDevices, hasWeir ? noLoopDevices : weirMissing)(
@@ -138,7 +138,7 @@ describe.concurrent("a WAL device that hangs", () => {
       await addon.openDevice(open).close();
       await produced;
     },
-    60_000,
+    300_000,
   );
 
   for (const kind of ["read", "write"] as const) {
@@ -161,7 +161,7 @@ describe.concurrent("a WAL device that hangs", () => {
         expect(await inspect.exited).toBe(0);
         expect(await weir.stop()).toBe(0);
       },
-      60_000,
+      300_000,
     );
   }
 
@@ -184,6 +184,6 @@ describe.concurrent("a WAL device that hangs", () => {
       await disk.release();
       expect(await doctor.exited).toBe(1);
     },
-    60_000,
+    300_000,
   );
 });

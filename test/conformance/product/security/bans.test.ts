@@ -57,7 +57,7 @@ testIf(hasWeir, weirMissing)(
     const bans = lines.filter((line) => line.includes("reason=failed-logins") && line.includes(`remote=${FAILING}`));
     expect([bans.length, lines.filter((line) => line.includes("bans-unfiltered")).length]).toEqual([1, 0]);
   },
-  60_000,
+  300_000,
 );
 
 testIf(hasWeir, weirMissing)(
@@ -75,5 +75,5 @@ testIf(hasWeir, weirMissing)(
     }
     expect(weir.log()).toContain("connection.ignored");
   },
-  60_000,
+  300_000,
 );

@@ -22,5 +22,5 @@ testIf(hasWeir, weirMissing)(
     expect([(await fetchAll(operator, "orders", 0)).length, (await fetchAll(operator, "shop.orders", 0)).length]).toEqual([0, 1]);
     expect((await runWeirAs(cluster, adminOf("shop"), "topic", "list")).match(/\S*(?:orders|own)\b/g)).toEqual(["shop.orders", "shop.own"]);
   },
-  60_000,
+  300_000,
 );

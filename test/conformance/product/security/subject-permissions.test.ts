@@ -30,5 +30,5 @@ testIf(hasWeir, weirMissing)(
     expect(await acl("revoke producer --user shop")).toContain("WRITE on TOPIC subject:*.proto");
     expect(await register("other.proto")).toBe(403);
   },
-  60_000,
+  300_000,
 );

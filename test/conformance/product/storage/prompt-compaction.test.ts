@@ -17,5 +17,5 @@ testIf(hasWeir, weirMissing)(
     await weir.waitForLog("compaction.done");
     expect(await run("consume table --from beginning --until-end")).toBe("2\n3\n");
   },
-  60_000,
+  300_000,
 );

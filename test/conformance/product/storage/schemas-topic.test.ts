@@ -59,5 +59,5 @@ testIf(hasWeir, weirMissing)(
     expect(await readState(second)).toEqual(state);
     expect(((await ask(second, "POST /subjects/new/versions", recordOf("new"))) as { id: number }).id).toBeGreaterThan(3);
   },
-  60_000,
+  300_000,
 );

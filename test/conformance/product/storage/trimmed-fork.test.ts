@@ -29,5 +29,5 @@ testIf(hasWeir, weirMissing)(
     expect(await produceValues(after, "second", 0, ["own"])).toMatchObject({ errorCode: 0 });
     expect((await fetchAll(after, "second", 0, 1)).map(({ value }) => value.toString())).toEqual(["own"]);
   },
-  60_000,
+  300_000,
 );

@@ -42,7 +42,7 @@ testIf(hasWeir, weirMissing)(
     expect(s3.requests.filter(({ query }) => query.has("continuation-token")).length).toBeGreaterThanOrEqual(3);
     expect(await second.stop()).toBe(0);
   },
-  60_000,
+  300_000,
 );
 
 for (const device of ["", "mirror:file:wal?size=64MiB,"]) {

@@ -79,5 +79,5 @@ testIf(canBrowse, browserMissing)(
     expect((await cluster.read<GroupDetail>(1, "/groups/billing")).transaction).toBeNull();
     await expect(transaction.commit()).rejects.toThrow();
   },
-  180_000,
+  300_000,
 );

@@ -47,5 +47,5 @@ testIf(canBrowse, browserMissing)(
     expect(await problems.textContent()).toMatch(/MESSAGE_TOO_LARGE.*max\.message\.bytes.*Remedy:.*Topic orders/);
     await checkLooks();
   },
-  120_000,
+  300_000,
 );

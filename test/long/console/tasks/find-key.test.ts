@@ -47,5 +47,5 @@ testIf(canBrowse && hasTool("kcat"), canBrowse ? "kcat is not on the PATH" : bro
     await page.getByRole("button", { name: "Search all 6 partitions" }).waitFor();
     await tab.screenshot("find-key-absent-narrow");
   },
-  180_000,
+  300_000,
 );

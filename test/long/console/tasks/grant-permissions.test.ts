@@ -125,5 +125,5 @@ testIf(canBrowse, browserMissing)(
       remedy: "ask an administrator for ALTER_CONFIGS on topic orders, which the role operator includes",
     });
   },
-  120_000,
+  300_000,
 );

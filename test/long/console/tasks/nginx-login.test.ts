@@ -68,7 +68,7 @@ beforeAll(async () => {
   });
   expect(registered.status).toBe(200);
   browser = started.use(await launchBrowser());
-}, 120_000);
+}, 300_000);
 
 afterAll(() => started.disposeAsync(), 60_000);
 

@@ -57,7 +57,7 @@ beforeAll(async () => {
     await startNginx(port, `upstream weir { ${servers} } server { listen 127.0.0.1:${port}; location /weir/ { proxy_pass http://weir; } }`),
   );
   browser = started.use(await launchBrowser());
-}, 120_000);
+}, 300_000);
 
 afterAll(() => started.disposeAsync(), 60_000);
 

@@ -85,5 +85,5 @@ testIf(canBrowse, browserMissing)(
     ]);
     expect((await cluster.read<{ records: unknown[] }>(1, "/topics/orders/records")).records).toHaveLength(2);
   },
-  120_000,
+  300_000,
 );

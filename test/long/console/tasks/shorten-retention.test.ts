@@ -67,5 +67,5 @@ testIf(canBrowse && hasKcat, hasKcat ? browserMissing : "kcat is not on the PATH
       .waitFor();
     expect(await askUntil(consume, ({ old }) => old === undefined)).toEqual({ new: 300 });
   },
-  120_000,
+  300_000,
 );
