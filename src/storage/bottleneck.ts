@@ -144,9 +144,9 @@ export class Bottleneck {
   #followBacklog(): void {
     const { bandwidth, getBacklogBytes } = this.#options;
     const [backlog, bytes] = [this.#backlog, getBacklogBytes()];
-    const sentBytes = Math.max(0, backlog.bytes - bytes);
-    const allowedBytes = Math.min(backlog.allowedBytes - (1 - PRODUCERS_SHARE) * sentBytes, bytes + bandwidth.uploads.window.bytes);
-    backlog.allowedBytes = this.areUploadsBehind ? allowedBytes : Math.max(allowedBytes, bytes);
+    const allowedBytes = backlog.allowedBytes - (1 - PRODUCERS_SHARE) * Math.max(0, backlog.bytes - bytes);
+    if (bytes < bandwidth.uploads.window.bytes) backlog.allowedBytes = bytes;
+    else backlog.allowedBytes = this.areUploadsBehind ? allowedBytes : Math.max(allowedBytes, bytes);
     backlog.bytes = bytes;
   }
 

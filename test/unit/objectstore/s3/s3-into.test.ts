@@ -65,7 +65,9 @@ test("a body longer than the range is refused, and nothing is written beyond the
 
 test("a response that an abort interrupts prints nothing", async () => {
   using warn = spyOn(console, "warn");
-  const body = new ReadableStream({ pull: (controller) => controller.error(new DOMException("aborted", "AbortError")) });
+  // The SDK appends a hint to the message, and prints it if that throws. A DOMException does in the executable, which is in strict mode.
+  const aborted = Object.defineProperty(new Error(), "message", { get: () => "aborted", set: () => JSON.parse("") });
+  const body = new ReadableStream({ pull: (controller) => controller.error(aborted) });
   using _fetch = spyOn(globalThis, "fetch").mockResolvedValue(new Response(body));
   const { server, store } = serve(new ReadableStream(), 0);
   await expect(store.list("")).rejects.toThrow();
