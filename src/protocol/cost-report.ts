@@ -115,6 +115,12 @@ export function perMonth(dollars: number, { elapsedMs }: Pick<CostReportFields, 
   return dollars * (MONTH_MS / Math.max(elapsedMs, 1));
 }
 
+/** In dollars: what the replica of a WAL costs in a zone bucket and on a peer. `zonePrice` is that of a GB between zones. */
+export function priceReplica({ puts, bytes, prices }: Omit<ExpressWalFields, "intervalMs">, zonePrice: number) {
+  const gigabytes = bytes / GIGABYTE;
+  return { express: (puts / 1_000) * prices.writes + gigabytes * (prices.writtenGb + prices.crossedGb), peer: gigabytes * zonePrice };
+}
+
 export function addPaths(left: RecordPathFields, right: RecordPathFields | undefined): RecordPathFields {
   const sum = (path: keyof RecordPathFields): number => left[path] + (right?.[path] ?? 0);
   return { local: sum("local"), crossed: sum("crossed"), relayed: sum("relayed"), unknown: sum("unknown") };

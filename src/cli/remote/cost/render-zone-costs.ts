@@ -6,13 +6,18 @@ import type { Relaying, ZoneCosts } from "../../../client/admin/zones/zone-costs
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderDollars, renderFields, renderTable } from "../../output.ts";
 
-export function renderZoneCosts({ dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics, producers, wal }: ZoneCosts): string {
+/** Zone buckets are more to set up and to watch, so a smaller saving is not worth advising. */
+const LEAST_SAVING = 0.05;
+
+export function renderZoneCosts(costs: ZoneCosts): string {
+  const { dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics, producers, wal, relayed } = costs;
   const fields = renderFields([
     ["fees between zones per month", renderDollars(dollarsPerMonth)],
     ...(uncountedBrokers === 0
       ? []
       : [["brokers that count nothing", `${uncountedBrokers} (no broker.rack, or an earlier release)`] as const]),
     ...(wal === undefined ? [] : describeWals(wal)),
+    ...(relayed === undefined ? [] : warnOfRelaying(relayed)),
   ]);
   const ofPairs = pairs
     .filter(({ from, to }) => from !== to)
@@ -38,12 +43,25 @@ export function renderZoneCosts({ dollarsPerMonth, uncountedBrokers, pairs, topi
   return `${text}\n${renderTable(header, rows)}${last}`;
 }
 
-function describeWals({ dollarsPerMonth, cheaper, expressFromBytesPerSecond: rate }: WalChoice): (readonly [string, string])[] {
+function warnOfRelaying({ parcels, savedFees }: NonNullable<ZoneCosts["relayed"]>): (readonly [string, string])[] {
+  if (parcels <= savedFees) return [];
+  const loss = `relaying costs ${renderDollars(parcels)} a month, and saves only ${renderDollars(savedFees)} of fees`;
+  return [["warning", `${loss}; set weir.zone.relay=none, or raise zone.parcel.ms`]];
+}
+
+function adviseZoneBuckets({ dollarsPerMonth: { peer }, autoDollarsPerMonth }: WalChoice): string {
+  const saved = peer - autoDollarsPerMonth;
+  return saved > LEAST_SAVING * peer ? `would save ${renderDollars(saved)} a month with auto:` : "would not pay at this load";
+}
+
+function describeWals(wal: WalChoice): (readonly [string, string])[] {
+  const { dollarsPerMonth, autoDollarsPerMonth, hasZoneBuckets, cheaper, expressFromBytesPerSecond: rate } = wal;
   const from = rate === null ? "at no rate" : `from ${(rate / 1e6).toFixed(1)} MB/s on a busy broker`;
   return [
     ["WAL with express: per month", renderDollars(dollarsPerMonth.express)],
     ["WAL with peer: per month", renderDollars(dollarsPerMonth.peer)],
     ["cheaper for this load", `${cheaper}:`],
     ["express: is cheaper", from],
+    hasZoneBuckets ? ["WAL with auto: per month", renderDollars(autoDollarsPerMonth)] : ["zone.buckets", adviseZoneBuckets(wal)],
   ];
 }

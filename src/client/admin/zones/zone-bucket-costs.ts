@@ -4,6 +4,7 @@ import {
   type CostReportFields,
   GIGABYTE,
   perMonth,
+  priceReplica,
   type ZoneBucketFields,
   type ZoneBucketPriceFields,
 } from "../../../protocol/cost-report.ts";
@@ -20,6 +21,10 @@ export type ZoneBucketCosts = Readonly<Record<keyof Omit<ZoneBucketFields, "pric
 export interface WalChoice {
   /** For the present load of all brokers, whichever WAL they have. */
   readonly dollarsPerMonth: { readonly express: number; readonly peer: number };
+  /** If each broker takes the cheaper one, as with `auto:` and zone buckets. */
+  readonly autoDollarsPerMonth: number;
+  /** Some broker has `zone.buckets`. */
+  readonly hasZoneBuckets: boolean;
   readonly cheaper: "express" | "peer";
   /** Produced to one broker without pauses. Null: `express:` is cheaper at no rate. */
   readonly expressFromBytesPerSecond: number | null;
@@ -52,19 +57,23 @@ export function sumZoneBucketCosts(reports: readonly CostReportFields[]): ZoneBu
 /** Undefined: nothing was produced, or the brokers are of an earlier release. */
 export function compareWals(reports: readonly CostReportFields[]): WalChoice | undefined {
   const dollarsPerMonth = { express: 0, peer: 0 };
+  let autoDollarsPerMonth = 0;
   const rates: number[] = [];
   for (const report of reports) {
     if (report.zones?.expressWal === undefined || report.zones.expressWal.bytes === 0) continue;
-    const { puts, bytes, intervalMs, prices } = report.zones.expressWal;
-    const gigabytes = bytes / GIGABYTE;
-    dollarsPerMonth.express += perMonth((puts / 1_000) * prices.writes + gigabytes * (prices.writtenGb + prices.crossedGb), report);
-    dollarsPerMonth.peer += perMonth(gigabytes * report.zones.price, report);
-    rates.push(findExpressBreakEven(prices, report.zones.price, intervalMs));
+    const { expressWal, price } = report.zones;
+    const { express, peer } = priceReplica(expressWal, price);
+    dollarsPerMonth.express += perMonth(express, report);
+    dollarsPerMonth.peer += perMonth(peer, report);
+    autoDollarsPerMonth += perMonth(Math.min(express, peer), report);
+    rates.push(findExpressBreakEven(expressWal.prices, price, expressWal.intervalMs));
   }
   if (rates.length === 0) return undefined;
   const rate = Math.max(...rates);
   const cheaper = dollarsPerMonth.express < dollarsPerMonth.peer ? "express" : "peer";
-  return { dollarsPerMonth, cheaper, expressFromBytesPerSecond: Number.isFinite(rate) ? Math.round(rate) : null };
+  const hasZoneBuckets = reports.some(({ zoneBuckets }) => zoneBuckets !== undefined);
+  const expressFromBytesPerSecond = Number.isFinite(rate) ? Math.round(rate) : null;
+  return { dollarsPerMonth, autoDollarsPerMonth, hasZoneBuckets, cheaper, expressFromBytesPerSecond };
 }
 
 /**

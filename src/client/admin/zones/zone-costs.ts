@@ -66,6 +66,8 @@ export interface ZoneCosts {
   /** Without the topics that nothing was produced to. */
   readonly producers: readonly ProducerAdvice[];
   readonly wal?: WalChoice;
+  /** Of the topics that are relayed now, in dollars a month. Absent: nothing was relayed. */
+  readonly relayed?: { readonly parcels: number; readonly savedFees: number };
 }
 
 /** Undefined: the cluster has one zone, or none. */
@@ -88,6 +90,7 @@ export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts
   const topics = [...byName.values()].sort((left, right) => bestSaving(right) - bestSaving(left) || left.name.localeCompare(right.name));
   const paysTogether = bestSaving(allTopics) > Math.max(0, topics[0] === undefined ? 0 : bestSaving(topics[0]));
   const wal = compareWals(reports);
+  const relayed = sumRelayed(reports, zones.size - 1);
   return {
     dollarsPerMonth: pairs.reduce((total, pair) => total + (pair.dollarsPerMonth ?? 0), 0),
     uncountedBrokers: allReports.length - reports.length,
@@ -96,6 +99,7 @@ export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts
     allTopics,
     producers: listProducers(reports),
     ...(wal && { wal }),
+    ...(relayed && { relayed }),
   };
 }
 
@@ -126,14 +130,34 @@ function estimateRelaying(report: ZoneReport, topics: readonly TopicZoneFields[]
     topics.reduce((total, topic) => addPaths(total, topic[direction]), { local: 0, crossed: 0, relayed: 0, unknown: 0 });
   const [produced, fetched] = [sum("produced"), sum("fetched")];
   const bytes = { reads: remoteBytes(fetched), all: remoteBytes(fetched) + remoteBytes(produced) };
-  const fast = report.zoneBuckets?.hasParcels === true ? report.zoneBuckets.prices : undefined;
-  const { writes, reads } = fast ?? report.prices;
-  const parcelPrice = (writes + readers * reads) / 1_000;
-  const bytePrice = fast === undefined ? 0 : (fast.writtenGb + fast.readGb + fast.crossedGb) / GIGABYTE;
-  const parcelDollarsPerMonth = byMode((mode) => perMonth(parcels[mode] * parcelPrice + bytes[mode] * bytePrice, report));
+  const parcelDollarsPerMonth = byMode((mode) => priceParcels(report, parcels[mode], bytes[mode], readers));
   const savedDollarsPerMonth = byMode((mode) => feeOf(bytes[mode], report) - parcelDollarsPerMonth[mode]);
   const shareFetched = sum("shareFetched");
   return { produced, fetched: addPaths(fetched, shareFetched), shareFetched, parcelDollarsPerMonth, savedDollarsPerMonth };
+}
+
+/** In dollars a month. */
+function priceParcels(report: ZoneReport, count: number, bytes: number, readers: number): number {
+  const fast = report.zoneBuckets?.hasParcels === true ? report.zoneBuckets.prices : undefined;
+  const { writes, reads } = fast ?? report.prices;
+  const bytePrice = fast === undefined ? 0 : (fast.writtenGb + fast.readGb + fast.crossedGb) / GIGABYTE;
+  return perMonth((count * (writes + readers * reads)) / 1_000 + bytes * bytePrice, report);
+}
+
+function sumRelayed(reports: readonly ZoneReport[], readers: number): ZoneCosts["relayed"] {
+  const sum = { parcels: 0, savedFees: 0 };
+  let totalBytes = 0;
+  for (const report of reports) {
+    let [count, bytes] = [0, 0];
+    for (const { produced, fetched, parcels } of report.zones.topics) {
+      if (produced.relayed + fetched.relayed > 0) count += parcels[produced.relayed > 0 ? "all" : "reads"];
+      bytes += produced.relayed + fetched.relayed;
+    }
+    sum.parcels += priceParcels(report, Math.min(count, report.zones.parcels.all), bytes, readers);
+    sum.savedFees += feeOf(bytes, report);
+    totalBytes += bytes;
+  }
+  return totalBytes === 0 ? undefined : sum;
 }
 
 function addRelaying(left: Relaying, right: Relaying): Relaying {

@@ -156,3 +156,22 @@ test("zone buckets have their own prices, for parcels and in the total", () => {
   expect(costs.zones?.topics[0]?.parcelDollarsPerMonth.all).toBeCloseTo(12 + 70);
   expect(sum(false).zones?.topics[0]?.parcelDollarsPerMonth.all).toBeCloseTo(58);
 });
+
+test("zone buckets pay as soon as one broker is busy, although peer: is cheaper for all together", () => {
+  const seconds = MONTH_MS / 1000;
+  const busy = (rate: number) => ({
+    expressWal: { puts: 200 * seconds, bytes: rate * 1e6 * seconds, intervalMs: 5, prices: EXPRESS_PRICES },
+  });
+  const costs = costsOf([broker("a", busy(20)), broker("b", busy(1))]);
+  expect(costs.wal?.cheaper).toBe("peer");
+  expect(costs.wal?.autoDollarsPerMonth).toBeCloseTo(585.79 + 20 * 8.2944 + 51.84);
+  expect(renderZoneCosts(costs)).toMatch(/^zone\.buckets +would save \$285\.12 a month with auto:$/m);
+  expect(renderZoneCosts(costsOf([broker("a", busy(13)), broker("b", busy(1))]))).toMatch(/^zone\.buckets +would not pay at this load$/m);
+});
+
+test("relaying that costs more than it saves is a warning", () => {
+  const warning = "relaying costs $58.00 a month, and saves only $30.00 of fees";
+  expect(renderZoneCosts(withTopics(topic("small", 10, 20, "all"), topic("direct", 500, 500)))).toContain(warning);
+  expect(renderZoneCosts(withTopics(topic("large", 100, 20, "all")))).not.toContain("warning");
+  expect(withTopics(topic("direct", 1, 1)).relayed).toBeUndefined();
+});
