@@ -9,7 +9,7 @@ export const FIRST_SETTINGS: readonly (readonly [SettingName, string])[] = [
   ["http.listener", "Always. Monitoring and load balancers read `/metrics` and `/readyz` there."],
   ["broker.rack", "If the machines are in several availability zones."],
   ["advertised.listeners", "If clients connect through NAT, a proxy or a load balancer."],
-  ["zone.buckets", "If `wal` has `express:`."],
+  ["zone.buckets", "If `wal` has `express:`, or it has `auto:` and `weir cluster cost` says that they pay."],
   ["cluster.brokers", "If several brokers each have their WAL only on a device or in a file."],
   ["num.partitions", "If new topics should have more than one partition by default."],
   ["log.retention.hours", "If records should stay for more or less than a week by default."],
@@ -31,7 +31,7 @@ export const ADVANCED_SETTINGS: readonly SettingName[] = [
 export const OTHER_WALS = `
 ## Other kinds of WAL
 
-[cluster.md](cluster.md#choose-a-wal) compares the four usual kinds. These work too:
+[cluster.md](cluster.md#choose-a-wal) compares the usual kinds. These work too:
 
 | \`wal=\` | An acknowledgement waits for | Records survive the loss of | You pay for |
 | --- | --- | --- | --- |

@@ -16,7 +16,7 @@ import { deriveMemoryWalBytes, deriveRingOnlyWalBytes } from "../config/limits.t
 import type { SettingName } from "../config/settings.ts";
 import { SYSTEM_FILES } from "../config/sources/config-files.ts";
 import { findSideStore } from "../config/storage-urls.ts";
-import { getWalKind } from "../config/wal-kinds.ts";
+import { getWalKind, usesPeers } from "../config/wal-kinds.ts";
 import { getZoneBucketPrices } from "../config/zones/zone-bucket-prices.ts";
 import { startHttpServer } from "../console/http-server.ts";
 import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
@@ -179,7 +179,7 @@ function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOn
       const addon = loadAddon();
       await awaitWalDevice(addon, path);
       // Otherwise the broker's own commits would wait behind those of its replicas.
-      const replicasDepth = config.walRemote?.kind === "peer" ? (REGION_COUNT - 1) * REPLICA_WRITE_DEPTH : 0;
+      const replicasDepth = usesPeers(config) ? (REGION_COUNT - 1) * REPLICA_WRITE_DEPTH : 0;
       const options = { path, kind, writeDepth: WAL_WRITE_DEPTH + replicasDepth, writeMethod: config.walWriteMethod };
       if (existing !== undefined) return openNativeWalDevice(addon, { ...options, readOnly: isReadOnly });
       return openNativeWalDevice(addon, createSizeBytes === undefined ? options : { ...options, createSizeBytes });

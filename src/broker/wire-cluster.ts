@@ -22,6 +22,7 @@ import { type Fitness, wireFitness } from "./fitness/wire-fitness.ts";
 import { type RegisteredParts, type ServingParts, toCommonOptions } from "./parts.ts";
 import { RebootedWals } from "./search/rebooted-wals.ts";
 import type { Service } from "./services.ts";
+import type { Mirror } from "./wal/wire-mirror.ts";
 import { wireBalance } from "./wire-balance.ts";
 
 export interface Membership {
@@ -87,7 +88,7 @@ export interface Cluster extends Service {
   depart(withinMs: number, whenRelayed?: Promise<void>, beforeLeaving?: () => Promise<void>, isAwaited?: () => boolean): Promise<boolean>;
 }
 
-export function wireCluster(parts: ServingParts, membership: Membership, holder: RegionHolder): Cluster {
+export function wireCluster(parts: ServingParts, membership: Membership, holder: RegionHolder, mirror: Mirror | undefined): Cluster {
   const { config, world, metadata, peers, isShared, owned } = parts;
   const { clock, logger, metrics, onBug } = world;
   const { nodeId } = config;
@@ -101,6 +102,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     offline: membership.offline,
     build: { version: world.version, commit: world.commit },
     stance: readAuthorizerMode(config),
+    explainSide: () => mirror?.getReason(),
     describeBalance: async (question, deadlineMs) => balance?.planner.describe(question, deadlineMs),
     uploadTopics: (topicIds, deadlineMs) => uploads.upload(topicIds, deadlineMs),
   });

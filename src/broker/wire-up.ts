@@ -41,7 +41,7 @@ import { wireStoreChecks } from "./life/wire-store-checks.ts";
 import { wireLinks } from "./links/wire-links.ts";
 import { hashText, limitSizes, openOwnWal, ownPartitions } from "./owned-partitions.ts";
 import type { FirstParts, RegisteredParts, StoreParts } from "./parts.ts";
-import { type Service, Services } from "./services.ts";
+import { Services } from "./services.ts";
 import { chooseAdvertisedHost } from "./start/choose-host.ts";
 import { DeviceLock } from "./start/device-lock.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
@@ -52,7 +52,7 @@ import { StepTimes } from "./step-times.ts";
 import { wireTables } from "./tables/wire-tables.ts";
 import { Undo } from "./undo.ts";
 import { wireFencing, wireLease } from "./wal/wire-fencing.ts";
-import { wireMirror } from "./wal/wire-mirror.ts";
+import { type Mirror, wireMirror } from "./wal/wire-mirror.ts";
 import { type Replicas, wireReplicas } from "./wal/wire-replicas.ts";
 import { chooseFirstSide, wireSides } from "./wal/wire-sides.ts";
 import { type Membership, wireCluster, wireMembership } from "./wire-cluster.ts";
@@ -268,7 +268,7 @@ interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease"
   readonly replicas: Replicas;
   readonly membership: Membership;
   readonly logins: Logins;
-  readonly mirror: Service | undefined;
+  readonly mirror: Mirror | undefined;
   readonly log: OpenedCluster["log"];
 }
 
@@ -289,7 +289,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const waiters = new FetchWaiters(world.clock);
   const tables = wireTables(parts, () => registry, services);
   services.add("handed-over", wireMaintenance(parts, tables.hold));
-  const cluster = services.add("ended", wireCluster(parts, early.membership, early.replicas.holder));
+  const cluster = services.add("ended", wireCluster(parts, early.membership, early.replicas.holder, early.mirror));
   const security = services.add("begun", wireSecurity(parts, early.logins));
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
   const relay = services.add("answered", wireRelay(parts, cluster));

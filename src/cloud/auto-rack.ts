@@ -42,7 +42,7 @@ export async function findRack(
 
 /** Without a cloud, "auto" is a name like any other. That is rejected where the rack decides which zone has the WAL's copy. */
 function keepAsName({ walRemote, zoneBuckets }: Pick<Config, "walRemote" | "zoneBuckets">): FoundRack {
-  const choosesZone = walRemote?.kind === "peer" || walRemote?.kind === "express";
+  const choosesZone = walRemote !== undefined && walRemote.kind !== "bucket";
   if (!choosesZone || zoneBuckets.some(({ zone }) => zone === AUTO_RACK)) {
     return { rack: AUTO_RACK, warning: 'no cloud is found whose zone could be read, so the rack has the name "auto"' };
   }

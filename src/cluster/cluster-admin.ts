@@ -37,6 +37,8 @@ export interface BrokerReport {
   readonly formatLevel?: number | undefined;
   /** The remote side that it is configured for. Undefined: it has none, or it does not answer. */
   readonly walRemote?: WalRemoteConfig | undefined;
+  /** With `auto:`, why its remote side is where it is. */
+  readonly sideReason?: string | undefined;
   /** Wall time at which it began to serve; undefined when it does not answer. */
   readonly startedAtMs: number | undefined;
   /** Up to which slot it has read the metadata log; undefined when it does not answer. */

@@ -7,6 +7,7 @@ import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { Config, WalRemoteConfig } from "../config/config.ts";
+import { usesZoneBuckets } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { FAULT_MARKS, hasMark, isLeaving, isOutOfReach } from "../metadata/balance/marks.ts";
 import { isRunning, listServing, statusOf } from "../metadata/broker-status.ts";
@@ -40,6 +41,8 @@ export interface ClusterAdminOptions extends Pick<ClusterAdmin, "describeBalance
   readonly build: Build;
   /** How this broker checks its clients. */
   readonly stance: AuthorizerMode;
+  /** As `SideManager.reason`. */
+  readonly explainSide?: () => string | undefined;
   readonly config: Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">;
 }
 
@@ -53,9 +56,10 @@ interface Status {
   readonly hasClaimed?: boolean;
   /** Missing in older releases. */
   readonly stance?: string;
-  /** Never `express:`, which older releases cannot read. */
+  /** Never `express:` or `auto:`, which older releases cannot read. They take `auto:` for `express:`, or without zone buckets for `peer:`. */
   readonly walRemote?: WalRemoteConfig;
   readonly isExpress?: true;
+  readonly auto?: { readonly reason?: string | undefined };
   /** Missing before version 0.2.0. */
   readonly build?: Build;
 }
@@ -155,10 +159,10 @@ export class PeerClusterAdmin implements ClusterAdmin {
       const walPlace = nameWal(image, broker, this.#options.config.objectStore.vendor, status?.isExpress);
       const condition = conditionOf(broker, status);
       const { startedAtMs, slot, features } = status ?? {};
-      const walRemote = status?.isExpress ? { kind: "express" as const } : status?.walRemote;
+      const [walRemote, sideReason] = [status && readWalRemote(status), status?.auto?.reason];
       const formatLevel = image.getMember(nodeId)?.formatLevel;
       const build = status && (status.build ?? { version: tryFindEarlyVersion(formatLevel) ?? SOME_EARLY_VERSION, commit: null });
-      return { nodeId, condition, walId, walPlace, formatLevel, walRemote, startedAtMs, slot, features, build };
+      return { nodeId, condition, walId, walPlace, formatLevel, walRemote, sideReason, startedAtMs, slot, features, build };
     });
   }
 
@@ -194,9 +198,8 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   #describeSelf(): Status {
-    const { metadata, moves, config } = this.#options;
+    const { metadata, moves } = this.#options;
     const { isClosed: isLeaving } = moves;
-    const { walRemote } = config;
     return {
       slot: metadata.image.slot,
       features: SUPPORTED_FEATURES,
@@ -204,9 +207,16 @@ export class PeerClusterAdmin implements ClusterAdmin {
       moves: moves.list(),
       isLeaving,
       stance: this.#options.stance,
-      ...(walRemote === undefined ? {} : walRemote.kind === "express" ? { isExpress: true } : { walRemote }),
+      ...this.#describeWalRemote(),
       build: this.#options.build,
     };
+  }
+
+  #describeWalRemote(): Pick<Status, "walRemote" | "isExpress" | "auto"> {
+    const { config, explainSide } = this.#options;
+    const { walRemote } = config;
+    if (walRemote?.kind !== "auto") return walRemote === undefined ? {} : usesZoneBuckets(config) ? { isExpress: true } : { walRemote };
+    return { auto: { reason: explainSide?.() }, ...(usesZoneBuckets(config) ? { isExpress: true } : { walRemote: { kind: "peer" } }) };
   }
 
   async #takeMoves(requests: readonly MoveRequest[]): Promise<readonly OwnerAnswer[]> {
@@ -252,4 +262,9 @@ function conditionOf(broker: BrokerState, status: Status | undefined): BrokerCon
   if (logged === "signed-off") return "stopped";
   if (status === undefined) return "silent";
   return status.isLeaving ? "draining" : "serving";
+}
+
+function readWalRemote({ auto, isExpress, walRemote }: Status): WalRemoteConfig | undefined {
+  if (auto !== undefined) return { kind: "auto" };
+  return isExpress ? { kind: "express" } : walRemote;
 }

@@ -65,7 +65,8 @@ function reportWal(evidence: Evidence, report: BrokerReport): Omit<WalReport, "w
     side.place.kind === "peer"
       ? judgeReplica(evidence, report, side.place.nodeId)
       : judgeBucket(evidence, report, side.place.store, hasNoDevice);
-  return { sides: [...device, describeRemote(evidence, side)], ...protection, takeover };
+  const reason = report.sideReason === undefined ? {} : { reason: report.sideReason };
+  return { sides: [...device, describeRemote(evidence, side)], ...protection, ...reason, takeover };
 }
 
 function describeRemote({ image, objectStore }: Evidence, { number, place }: SideListing): SideReport {
@@ -89,7 +90,7 @@ function judgeReplica({ image, reports }: Evidence, report: BrokerReport, holder
 }
 
 function judgeBucket({ image, objectStore, zoneBuckets }: Evidence, report: BrokerReport, store: string, isOnlySide: boolean): Protection {
-  const isZoneBucket = report.walRemote?.kind === "express" && store !== CLUSTER_STORE;
+  const isZoneBucket = (report.walRemote?.kind === "express" || report.walRemote?.kind === "auto") && store !== CLUSTER_STORE;
   const keptIn = isZoneBucket ? "zone" : findSideStore(store, objectStore).keptIn;
   const degraded = describeFallback(report.walRemote, store, objectStore);
   if (keptIn === "memory") return { survives: "nothing", caveat: "object.store is in memory", degraded };
@@ -105,6 +106,8 @@ function judgeBucket({ image, objectStore, zoneBuckets }: Evidence, report: Brok
 /** Null: the WAL is in the bucket that its broker is configured for, or the broker has not said what that is. */
 function describeFallback(configured: WalRemoteConfig | undefined, store: string, objectStore: StorePlace): string | null {
   if (configured === undefined || (configured.kind === "bucket" && configured.store === store)) return null;
+  if (configured.kind === "auto")
+    return store === CLUSTER_STORE ? "its replica is in the cluster's bucket instead of on a peer or in a zone bucket" : null;
   if (configured.kind === "express")
     return store === CLUSTER_STORE ? "its replica is in the cluster's bucket instead of a zone bucket of another zone" : null;
   const wanted = configured.kind === "bucket" ? `in ${findSideStore(configured.store, objectStore).name}` : "on a peer";

@@ -57,6 +57,7 @@ export interface ZoneBucket {
 export type WalRemoteConfig =
   | { readonly kind: "peer" }
   | { readonly kind: "express" }
+  | { readonly kind: "auto" }
   | { readonly kind: "bucket"; readonly store: string };
 
 /** Linux AIO or threads; `auto` takes what works. */

@@ -35,7 +35,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   ),
   "broker.id": used("Older name of `node.id`. If both are set, they must be equal."),
   "broker.rack": used(
-    "The zone of the broker, which clients see in Metadata. With `peer:` or `express:`, the remote replica of its WAL is in another zone. `auto` reads the zone from the metadata service of `cloud`.",
+    "The zone of the broker, which clients see in Metadata. With `auto:`, `peer:` or `express:` in `wal`, the remote replica of its WAL is in another zone. `auto` reads the zone from the metadata service of `cloud`.",
   ),
   "num.partitions": used("Partitions of a topic that is created without a count."),
   "default.replication.factor": used("How many running brokers a new topic lists as replicas. Nothing is copied to them."),

@@ -13,16 +13,16 @@ const SMALLEST_WAL_BYTES = 16 * 1024 ** 2;
 /** A file has whole blocks, and "10GB" has not. */
 const WAL_FILE_STEP_BYTES = 4096;
 const WAL_FORM =
-  "block:DEVICE, file:PATH?size=4GiB, bucket:, express:, mirror:DEVICE,peer:, mirror:DEVICE,express:, mirror:DEVICE,bucket: or memory:";
+  "block:DEVICE, file:PATH?size=4GiB, bucket:, express:, mirror:DEVICE,auto:, mirror:DEVICE,peer:, mirror:DEVICE,express:, mirror:DEVICE,bucket: or memory:";
 const MIRROR_FORM =
-  "mirror:LOCAL,REMOTE, where LOCAL is block:DEVICE or file:PATH?size=4GiB, and REMOTE is peer:, express:, bucket: or the URL of a bucket";
+  "mirror:LOCAL,REMOTE, where LOCAL is block:DEVICE or file:PATH?size=4GiB, and REMOTE is auto:, peer:, express:, bucket: or the URL of a bucket";
 const BUCKET_KINDS = STORE_KINDS.filter(({ scheme }) => scheme.endsWith("//"));
 /** Such as "s3|gs". */
 const BUCKET_SCHEMES = BUCKET_KINDS.map(({ scheme }) => scheme.slice(0, -"://".length)).join("|");
 const BUCKET = new RegExp(`^(?:bucket|${BUCKET_SCHEMES}):`);
 /** Greedy, so it splits at the last comma that a remote side follows. */
-const MIRROR = new RegExp(`^mirror:(.*),\\s*((?:peer|express|bucket|${BUCKET_SCHEMES}):.*)$`, "s");
-const FURTHER_SIDE = new RegExp(`,\\s*(?:(?:peer|express|bucket|s3):\\s*$|(?:${BUCKET_SCHEMES})://)`);
+const MIRROR = new RegExp(`^mirror:(.*),\\s*((?:auto|peer|express|bucket|${BUCKET_SCHEMES}):.*)$`, "s");
+const FURTHER_SIDE = new RegExp(`,\\s*(?:(?:auto|peer|express|bucket|s3):\\s*$|(?:${BUCKET_SCHEMES})://)`);
 
 export interface WalSides {
   /** For `splitWal` and `parseWal`. */
@@ -35,6 +35,8 @@ export function parseWalSides(text: string, source: string): WalSides {
   const value = text.trim();
   const fail = (expected: string) => badValue("wal", text, expected, source);
   const parseRemote = (remote: string): WalRemoteConfig => {
+    if (remote === "auto:") return { kind: "auto" };
+    if (remote.startsWith("auto:")) throw fail("auto: with nothing after the colon");
     if (remote === "peer:") return { kind: "peer" };
     if (remote === "express:") return { kind: "express" };
     if (remote.startsWith("express:")) throw fail("express: with nothing after the colon, because zone.buckets names the buckets");
@@ -44,7 +46,9 @@ export function parseWalSides(text: string, source: string): WalSides {
     return { kind: "bucket", store: remote };
   };
   if (BUCKET.test(value) || value.startsWith("express:")) return { local: "memory:", remote: parseRemote(value) };
-  if (value.startsWith("peer:")) throw fail("mirror:DEVICE,peer:, because each broker stores other brokers' WAL replicas on its device");
+  const needsDevice = /^(?:auto|peer):/.exec(value)?.[0];
+  if (needsDevice !== undefined)
+    throw fail(`mirror:DEVICE,${needsDevice}, because each broker stores other brokers' WAL replicas on its device`);
   if (!value.startsWith("mirror:")) return { local: value, remote: undefined };
   const [, local = "", remote = ""] = MIRROR.exec(value) ?? [];
   if (!/^\s*(block|file):/.test(local)) throw fail(MIRROR_FORM);

@@ -98,6 +98,16 @@ export function isMirror({ wal, walRemote }: Pick<Config, "wal" | "walRemote">):
   return walRemote !== undefined && getWalKind(wal).path !== undefined;
 }
 
+/** Whether the remote side may be on another broker. The device then has regions for the replicas of others. */
+export function usesPeers({ walRemote }: Pick<Config, "walRemote">): boolean {
+  return walRemote?.kind === "peer" || walRemote?.kind === "auto";
+}
+
+/** Whether the remote side may be in a bucket of `zone.buckets`. */
+export function usesZoneBuckets({ walRemote, zoneBuckets }: Pick<Config, "walRemote" | "zoneBuckets">): boolean {
+  return walRemote?.kind === "express" || (walRemote?.kind === "auto" && zoneBuckets.length > 0);
+}
+
 /** Whether the broker replaces a remote side that fails. */
 export function changesSides(config: Pick<Config, "wal" | "walRemote">): boolean {
   return isMirror(config) || config.walRemote?.kind === "express";

@@ -34,6 +34,8 @@ export interface WalReport {
   readonly caveat: string | null;
   /** Why the WAL is not as its broker is configured. */
   readonly degraded: string | null;
+  /** With `auto:`, why the remote replica is where it is. */
+  readonly reason?: string;
   readonly takeover: TakeoverReport | null;
   readonly waiting: readonly WaitingWal[];
 }

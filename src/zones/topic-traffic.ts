@@ -12,6 +12,7 @@ import {
   type TopicZoneFields,
   UNKNOWN_ZONE,
 } from "../protocol/cost-report.ts";
+import { WalObjectCount } from "../storage/wal/sides/object-count.ts";
 import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
 import type { ParcelPace } from "./parcels/parcel-pace.ts";
@@ -58,25 +59,6 @@ class ParcelCount {
   }
 }
 
-/** The first commit after a pause leaves at once. Later ones wait for the interval, or until an object is full. */
-class WalObjectCount {
-  puts = 0;
-  bytes = 0;
-  #leavesMs = Number.NEGATIVE_INFINITY;
-  #waitingBytes = 0;
-
-  add(bytes: number, nowMs: number, intervalMs: number): void {
-    if (nowMs >= this.#leavesMs) {
-      this.puts++;
-      this.#leavesMs = Math.max(nowMs, this.#leavesMs + intervalMs);
-      this.#waitingBytes = 0;
-    }
-    this.bytes += bytes;
-    this.#waitingBytes += bytes;
-    if (this.#waitingBytes >= ZONE_BUCKET_PACE.sendBytes) this.#leavesMs = nowMs;
-  }
-}
-
 class Parcels {
   readonly #reads = new ParcelCount();
   readonly #all = new ParcelCount();
@@ -105,17 +87,18 @@ export class TopicTraffic {
   readonly #parts: TopicTrafficParts;
   readonly #topics = new Map<string, TopicCounts>();
   readonly #shared = new Parcels();
-  readonly #walObjects = new WalObjectCount();
+  readonly #walObjects: WalObjectCount;
   #sweepEntries = FIRST_SWEEP_ENTRIES;
 
   constructor(parts: TopicTrafficParts) {
     this.#parts = parts;
+    this.#walObjects = new WalObjectCount({ ...ZONE_BUCKET_PACE, intervalMs: parts.expressMs });
   }
 
   countProduced(request: CountedRequest, topic: CountedTopic, bytes: number, hasKeys = false): void {
-    const { zones, clock, expressMs } = this.#parts;
+    const { zones, clock } = this.#parts;
     if (zones.own === undefined) return;
-    this.#walObjects.add(bytes, clock.monotonicMs(), expressMs);
+    this.#walObjects.add(bytes, clock.monotonicMs());
     this.#count(request, topic, bytes, false, hasKeys);
   }
 

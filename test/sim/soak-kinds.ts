@@ -41,7 +41,7 @@ export interface SoakKind {
 
 const WITH_TRANSACTIONS = [
   ...["transactions", "cluster-transactions", "cluster-recovery", "cluster-disasters"],
-  ...["machines-s3", "machines-peer", "express-mirror", "zones-transactions"],
+  ...["machines-s3", "machines-peer", "express-mirror", "express-auto", "zones-transactions"],
 ];
 
 export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
@@ -120,7 +120,7 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
     short: { seeds: 5, minutes: 3 },
     shareOf: ({ express }) => express?.soakShare ?? 0,
     minOperationsPerSecond: 0.25,
-    faults: [...EXPRESS_STRIKES.map(describeStrike), "express.change-interrupted"],
+    faults: [...EXPRESS_STRIKES.map(describeStrike), "express.change-interrupted", "wal.side-changed for its cost"],
     crashPoints: ["fenced", "host lost"],
     // For 20 hours, where the others have 200.
     minStrikes: 20,

@@ -1,5 +1,5 @@
 /** Reports this broker's costs for the object store and for cross-zone traffic, for `weir cluster cost`. */
-import { getZoneBucketPrices } from "../../config/zones/zone-bucket-prices.ts";
+import { getZoneBucketPrices, getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import {
@@ -98,6 +98,6 @@ function reportZones(
   const expressWal = { ...zoneTraffic.topics.expressWal, prices: getZoneBucketPrices(config) };
   const { vendor } = config.objectStore;
   const ofExpress = vendor.zoneBucketPrices === undefined && config.zoneBuckets.length === 0 ? {} : { expressWal };
-  const price = config.isSet("zone.price") ? config.getNumber("zone.price") : vendor.zonePrice;
+  const price = getZonePrice(config);
   return { zone, price, pairs: zoneTraffic.listPairs(), topics: [...topics.values()], parcels: shared, ...ofExpress };
 }

@@ -1,6 +1,7 @@
 /** Constructs what watches the object store and the clock while the broker runs. */
 
 import { Trouble } from "../../base/trouble.ts";
+import { usesZoneBuckets } from "../../config/wal-kinds.ts";
 import type { OpenedCluster } from "../../controller/open-cluster-metadata.ts";
 import { ClockReport } from "../../maintenance/clock-report.ts";
 import { findIgnoredCondition, findLostClusterObject, findLostSlot } from "../../maintenance/fault-finders.ts";
@@ -31,7 +32,7 @@ export function wireStoreChecks(
   const findSideBucket = (): string | undefined => {
     const place = owned.wal.sides?.listed.side.listing.place;
     const stores = listOtherBuckets(config);
-    return config.walRemote?.kind === "express" ? stores.find((each) => trySideStore(place) === each) : stores[0];
+    return usesZoneBuckets(config) ? stores.find((each) => trySideStore(place) === each) : stores[0];
   };
   const probe = async (signal: AbortSignal, races: boolean): Promise<void> => {
     await probeConditionalWrites(folder, world.random, { signal });

@@ -2,7 +2,7 @@
 
 import { Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
-import { changesSides } from "../../config/wal-kinds.ts";
+import { changesSides, usesZoneBuckets } from "../../config/wal-kinds.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { probeAndRace } from "../../objectstore/race-probe.ts";
 import { withFolder } from "../../objectstore/scoped-store.ts";
@@ -29,8 +29,8 @@ export async function probeSideStore(config: Config, world: World, clusterId: st
 }
 
 /** The troubles of every store name `object.store`. */
-export function blameWalSetting(trouble: Trouble, { walRemote }: Pick<Config, "walRemote">): Trouble {
+export function blameWalSetting(trouble: Trouble, config: Pick<Config, "walRemote" | "zoneBuckets">): Trouble {
   const { code, retryable, exitCode } = trouble;
-  const rename = (text: string): string => text.replaceAll("object.store", walRemote?.kind === "express" ? "zone.buckets" : "wal");
+  const rename = (text: string): string => text.replaceAll("object.store", usesZoneBuckets(config) ? "zone.buckets" : "wal");
   return new Trouble({ code, message: rename(trouble.message), remedy: rename(trouble.remedy ?? ""), retryable, exitCode, cause: trouble });
 }

@@ -11,7 +11,7 @@ import { mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { saveReplicas } from "../../cluster/replicas/found-replicas.ts";
 import { judgeReplica } from "../../cluster/replicas/replica-status.ts";
 import type { Config } from "../../config/config.ts";
-import { getWalKind, isWalReachable } from "../../config/wal-kinds.ts";
+import { getWalKind, isWalReachable, usesPeers } from "../../config/wal-kinds.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";
 import type { OpenedCluster } from "../../controller/open-cluster-metadata.ts";
 import { findSignOff } from "../../controller/takeover-rules.ts";
@@ -186,11 +186,11 @@ async function keepsRegions({ config, world, cluster, header }: RenewalStep, dev
 
 /** As `WalHeader.regionBlocks`. */
 function chooseRegionBlocks(config: Config, device: WalDevice): number | undefined {
-  if (config.walRemote?.kind !== "peer") return config.walRemote && 0;
+  if (!usesPeers(config)) return config.walRemote && 0;
   return Math.floor(sizeRegions(config, device) / WAL_BLOCK_BYTES);
 }
 
-/** The bytes of each region of a device with `peer:`. Throws Trouble "wal-device-too-small". */
+/** The bytes of each region of a device with `auto:` or `peer:`. Throws Trouble "wal-device-too-small". */
 export function sizeRegions(config: Config, device: Pick<WalDevice, "capacityBytes" | "description">): number {
   const mostBytes = device.capacityBytes / REGION_COUNT;
   if (!config.isSet("wal.region.bytes")) return Math.min(mostBytes, DEFAULT_REGION_BYTES);
@@ -223,7 +223,7 @@ function holdsReplica(walId: string): Trouble {
   return new Trouble({
     code: "wal-holds-copy",
     message: `the device holds a replica of WAL ${walId} of another broker, so it cannot become a device-only WAL yet`,
-    remedy: "start this broker with `peer:` once more, and stop it with SIGTERM",
+    remedy: "start this broker with its former `wal` once more, and stop it with SIGTERM",
     retryable: true,
   });
 }

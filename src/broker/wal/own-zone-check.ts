@@ -3,10 +3,12 @@
  * accounts, so the zone id in a bucket's name is compared with that of the machine. If that cannot be read, the bucket that is listed for
  * this broker's rack says which id it has, until a later read succeeds.
  */
+
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
 import { findSideStore } from "../../config/storage-urls.ts";
+import { usesZoneBuckets } from "../../config/wal-kinds.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import type { World } from "../world.ts";
 
@@ -30,7 +32,7 @@ export function makeOwnZoneCheck(config: ZoneConfig, world: ZoneWorld): OwnZoneC
   const reported = new Set<string>();
   const machine = new MachineZone(world);
   const findObstacle = async (store: string): Promise<string | undefined> => {
-    const zoneId = config.walRemote?.kind === "express" ? getZoneId(store) : undefined;
+    const zoneId = usesZoneBuckets(config) ? getZoneId(store) : undefined;
     if (zoneId === undefined) return undefined;
     const own = findOwnBucket(config);
     if (zoneId !== ((await machine.readId()) ?? (own && getZoneId(own.store)))) return undefined;

@@ -4,6 +4,7 @@ import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { WantedBucket } from "../../cluster/sides/bucket-preference.ts";
 import type { Config } from "../../config/config.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
+import { usesZoneBuckets } from "../../config/wal-kinds.ts";
 import { getExpressIntervalMs, listSideBuckets, ZONE_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
 import { allowsBucket, FORMAT_LEVELS, type FormatSource, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { SidePace } from "../../storage/wal/sides/bucket-side.ts";
@@ -17,7 +18,7 @@ type BucketsConfig = Pick<Config, "walRemote" | "zoneBuckets" | "rack">;
 /** The best one first. */
 export function listWantedBuckets({ walRemote, zoneBuckets, rack }: BucketsConfig): readonly WantedBucket[] {
   if (walRemote?.kind === "bucket") return [{ store: walRemote.store, name: "the configured bucket" }];
-  if (walRemote?.kind !== "express") return [];
+  if (!usesZoneBuckets({ walRemote, zoneBuckets })) return [];
   return listSideBuckets(zoneBuckets, rack).map(({ zone, store }) => ({ store, name: `the bucket of zone ${zone}` }));
 }
 
@@ -54,8 +55,9 @@ export function findBucketFormatTrouble(config: BucketsConfig, image: FormatSour
   );
 }
 
-/** Why `express:` has no bucket to use. */
-export function explainNoBucket({ rack }: Config): string {
+/** Why the WAL has no zone bucket to use. */
+export function explainNoBucket({ rack, zoneBuckets }: Config): string {
+  if (zoneBuckets.length === 0) return "zone.buckets is not set";
   return rack === undefined || rack === ""
     ? "broker.rack is not set, so any bucket of zone.buckets may be in this broker's zone, and would be lost with it"
     : `the only bucket of zone.buckets is in this broker's zone ${rack}, and would be lost with it`;
@@ -63,7 +65,7 @@ export function explainNoBucket({ rack }: Config): string {
 
 export function choosePace(config: Config, store: string): SidePace {
   const intervalMs = config.getNumber("wal.s3.interval.ms");
-  if (config.walRemote?.kind !== "express") return { intervalMs };
+  if (!usesZoneBuckets(config)) return { intervalMs };
   if (store === CLUSTER_STORE) return { intervalMs: Math.max(intervalMs, STAND_IN_INTERVAL_MS) };
   return { ...ZONE_BUCKET_PACE, intervalMs: getExpressIntervalMs(config), keepsRate: true };
 }

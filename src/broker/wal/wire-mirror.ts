@@ -1,16 +1,21 @@
 /** Constructs what watches and replaces the remote replica (side) of a mirrored or `express:` WAL while the WAL is open. */
 
 import type { StreamSides } from "../../cluster/replicas/stream-sides.ts";
+import { AutoPreference } from "../../cluster/sides/auto-preference.ts";
 import { BucketPreference } from "../../cluster/sides/bucket-preference.ts";
 import { guardDevice } from "../../cluster/sides/device-guard.ts";
 import { PeerPreference } from "../../cluster/sides/peer-preference.ts";
+import { ReplicaChoice } from "../../cluster/sides/replica-choice.ts";
 import { SideManager } from "../../cluster/sides/side-manager.ts";
 import type { SidePreference } from "../../cluster/sides/side-preference.ts";
-import { changesSides, isMirror } from "../../config/wal-kinds.ts";
-import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
+import { changesSides, isMirror, usesPeers, usesZoneBuckets } from "../../config/wal-kinds.ts";
+import { getZoneBucketPrices, getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
+import { findOwnBucket, getExpressIntervalMs, ZONE_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
 import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
+import type { RemoteSides } from "../../storage/wal/sides/remote-sides.ts";
 import { declareExpressMetrics } from "../../storage/wal/sides/side-metrics.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
+import { usedBytesOf } from "../../storage/wal/wal-format.ts";
 import type { RegisteredParts } from "../parts.ts";
 import type { Service } from "../services.ts";
 import { makeOwnZoneCheck } from "./own-zone-check.ts";
@@ -24,15 +29,20 @@ export interface MirrorInputs extends RegisteredParts {
   readonly isYielding: () => boolean;
 }
 
+export interface Mirror extends Service {
+  /** As `SideManager.reason`. */
+  getReason(): string | undefined;
+}
+
 /** Undefined: the WAL never changes sides. Close it after the WAL, whose last commits may need another side. */
-export function wireMirror(inputs: MirrorInputs): Service | undefined {
+export function wireMirror(inputs: MirrorInputs): Mirror | undefined {
   const { config, world, metadata, buckets, peerSides, hangs, wal } = inputs;
   const { sides, walId } = wal;
   if (sides === undefined || !changesSides(config)) return undefined;
   const guard = isMirror(config)
     ? guardDevice({ ...world, getHangMs: () => hangs.hangMs, onHung: (trouble) => sides.fail(trouble) })
     : undefined;
-  const preference = makePreference(inputs);
+  const preference = makePreference(inputs, sides);
   if (config.walRemote?.kind === "express")
     declareExpressMetrics(world.metrics, () => preference.isPreferred(sides.listed.side.listing.place));
   const manager = new SideManager({
@@ -42,10 +52,13 @@ export function wireMirror(inputs: MirrorInputs): Service | undefined {
     makeSide: (listing) => (listing.place.kind === "peer" ? peerSides.open(listing) : buckets.makeSide(listing)),
     setSide: (listing) => metadata.setSide(listing),
     isYielding: inputs.isYielding,
+    getUsedShare: () => wal.usedShare,
     isRetired: () => !isInUse(metadata.image.getRemoteWal(walId)),
   });
   return {
     getWarnings: () => (manager.warning === undefined ? [] : [manager.warning]),
+    getReason: () => manager.reason,
+    beginDrain: () => manager.beginDrain(),
     close() {
       guard?.close();
       manager.close();
@@ -53,19 +66,29 @@ export function wireMirror(inputs: MirrorInputs): Service | undefined {
   };
 }
 
-function makePreference({ config, world, metadata, peers, buckets }: MirrorInputs): SidePreference {
-  const { walRemote, nodeId, rack } = config;
-  if (walRemote?.kind === "express" && rack !== undefined && findOwnBucket(config) === undefined) {
+function makePreference(inputs: MirrorInputs, sides: RemoteSides): SidePreference {
+  const { config, world, metadata, peers, buckets } = inputs;
+  const { nodeId, rack } = config;
+  const { clock, bandwidth, logger } = world;
+  if (usesZoneBuckets(config) && rack !== undefined && findOwnBucket(config) === undefined) {
     const message = `zone.buckets has no bucket for broker.rack=${rack}; if that zone has another name there, the WAL may not survive the zone's loss`;
-    world.logger.warn("config.warning", message, { key: "zone.buckets" });
+    logger.warn("config.warning", message, { key: "zone.buckets" });
   }
-  if (walRemote?.kind !== "peer") {
+  if (usesPeers(config) && rack === undefined) {
+    const message = "broker.rack is not set, so the WAL's replica may be in the same zone as this broker; set it to the name of the zone";
+    logger.warn("config.warning", message, { key: "broker.rack" });
+  }
+  const preferBucket = (): SidePreference => {
     const checks = { ...makeOwnZoneCheck(config, world), probe: buckets.probe };
     return new BucketPreference({ ...world, ...checks, buckets: listWantedBuckets(config), whyNone: explainNoBucket(config) });
-  }
-  if (rack === undefined) {
-    const message = "broker.rack is not set, so the WAL's replica may be in the same zone as this broker; set it to the name of the zone";
-    world.logger.warn("config.warning", message, { key: "broker.rack" });
-  }
-  return new PeerPreference({ metadata, peers, nodeId, clock: world.clock });
+  };
+  if (!usesPeers(config)) return preferBucket();
+  const peer = new PeerPreference({ metadata, peers, nodeId, clock });
+  if (config.walRemote?.kind === "peer") return peer;
+  const windowMs = config.getNumber("wal.auto.window.ms");
+  const pace = { ...ZONE_BUCKET_PACE, intervalMs: getExpressIntervalMs(config) };
+  const choice = new ReplicaChoice({ windowMs, pace, prices: getZoneBucketPrices(config), zonePrice: getZonePrice(config), clock });
+  sides.onWrite(({ bytes }) => choice.noteCommit(usedBytesOf(bytes)));
+  const preferences = { peer, express: preferBucket() };
+  return new AutoPreference({ preferences, choice, isNetworkFull: () => bandwidth.isFull, windowMs, clock });
 }

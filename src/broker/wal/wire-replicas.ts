@@ -5,7 +5,7 @@ import { RegionHolder } from "../../cluster/replicas/region-holder.ts";
 import { ReplicaMetrics } from "../../cluster/replicas/replica-metrics.ts";
 import { ReplicaUploads } from "../../cluster/replicas/replica-uploads.ts";
 import { StreamSides } from "../../cluster/replicas/stream-sides.ts";
-import { getWalKind } from "../../config/wal-kinds.ts";
+import { getWalKind, usesPeers } from "../../config/wal-kinds.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";
 import { listRegions } from "../../storage/wal/regions/regions.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
@@ -44,7 +44,7 @@ export async function wireReplicas(parts: RegisteredParts, device: WalDevice, he
     metadata,
     regions: regions.map((region) => meters?.watch(region, (bytes) => volume?.countReplicaWrite(bytes)) ?? region),
     devicePlace: world.describeProcess(config).walPlace,
-    takesReplicas: config.walRemote?.kind === "peer",
+    takesReplicas: usesPeers(config),
     prewrites: getWalKind(config.wal).filePath !== undefined,
     rescue: (replica) => rescueUntilDone(replica, { ...tools, rescue, metadata, signal: closing.signal }),
     onClosed: () => uploads.wake(),

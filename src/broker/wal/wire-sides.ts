@@ -3,7 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Lease } from "../../cluster/lease.ts";
 import type { Config } from "../../config/config.ts";
-import { changesSides } from "../../config/wal-kinds.ts";
+import { changesSides, usesZoneBuckets } from "../../config/wal-kinds.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
@@ -67,7 +67,7 @@ export async function wireSides({ config, world, metadata, peers, work }: Regist
       isReplaceable: changesSides(config),
       confirmByLog: () => metadata.confirmEpoch(),
       hasLease: () => lease?.isHeld ?? true,
-      ...(config.walRemote?.kind === "express" ? { mayBeTakenOver } : {}),
+      ...(usesZoneBuckets(config) ? { mayBeTakenOver } : {}),
     });
   };
   return {

@@ -1,8 +1,10 @@
 /** `weir doctor`: whether this broker's settings are compatible with the cluster whose metadata log is in the bucket. */
+
 import { confirmAskedId, getAskedId } from "../../broker/start/asked-id-check.ts";
 import { findBucketFormatTrouble } from "../../broker/wal/wanted-buckets.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
+import { usesPeers } from "../../config/wal-kinds.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows, FORMAT_FEATURE, FORMAT_LEVELS, formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import type { BrokerView } from "../../metadata/cluster-metadata.ts";
@@ -40,13 +42,13 @@ export function asksForRelaying(config: Pick<Config, "get">, image: ClusterImage
   return [byDefault, ...ofTopics].some((mode) => mode.trim() !== "none");
 }
 
-/** For `peer:`. `doctor-zones.ts` checks the rack against `zone.buckets`. */
+/** For `auto:` and `peer:`. `doctor-zones.ts` checks the rack against `zone.buckets`. */
 export function checkRack(
   { walRemote, rack }: Pick<Config, "walRemote" | "rack">,
   image: { brokers(): Iterable<BrokerView> } | undefined,
   ownNodeId: number | undefined,
 ): readonly Check[] {
-  if (walRemote?.kind !== "peer") return [];
+  if (!usesPeers({ walRemote })) return [];
   const check = "broker.rack";
   if (rack === undefined)
     return [warning(check, "not set, so the WAL replica may be in this zone", "set broker.rack to the name of the zone")];

@@ -9,7 +9,7 @@ import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { findSideStore } from "../../config/storage-urls.ts";
 import { readVolumeLimits } from "../../config/volume-settings.ts";
-import { getWalKind } from "../../config/wal-kinds.ts";
+import { getWalKind, usesPeers } from "../../config/wal-kinds.ts";
 import type { Addon } from "../../native/addon.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import { deleteAll, listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
@@ -151,7 +151,7 @@ export function judgePutLatency(tookMs: readonly number[], { name, slowPutMs, sl
 /** With `peer:`, the device also stores replicas of other WALs. No rows for a device that `checkDevice` reports as missing. */
 export async function checkHolderDevice(config: Config, world: World, addon: Addon, isRunning: boolean): Promise<readonly Check[]> {
   const { path, createSizeBytes = 0 } = getWalKind(config.wal);
-  if (config.walRemote?.kind !== "peer" || path === undefined) return [];
+  if (!usesPeers(config) || path === undefined) return [];
   try {
     const found = addon.inspectDevice(path);
     const capacityBytes = found.capacityBytes || createSizeBytes;

@@ -7,7 +7,7 @@ import { messageOf } from "../../base/trouble.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config, ZoneBucket } from "../../config/config.ts";
 import { findSideStore } from "../../config/storage-urls.ts";
-import { getWalKind } from "../../config/wal-kinds.ts";
+import { getWalKind, usesZoneBuckets } from "../../config/wal-kinds.ts";
 import { listSideBuckets } from "../../config/zones/zone-buckets.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import { type Check, failed, ok, unknown, warning } from "./doctor-rows.ts";
@@ -21,9 +21,16 @@ interface Machine {
   readonly doubt?: string;
 }
 
+interface OwnWal {
+  readonly hasDevice: boolean;
+  /** What happens without a zone bucket. */
+  readonly standIn: string;
+}
+
 const [RACK, IDS, LOSS] = ["zone of this broker", "zone ids", "loss of a zone"];
 const MAP_REMEDY = "correct zone.buckets or broker.rack; `aws ec2 describe-availability-zones` lists the ids of this account's zones";
 const STAND_IN = "the cluster's bucket holds the WAL, and acknowledgements are as slow as with bucket:";
+const AUTO_STAND_IN = "the WAL stays on a peer, also where a zone bucket would be cheaper";
 
 /** No rows without `zone.buckets` and without a WAL in a directory bucket. */
 export async function checkZones(config: ZoneConfig, world: Pick<World, "findCloud">): Promise<readonly Check[]> {
@@ -33,11 +40,12 @@ export async function checkZones(config: ZoneConfig, world: Pick<World, "findClo
   const buckets = zoneBuckets.map(locate);
   const named = walRemote?.kind === "bucket" ? findSideStore(walRemote.store, objectStore) : undefined;
   const machine = [named, ...buckets].some((place) => place?.zoneId !== undefined) ? await locateMachine(world) : {};
-  const isExpress = walRemote?.kind === "express";
+  const isExpress = usesZoneBuckets(config);
   const hasDevice = getWalKind(config.wal).path !== undefined;
+  const wal = { hasDevice, standIn: walRemote?.kind === "auto" ? AUTO_STAND_IN : STAND_IN };
   return [
     ...(buckets.length === 0 ? [] : [judgeRack(rack, buckets, machine), ...judgeIds(rack, buckets, machine, isExpress)]),
-    ...(isExpress ? [judgeExpress(listSideBuckets(zoneBuckets, config.rack).map(locate), rack, machine, hasDevice)] : []),
+    ...(isExpress ? [judgeExpress(listSideBuckets(zoneBuckets, config.rack).map(locate), rack, machine, wal)] : []),
     ...(named?.keptIn === "zone" ? [judgeNamedBucket(named, machine, hasDevice)] : []),
   ];
 }
@@ -78,10 +86,10 @@ function judgeIds(rack: string | undefined, buckets: readonly PlacedBucket[], ma
 }
 
 /** The broker may change to any of `sides`, so each must be in another zone. */
-function judgeExpress(sides: readonly PlacedBucket[], rack: string | undefined, machine: Machine, hasDevice: boolean): Check {
+function judgeExpress(sides: readonly PlacedBucket[], rack: string | undefined, machine: Machine, { hasDevice, standIn }: OwnWal): Check {
   if (sides.length === 0 && rack === undefined)
-    return warning(LOSS, `without broker.rack, any bucket may be in this zone, so ${STAND_IN}`, "set broker.rack");
-  if (sides.length === 0) return warning(LOSS, `the only bucket is in this zone, so ${STAND_IN}`, "add another zone to zone.buckets");
+    return warning(LOSS, `without broker.rack, any bucket may be in this zone, so ${standIn}`, "set broker.rack");
+  if (sides.length === 0) return warning(LOSS, `the only bucket is in this zone, so ${standIn}`, "add another zone to zone.buckets");
   const local = sides.find(({ zoneId }) => zoneId !== undefined && zoneId === machine.zoneId);
   if (local !== undefined) {
     const detail = `the WAL may go to ${local.name}, which is in this machine's zone; acknowledged records would be lost with ${local.zoneId}`;
@@ -96,7 +104,7 @@ function judgeExpress(sides: readonly PlacedBucket[], rack: string | undefined, 
 
 /** `wal` names one directory bucket. That may be a choice for a cluster in one zone, so it fails nothing. */
 function judgeNamedBucket({ name, zoneId }: StorePlace, machine: Machine, hasDevice: boolean): Check {
-  const remedy = "to survive that, use wal=mirror:DEVICE,express: with zone.buckets";
+  const remedy = "to survive that, use wal=mirror:DEVICE,auto:, or express: with zone.buckets";
   if (!hasDevice) return warning(LOSS, `the WAL is only in ${name}, so acknowledged records are lost with its zone`, remedy);
   if (zoneId === undefined || machine.zoneId === undefined) return doubted(machine.doubt ?? `the name of ${name} has no zone id`, name);
   if (zoneId !== machine.zoneId) return ok(LOSS, `the device is in ${machine.zoneId}, and the bucket in ${zoneId}`);

@@ -14,7 +14,7 @@ const MARK_NOTES: Readonly<Record<string, string>> = {
 
 /** Servers of earlier releases report none of these fields. */
 export function renderWalCells(report: Partial<WalReport> & Pick<BrokerReportFields, "marks">): readonly Cell[] {
-  const { sides = [], survives, caveat, degraded, takeover, waiting = [], marks = [] } = report;
+  const { sides = [], survives, caveat, degraded, reason, takeover, waiting = [], marks = [] } = report;
   const notes = [
     ...marks.map((mark) => MARK_NOTES[mark] ?? mark),
     ...(takeover ? [renderTakeover(takeover)] : []),
@@ -23,6 +23,7 @@ export function renderWalCells(report: Partial<WalReport> & Pick<BrokerReportFie
     ),
     ...(degraded ? [`degraded: ${degraded}`] : []),
     ...(caveat ? [caveat] : []),
+    ...(reason ? [`auto: ${reason}`] : []),
   ];
   return [sides.map(renderSide).join(" + "), survives?.replace("-", " "), notes.join("; ")];
 }

@@ -181,7 +181,7 @@ export class RegionHolder {
     const { metadata, takesReplicas } = this.#options;
     const { walId, side } = header;
     if (!takesReplicas)
-      return { code: REPLICA_FAILURES.noHolder, reason: "its `wal` has no `peer:`, so its device has no regions for replicas" };
+      return { code: REPLICA_FAILURES.noHolder, reason: "its `wal` has no `peer:` or `auto:`, so its device has no regions for replicas" };
     if (this.#isDraining || this.#isClosed) return { code: REPLICA_FAILURES.draining, reason: "it is stopping" };
     if (header.claimedBy?.nodeId !== ownerId || metadata.image.getBroker(ownerId)?.walId !== walId) {
       return { code: REPLICA_FAILURES.closed, reason: `${walId} is not the WAL of broker ${ownerId}` };

@@ -4,7 +4,7 @@
 export const REPLICA_FAILURES = {
   /** The connection could not be made, or is lost, or the holder has been silent for 10 s. */
   unreachable: "wal-copy-unreachable",
-  /** That broker does not have `peer:` in its `wal`. */
+  /** That broker has neither `peer:` nor `auto:` in its `wal`. */
   noHolder: "wal-copy-no-holder",
   tooLarge: "wal-copy-too-large",
   noFreeRegion: "wal-copy-no-region",

@@ -4,6 +4,7 @@
  *
  * A side that fails, stalls for 1 s or asks to be left is replaced: by another preferred place if there is one, and otherwise by the
  * cluster's bucket. The mirror is degraded there, and leaves as soon as a preferred place is available. It never runs on its device alone.
+ * A side that works moves only if its preference names a better place, as that of `auto:` does.
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -33,6 +34,8 @@ export interface SideManagerOptions {
   readonly isRetired: () => boolean;
   /** This broker asks to be taken over. Its holder seals the replica for that, and a change of sides would undo the takeover. */
   readonly isYielding: () => boolean;
+  /** Of the WAL's space, from 0 to 1. */
+  readonly getUsedShare: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -46,6 +49,8 @@ const STALL_LIMIT_MS = 1_000;
 const UNHURRIED_STALL_LIMIT_MS = 5_000;
 /** Between a failed change to the cluster's bucket and the next one. */
 const FALLBACK_PAUSE_MS = 1_000;
+/** No space of the WAL is freed while a new side is filled. A side that works is not worth a full WAL. */
+const OPTIONAL_CHANGE = { beginsBelowShare: 1 / 2, endsAtShare: 3 / 4 };
 /** A broker that starts reaches its preferred side sooner, and warns of nothing. */
 const WARN_AFTER_MS = 2_000;
 
@@ -63,6 +68,7 @@ export class SideManager {
   /** When the mirror was last seen with a working side at a preferred place. */
   #soundMs: number;
   #hasWarned = false;
+  #isDraining = false;
 
   constructor(options: SideManagerOptions) {
     const { clock, metrics } = options;
@@ -78,6 +84,17 @@ export class SideManager {
   /** For /readyz. */
   get warning(): string | undefined {
     return this.#hasWarned && this.#isDegraded ? this.#describeDegradation() : undefined;
+  }
+
+  /** For `weir cluster brokers`: why the side is where it is. Undefined: the settings leave no choice, or the mirror is degraded. */
+  get reason(): string | undefined {
+    const { sides, preference } = this.#options;
+    return this.#isDegraded ? undefined : preference.explain?.(sides.listed.side.listing.place);
+  }
+
+  /** A better place is not worth a copy any more. */
+  beginDrain(): void {
+    this.#isDraining = true;
   }
 
   close(): void {
@@ -122,8 +139,11 @@ export class SideManager {
     const { sides, preference, clock, onBug } = this.#options;
     const { side, failure } = sides.listed;
     const isAskedToMove = this.#askedToMove.has(side);
-    if (!this.#isDegraded && !isAskedToMove) return;
     if (side.listing.place.kind === "peer" && this.#options.isYielding()) return;
+    if (!this.#isDegraded && !isAskedToMove) {
+      this.#changeIfBetter();
+      return;
+    }
     // If the cluster's bucket has the fault, nothing could stand in, so a place that has just failed may be tried again.
     const choice = preference.choose(this.#fault !== undefined && !isFallback(side.listing.place));
     const place = typeof choice === "string" ? FALLBACK : choice;
@@ -134,12 +154,25 @@ export class SideManager {
     this.#change(place, reason).catch(onBug);
   }
 
+  #changeIfBetter(): void {
+    const { sides, preference, isYielding, getUsedShare, onBug } = this.#options;
+    const mayMove = !this.#isDraining && !isYielding() && getUsedShare() < OPTIONAL_CHANGE.beginsBelowShare;
+    const better = preference.takeBetter?.(sides.listed.side.listing.place, mayMove);
+    if (better !== undefined) this.#change(better.place, better.reason).catch(onBug);
+  }
+
   /** Gives up a new side that stalls, unless nothing better could follow it. Also gives up a fallback that is no longer needed. */
   #watchChange({ to, step }: ChangeStatus, stallMs: number): void {
-    const { sides, preference } = this.#options;
-    if (isFallback(to.side.listing.place) && !this.#isDegraded && !this.#askedToMove.has(sides.listed.side)) {
+    const { sides, preference, getUsedShare } = this.#options;
+    const isOptional = !this.#isDegraded && !this.#askedToMove.has(sides.listed.side);
+    if (isOptional && isFallback(to.side.listing.place)) {
       const message = `${sides.listed.side.description} responds again`;
       sides.abandonChange(new Trouble({ code: "side-recovered", message, retryable: true }));
+      return;
+    }
+    if (isOptional && getUsedShare() >= OPTIONAL_CHANGE.endsAtShare) {
+      const message = `the WAL has filled up while it was copied to ${to.side.description}`;
+      sides.abandonChange(new Trouble({ code: "side-stalled", message, retryable: true }));
       return;
     }
     const isAwaited = this.#fault !== undefined || step !== "copying";

@@ -1,4 +1,4 @@
-/** The interface that says where `wal=` wants the WAL's remote replica: `peer-preference.ts` or `bucket-preference.ts`. */
+/** The interface that says where `wal=` wants the WAL's remote replica: `peer-preference.ts`, `bucket-preference.ts`, or both in `auto-preference.ts`. */
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 
 export interface SidePreference {
@@ -12,5 +12,9 @@ export interface SidePreference {
   noteLost(place: SidePlace): void;
   /** A change to a preferred place has not succeeded. */
   noteDeclined(place: SidePlace): void;
+  /** Called at each look while the side works. With `mayMove`, a place to which it should move all the same, and why. The caller then tries that. */
+  takeBetter?(place: SidePlace, mayMove: boolean): { readonly place: SidePlace; readonly reason: string } | undefined;
+  /** Why the side is at this preferred place and at no other. */
+  explain?(place: SidePlace): string;
   close(): void;
 }

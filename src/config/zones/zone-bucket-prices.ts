@@ -1,4 +1,4 @@
-/** Parses `cost.zone.buckets`, the request and transfer prices of the low-latency bucket in each zone. */
+/** The prices of the low-latency bucket in each zone (`cost.zone.buckets`), and of traffic between zones. */
 import { EXPRESS_PRICES, type ZoneBucketPrices } from "../../objectstore/store-usage.ts";
 import type { Config } from "../config.ts";
 import { findSideStore } from "../storage-urls.ts";
@@ -17,6 +17,11 @@ export function getZoneBucketPrices(config: Pick<Config, "get" | "isSet" | "obje
   const { vendor, prices } = findSideStore(config.zoneBuckets[0]?.store ?? "", config.objectStore);
   const defaults = vendor.zoneBucketPrices ?? { writes: prices.writes, reads: prices.reads, writtenGb: 0, readGb: 0, crossedGb: 0 };
   return config.isSet("cost.zone.buckets") ? parseZoneBucketPrices(config.get("cost.zone.buckets"), undefined, defaults) : defaults;
+}
+
+/** `zone.price`, in dollars for a GB between two zones. */
+export function getZonePrice(config: Pick<Config, "getNumber" | "isSet" | "objectStore">): number {
+  return config.isSet("zone.price") ? config.getNumber("zone.price") : config.objectStore.vendor.zonePrice;
 }
 
 /** A price that is not named is that of `defaults`. Throws Trouble "config-bad-value". */

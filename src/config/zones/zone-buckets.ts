@@ -2,6 +2,7 @@
 import type { Config, ZoneBucket } from "../config.ts";
 import { parseBucket } from "../storage-urls.ts";
 import { badValue, splitList } from "../values.ts";
+import { usesZoneBuckets } from "../wal-kinds.ts";
 
 /** Under load an object leaves after each interval, or earlier when so many bytes wait. */
 export const ZONE_BUCKET_PACE = { intervalMs: 5, sendBytes: 512 * 1024 } as const;
@@ -33,9 +34,9 @@ export function findOwnBucket({ zoneBuckets, rack }: Pick<Config, "zoneBuckets" 
   return zoneBuckets.find(({ zone }) => zone === rack);
 }
 
-/** Between two objects of a WAL in a zone bucket. Without `express:`, `wal.s3.interval.ms` is meant for another bucket. */
-export function getExpressIntervalMs(config: Pick<Config, "walRemote" | "isSet" | "getNumber">): number {
-  const isSet = config.walRemote?.kind === "express" && config.isSet("wal.s3.interval.ms");
+/** Between two objects of a WAL in a zone bucket. If the WAL uses none, `wal.s3.interval.ms` is meant for another bucket. */
+export function getExpressIntervalMs(config: Pick<Config, "walRemote" | "zoneBuckets" | "isSet" | "getNumber">): number {
+  const isSet = usesZoneBuckets(config) && config.isSet("wal.s3.interval.ms");
   return isSet ? config.getNumber("wal.s3.interval.ms") : ZONE_BUCKET_PACE.intervalMs;
 }
 

@@ -40,6 +40,17 @@ function relaying(clients: number, changeEveryMs: number): Partial<Scenario> {
   return { relays: { clients, changeEveryMs, soakShare: 0 }, producers: 0, consumers: 0, partitions: 3, pickSizes: pickZoneSizes };
 }
 
+/** Commits have some hundred bytes, and the price puts the break-even among them. So replicas change every few seconds. */
+function hovering(scenario: Scenario): Scenario {
+  return {
+    ...scenario,
+    pickSizes(random) {
+      const sizes = scenario.pickSizes(random);
+      return { ...sizes, settings: [...(sizes.settings ?? []), "wal.auto.window.ms=1000", `zone.price=${random.pick([2, 3, 4])}`] };
+    },
+  };
+}
+
 export const EXPRESS_SCENARIOS: readonly Scenario[] = [
   withFastBuckets("mirror", 4, { kinds: ["mirror-express"], hasStandby: true }),
   withFastBuckets("diskless", 4, { kinds: ["express"], strikes: { ...ANY_KIND, ...AT_FAST_BUCKETS, "lose-all": 1 } }),
@@ -61,5 +72,10 @@ export const EXPRESS_SCENARIOS: readonly Scenario[] = [
     1,
     { count: 5, strikes: { ...EVERYTHING, ...AT_RELAYS }, commandEveryMs: 6_000 },
     { ...relaying(1, 8_000), everyMs: 4_000, pauseMs: 150, leisure: 2, haste: 2 },
+  ),
+  hovering(withFastBuckets("auto", 6, { kinds: ["auto"] }, { everyMs: 15_000 })),
+  // Restarts change the kind, so a holder may have no regions.
+  hovering(
+    withFastBuckets("auto-mixed", 2, { kinds: ["auto", "auto", "peer", "mirror-express"], strikes: { ...EVERYTHING, "change-kind": 12 } }),
   ),
 ];

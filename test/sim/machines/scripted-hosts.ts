@@ -6,7 +6,7 @@ import type { RemoteWal } from "../../../src/metadata/takeovers/takeover-state.t
 import type { LogFields } from "../../../src/telemetry/telemetry.ts";
 import { type Command, makeSurroundings, SCRIPTED_SEED, SCRIPTED_SIZES, ScriptedWorld } from "../scripted-world.ts";
 import type { SimProcess } from "../world/process.ts";
-import { type HostSpec, type SimHost, SimHosts } from "../world/sim-hosts.ts";
+import { type HostSpec, type SimHost, SimHosts, usesFastBuckets } from "../world/sim-hosts.ts";
 import type { Sizes } from "../world/sim-world.ts";
 import type { StoreFate, StoreRule } from "../world/store-rules.ts";
 
@@ -17,7 +17,7 @@ export interface ScriptedHostsOptions {
   /** By default, records stay in the WAL until something forces them out. */
   readonly sizes?: Partial<Sizes>;
   readonly hasStandby?: boolean;
-  /** The zones that have a fast bucket. Default: those of all hosts if one has `express:`, and otherwise none. */
+  /** The zones that have a fast bucket. Default: those of all hosts if one has `express:` or `auto:`, and otherwise none. */
   readonly fastZones?: readonly string[];
   /** Brokers ask the `cloud` of their host. */
   readonly readsNotices?: boolean;
@@ -139,5 +139,5 @@ export class ScriptedHosts extends ScriptedWorld {
 }
 
 function listFastZones(hosts: readonly HostSpec[]): readonly string[] {
-  return hosts.some(({ kind }) => kind.endsWith("express")) ? [...new Set(hosts.flatMap(({ zone }) => zone ?? []))] : [];
+  return hosts.some(({ kind }) => usesFastBuckets(kind)) ? [...new Set(hosts.flatMap(({ zone }) => zone ?? []))] : [];
 }

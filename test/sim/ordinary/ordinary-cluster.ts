@@ -6,7 +6,7 @@ import type { HostAndPort } from "../workloads/sim-routes.ts";
 import { KAFKA_PORT } from "../world/broker-launcher.ts";
 import type { NetworkLimit } from "../world/network-limits.ts";
 import type { SimProcess } from "../world/process.ts";
-import { hasDevice, type SimHost, WAL_KINDS, type WalKindName } from "../world/sim-hosts.ts";
+import { hasDevice, type SimHost, usesFastBuckets, WAL_KINDS, type WalKindName } from "../world/sim-hosts.ts";
 import type { Client, Site } from "./client.ts";
 import { Consumer, GroupMember, type Reading } from "./consumers.ts";
 import { Ledger, TOPIC } from "./ledger.ts";
@@ -37,6 +37,11 @@ const MEMORIES = [
 ] as const;
 export const LONGEST_LAG_MS = 55_000;
 
+/** A third of the seeds have the recommended kind. */
+const KINDS = [...Object.keys(WAL_KINDS), "auto", "auto", "auto"] as readonly WalKindName[];
+/** A zone bucket is cheaper for the broker with the tuned producer, and a peer for the others. So replicas change when it pauses or moves. */
+const AUTO_SETTINGS = ["zone.price=0.2", "wal.auto.window.ms=60000"];
+
 export interface Day {
   readonly wal: WalKindName;
   readonly hasZoneBuckets: boolean;
@@ -47,12 +52,11 @@ export interface Day {
 }
 
 export function drawDay(seed: number, random: SeededRandom): Day {
-  const kinds = Object.keys(WAL_KINDS) as WalKindName[];
-  const wal = kinds[seed % kinds.length]!;
+  const wal = KINDS[seed % KINDS.length]!;
   const relay = random.chance(25) ? random.pick(["reads", "all"] as const) : "none";
   return {
     wal,
-    hasZoneBuckets: wal.endsWith("express") || (relay !== "none" && random.chance(50)),
+    hasZoneBuckets: usesFastBuckets(wal) || (relay !== "none" && random.chance(50)),
     relay,
     network: random.chance(50) ? { bytesPerSecond: random.pick(NETWORK_RATES), queueMs: random.pick([20, 50]) } : undefined,
     memory: hasDevice(wal) ? random.pick(MEMORIES) : MEMORIES[0],
@@ -87,6 +91,7 @@ export class OrdinaryCluster extends ScriptedHosts implements Site {
         "transaction.state.log.num.partitions=2",
         // The number of wanted brokers falls to what the load needs before the first hiccup.
         "scaling.window.ms=20000",
+        ...(day.wal === "auto" ? AUTO_SETTINGS : []),
       ],
       seed,
     });

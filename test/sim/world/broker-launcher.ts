@@ -226,6 +226,7 @@ export class BrokerLauncher {
     for (const listener of this.eventListeners) listener(process, event, message, fields, level);
     if (event === "coordinator.rewritten" || event === "group.zone-rebalance") faults.strikes.hit(event);
     if (event === "balance.move") faults.strikes.hit(`${event} ${fields.reason}`);
+    if (event === "wal.side-changed" && String(fields.reason).includes("a month")) faults.strikes.hit("wal.side-changed for its cost");
     if (event === "broker.marked") faults.strikes.hit(`${event} ${fields.mark}`);
     if (event === "table.result-dropped") faults.strikes.hit(`${event} ${fields.mode} ${fields.cause}`);
     if (event === "table.waiting") faults.strikes.hit(`${event} ${fields.code}`);

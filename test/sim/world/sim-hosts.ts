@@ -43,12 +43,17 @@ export const WAL_KINDS = {
   express: "express:",
   "mirror-express": `mirror:${DEVICE},express:`,
   device: DEVICE,
+  auto: `mirror:${DEVICE},auto:`,
 } as const;
 export type WalKindName = keyof typeof WAL_KINDS;
 
 export function hasDevice(kind: WalKindName): boolean {
   return WAL_KINDS[kind].includes(DEVICE);
 }
+
+/** Its volume also stores the replicas of other WALs. */
+export const hasRegions = (kind: WalKindName): boolean => kind === "peer" || kind === "auto";
+export const usesFastBuckets = (kind: WalKindName): boolean => kind.endsWith("express") || kind === "auto";
 
 export interface HostSpec {
   readonly kind: WalKindName;
@@ -248,7 +253,7 @@ export class SimHosts implements SimBrokers {
   add({ kind, zone, nodeId, settings = [], disk }: HostSpec): SimHost {
     const host: SimHost = {
       ...{ name: `host-${++this.#hostCount}`, kind, zone, nodeId, settings, cloud: new SimCloud(this.#options.scheduler) },
-      disk: disk ?? new SimDisk(this.#options.sizes.diskBytes * (kind === "peer" ? REGION_COUNT : 1), true),
+      disk: disk ?? new SimDisk(this.#options.sizes.diskBytes * (hasRegions(kind) ? REGION_COUNT : 1), true),
       ...{ address: "", bootId: "", state: "down", isHeld: false, current: undefined, hasStoppedCleanly: false },
     };
     this.hosts.push(host);

@@ -119,3 +119,9 @@ test("a serving broker names the former WAL that some of its partitions wait for
 test("a broker of an earlier release leaves the columns empty", () => {
   expect(renderWalCells({})).toEqual(["", undefined, ""]);
 });
+
+test("auto: is sound on a peer and in a zone bucket, and degraded only in the cluster's bucket", () => {
+  const noteOf = (side: SidePlace) => show([{ rack: "a", walRemote: { kind: "auto" }, side }, { rack: "b" }])[3];
+  expect([noteOf(ON_TWO), noteOf({ kind: "bucket", store: "s3://bb/weir" })]).toEqual(["", ""]);
+  expect(noteOf(IN_CLUSTER_BUCKET)).toContain("instead of on a peer or in a zone bucket");
+});

@@ -76,3 +76,14 @@ test("the pace belongs to the place: the cluster's bucket never stands in at the
   expect(intervalsOf("wal=s3:", "wal.s3.interval.ms=1")).toEqual([1, 1]);
   expect(choosePace(load(THREE, "wal=express:"), "").sendBytes).toBeUndefined();
 });
+
+test("auto: needs a device, and no zone buckets", () => {
+  const auto = "wal=mirror:block:/dev/a, auto:";
+  expect([load(auto).walRemote, listWantedBuckets(load(auto, "broker.rack=a"))]).toEqual([{ kind: "auto" }, []]);
+  expect(listWantedBuckets(load(auto, THREE, "broker.rack=a")).map(({ name }) => name.at(-1))).toEqual(["b", "c"]);
+  expect(() => load("wal=auto:")).toThrow(refusal("mirror:DEVICE,auto:"));
+  expect(() => load("wal=mirror:block:/dev/a,auto:peer")).toThrow(refusal("nothing after the colon"));
+  expect(() => load("wal=mirror:block:/dev/a,auto:,peer:")).toThrow(refusal("one remote replica"));
+  const shares = shareAmongBrokers(load("brokers=2", "wal=mirror:block:/dev/a,/dev/b,auto:"), MACHINE);
+  expect(shares[1]!.overrides).toContain("wal=mirror:block:/dev/b,auto:");
+});

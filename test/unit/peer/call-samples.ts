@@ -281,6 +281,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     stance: "acls",
     walRemote: { kind: "bucket", store: "s3://other/wal" },
     isExpress: true,
+    auto: { reason: "cheaper" },
     build: { version: "0.2.0", commit: "0123abcd" },
   }),
   told(TAKEOVER, { nodeId: 3 }),

@@ -128,6 +128,7 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
               {wal.survives && <WordBadge words={SURVIVALS} name={wal.survives} />}
             </div>
             <Lines lines={wal.sides.map(describeSide)} />
+            {wal.reason && <p class="muted small">{toSentence(wal.reason)}</p>}
             {wal.caveat && <p class="muted small">{toSentence(wal.caveat)}</p>}
           </div>
         )}

@@ -85,6 +85,7 @@ export class RemoteSides {
   #releasedLsn: Lsn;
   #lastNumber: number;
   #isClosed = false;
+  #onWrite: ((commit: SideCommit) => void) | undefined;
 
   constructor(options: RemoteSidesOptions) {
     this.#options = options;
@@ -130,7 +131,13 @@ export class RemoteSides {
     return Math.max(this.#listed.side.getWaitMs(usedBytes), this.#joined?.side.getWaitMs(usedBytes) ?? 0);
   }
 
+  /** `listener` sees each new commit once, whichever sides receive it. */
+  onWrite(listener: (commit: SideCommit) => void): void {
+    this.#onWrite = listener;
+  }
+
   write(commit: SideCommit): void {
+    this.#onWrite?.(commit);
     this.#unreleased.push(commit);
     this.#listed.write(commit);
     if (this.#change?.isLive) this.#change.to.write(commit);

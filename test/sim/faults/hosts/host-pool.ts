@@ -11,7 +11,7 @@ import type { SeededRandom } from "../../../unit/support/seeded-random.ts";
 import type { Faults } from "../../world/faults.ts";
 import type { SimProcess } from "../../world/process.ts";
 import { SimDisk } from "../../world/sim-disk.ts";
-import { type HostSpec, hasDevice, type SimHost, type SimHosts, type WalKindName } from "../../world/sim-hosts.ts";
+import { type HostSpec, hasDevice, hasRegions, type SimHost, type SimHosts, type WalKindName } from "../../world/sim-hosts.ts";
 import { readCopyHeaders, readOwnHeader } from "../../world/volume-content.ts";
 
 export interface PoolPlan {
@@ -57,7 +57,7 @@ export class HostPool {
     this.#faults = faults;
     this.#process = hosts.makeProcess("pool", "pool");
     this.#random = this.#process.random;
-    this.#diskBytes = walBytes * (plan.kinds.includes("peer") ? REGION_COUNT : 1);
+    this.#diskBytes = walBytes * (plan.kinds.some(hasRegions) ? REGION_COUNT : 1);
   }
 
   start(): void {

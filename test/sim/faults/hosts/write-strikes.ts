@@ -1,4 +1,5 @@
 /** The PUTs of one host fail or hang, for all keys or for one folder. Its reads and its pings work. */
+import { hasRegions } from "../../world/sim-hosts.ts";
 import { isOfSegment, isOfSide, isPut, type StoreFate, type StoreRequest } from "../../world/store-rules.ts";
 import { tryPickVictim } from "./aiming.ts";
 import { expectService, hasFitOther, isFit, startWriter } from "./half-working.ts";
@@ -21,7 +22,7 @@ export const WRITE_STRIKES = {
     const writer = startWriter(stage);
     // A mirror may find a holder, and needs the folder of WALs no more.
     const needsNoSide = (): boolean => folder === "wal" && hosts.tryFindHolder(host) !== undefined;
-    const withinMs = WITHIN_MS[folder === "data" || host.kind === "peer" ? "uploads" : "wal"];
+    const withinMs = WITHIN_MS[folder === "data" || hasRegions(host.kind) ? "uploads" : "wal"];
     const served = expectService(stage, { host, writer, withinMs }, needsNoSide);
     // Sometimes its next process meets the fault too.
     const end = served.then(() => stage.sleep(random.chance(50) ? 0 : stage.seconds(2, 10)));

@@ -32,6 +32,7 @@ async function keep(makePreference: (stage: MirrorStage) => SidePreference) {
     },
     isRetired: () => world.isRetired,
     isYielding: () => false,
+    getUsedShare: () => 0,
     clock: stage.clock,
     logger: stage.logger,
     metrics,

@@ -1,0 +1,121 @@
+/** `auto:` with AWS's prices and the default window, under hours of commits. Both kinds of place are fakes. */
+import { expect, test } from "bun:test";
+import { AutoPreference } from "../../../../src/cluster/sides/auto-preference.ts";
+import { ReplicaChoice } from "../../../../src/cluster/sides/replica-choice.ts";
+import type { SidePreference } from "../../../../src/cluster/sides/side-preference.ts";
+import { ZONE_BUCKET_PACE } from "../../../../src/config/zones/zone-buckets.ts";
+import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
+import type { SidePlace } from "../../../../src/storage/wal/sides/wal-side.ts";
+import { SeededRandom } from "../../support/seeded-random.ts";
+
+const PEER: SidePlace = { kind: "peer", nodeId: 2 };
+const BUCKET: SidePlace = { kind: "bucket", store: "s3://b/weir" };
+const MINUTE_MS = 60_000;
+const WINDOW_MS = 10 * MINUTE_MS;
+
+function fake(place: SidePlace) {
+  const own = { obstacle: undefined as string | undefined };
+  const ignore = (): undefined => {};
+  const preference: SidePreference = {
+    ...{ isPreferred: (other) => other === place, choose: () => own.obstacle ?? place },
+    ...{ findFault: ignore, noteLost: ignore, noteDeclined: ignore, close: ignore },
+  };
+  return Object.assign(own, preference);
+}
+
+class Broker {
+  nowMs = 0;
+  place = PEER;
+  isFull = false;
+  /** The minutes at which the replica has moved. */
+  readonly moves: number[] = [];
+  readonly preferences = { peer: fake(PEER), express: fake(BUCKET) };
+  readonly auto: AutoPreference;
+  readonly #choice: ReplicaChoice;
+
+  constructor(zonePrice = 0.02) {
+    const common = { windowMs: WINDOW_MS, clock: { monotonicMs: () => this.nowMs } };
+    this.#choice = new ReplicaChoice({ ...common, pace: ZONE_BUCKET_PACE, prices: EXPRESS_PRICES, zonePrice });
+    this.auto = new AutoPreference({ ...common, preferences: this.preferences, choice: this.#choice, isNetworkFull: () => this.isFull });
+  }
+
+  run(minutes: number, mbPerSecond: number, commitEveryMs = 5): this {
+    for (const endMs = this.nowMs + minutes * MINUTE_MS; this.nowMs < endMs; this.nowMs += 5) {
+      if (this.nowMs % commitEveryMs === 0) this.#choice.noteCommit(mbPerSecond * 1_000 * commitEveryMs);
+      const better = this.nowMs % 50 === 0 ? this.auto.takeBetter(this.place, true) : undefined;
+      if (better === undefined) continue;
+      this.place = better.place;
+      this.moves.push(this.nowMs / MINUTE_MS);
+    }
+    return this;
+  }
+
+  get mostMovesInAnHour(): number {
+    return Math.max(0, ...this.moves.map((first) => this.moves.filter((other) => other >= first && other <= first + 60).length));
+  }
+}
+
+test("a small load stays on a peer, and a large one goes to a zone bucket after three minutes", () => {
+  expect(new Broker().run(30, 10).moves).toEqual([]);
+  const large = new Broker().run(30, 20);
+  expect(large.moves).toEqual([3]);
+  expect(large.auto.explain(BUCKET)).toBe("at 20.0 MB/s, a peer costs $1037 a month and a zone bucket $752");
+  expect(large.run(30, 10).place).toBe(PEER);
+});
+
+test("a few large commits need few PUTs, so a zone bucket pays at a lower rate", () => {
+  expect(new Broker().run(10, 2, 100).place).toBe(BUCKET);
+});
+
+test("where traffic between zones is free, the replica stays on a peer", () => {
+  expect(new Broker(0).run(10, 500).moves).toEqual([]);
+});
+
+test("a load near the break-even changes nothing", () => {
+  const broker = new Broker();
+  for (let round = 0; round < 4; round++) broker.run(15, 13).run(15, 14);
+  expect(broker.moves).toEqual([]);
+});
+
+test.each<[string, (random: SeededRandom, minute: number) => number]>([
+  ["hovers widely around the break-even", (_, minute) => (minute % 22 < 11 ? 11 : 16)],
+  ["has bursts of a minute", (random) => (random.chance(8) ? 300 : 1)],
+])("a load that %s moves the replica at most four times in an hour", (_, drawRate) => {
+  const [broker, random] = [new Broker(), new SeededRandom(1)];
+  for (let minute = 0; minute < 360; minute++) broker.run(1, drawRate(random, minute));
+  expect(broker.moves.length).toBeGreaterThan(4);
+  expect(broker.mostMovesInAnHour).toBeLessThanOrEqual(4);
+});
+
+test("a network that is full for a minute ends a peer for an hour, and one that is full for half a minute does not", () => {
+  const broker = new Broker();
+  const fill = (minutes: number): void => {
+    broker.isFull = true;
+    broker.run(minutes, 1);
+    broker.isFull = false;
+  };
+  fill(0.5);
+  expect(broker.run(4.5, 1).moves).toEqual([]);
+  fill(1);
+  expect(broker.run(1, 1).auto.explain(BUCKET)).toStartWith("the network was full");
+  expect(broker.run(70, 1).moves).toEqual([6, 66]);
+});
+
+test("if one kind is unavailable the other is taken, and with neither both reasons are named", () => {
+  const broker = new Broker();
+  const { auto, preferences } = broker;
+  preferences.peer.obstacle = "no broker serves";
+  expect(auto.choose()).toBe(BUCKET);
+  expect(auto.explain(BUCKET)).toEndWith("; a peer is not used, because no broker serves");
+  preferences.express.obstacle = "the bucket fails";
+  expect(auto.choose()).toBe("no broker serves; the bucket fails");
+  preferences.peer.obstacle = undefined;
+  expect([broker.run(10, 50).moves, auto.choose()]).toEqual([[], PEER]);
+});
+
+test("a replica does not return within a minute to a kind that has failed", () => {
+  const broker = new Broker().run(5, 1);
+  broker.auto.noteLost(PEER);
+  broker.place = BUCKET;
+  expect(broker.run(5, 1).moves).toEqual([6]);
+});
