@@ -1,5 +1,5 @@
-# A Weir cluster on spot instances in three zones of an existing VPC. With the zone ids, the WAL is on EBS and in S3 Express One Zone.
-# Without them it is wal=s3:. Not run on the real service: see docs/aws.md.
+# A Weir cluster on spot instances in three zones of an existing VPC. With Wal=auto, the WAL is on EBS and in another zone.
+# The zone ids add buckets of S3 Express One Zone. Not run on the real service: see docs/aws.md.
 AWSTemplateFormatVersion: "2010-09-09"
 Description: A Weir cluster on spot instances in three zones
 
@@ -18,10 +18,16 @@ Parameters:
     Description: The subnets' route tables, separated by commas, for the gateway endpoint of S3. Empty if they already have one.
     AllowedPattern: "(rtb-[0-9a-f]+(,rtb-[0-9a-f]+)*)?"
     ConstraintDescription: must be ids of route tables, separated by commas, or empty
+  # An update gives a stack the default of a parameter that it did not have. So the default must keep that stack's WAL.
+  Wal:
+    Type: String
+    Default: by-zone-ids
+    AllowedValues: [auto, by-zone-ids]
+    Description: auto is recommended. It mirrors a volume to a broker or a zone bucket, whichever is cheaper. by-zone-ids is express with the zone ids, and s3 without them.
   ZoneIdA:
     Type: String
     Default: ""
-    Description: The id of SubnetA's zone, such as use1-az4. It gets a directory bucket, and each broker a volume. Empty for wal=s3:.
+    Description: The id of SubnetA's zone, such as use1-az4. It gets a directory bucket. Empty for no zone buckets.
     AllowedPattern: "([a-z]+[0-9]+-az[0-9]+)?"
     ConstraintDescription: must be the id of a zone, such as use1-az4, and not its name
   ZoneIdB:
@@ -47,7 +53,7 @@ Parameters:
     Default: 125
     MinValue: 125
     MaxValue: 750
-    Description: MiB/s of the volume that each broker gets with the zone ids. It limits what producers can send to a broker.
+    Description: MiB/s of the volume of each broker. It limits what producers can send to a broker, and to those whose WAL replicas it stores.
   ClientCidr:
     Type: String
     Description: The addresses that may use Kafka's port and read the metrics.
@@ -141,6 +147,8 @@ Rules:
 Conditions:
   NeedsEndpoint: { Fn::Not: [{ Fn::Equals: [{ Ref: RouteTableIds }, ""] }] }
   HasZoneBuckets: { Fn::And: [{ Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, ""] }] }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, ""] }] }] }
+  IsAuto: { Fn::Equals: [{ Ref: Wal }, auto] }
+  HasVolumes: { Fn::Or: [{ Condition: IsAuto }, { Condition: HasZoneBuckets }] }
   HasThirdBucket: { Fn::And: [{ Condition: HasZoneBuckets }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdC }, ""] }] }] }
   NeedsExpressEndpoint: { Fn::And: [{ Condition: HasZoneBuckets }, { Fn::Not: [{ Fn::Equals: [{ Ref: ExpressRouteTableIds }, none] }] }] }
   SharesRouteTables: { Fn::Equals: [{ Ref: ExpressRouteTableIds }, ""] }
@@ -368,9 +376,9 @@ Resources:
         MetadataOptions: { HttpEndpoint: enabled, HttpTokens: required, HttpPutResponseHopLimit: 1 }
         BlockDeviceMappings:
           - { DeviceName: /dev/xvda, Ebs: { VolumeType: gp3, Encrypted: true } }
-          # It ends with its instance. The other brokers take over from the bucket.
+          # It ends with its instance. The other brokers take over from the WAL's remote replica.
           - Fn::If:
-              - HasZoneBuckets
+              - HasVolumes
               - DeviceName: /dev/sdf
                 Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
               - Ref: AWS::NoValue
@@ -440,7 +448,7 @@ Resources:
                 END
                   udevadm control --reload
                   udevadm trigger --settle "$device"
-                  wal=mirror:block:$device,express:
+                  wal=mirror:block:$device,${WalRemote}:
                 fi
 
                 zone=$(cloud-init query v1.availability_zone)
@@ -457,7 +465,7 @@ Resources:
                 zone.subnets=${ZoneSubnets}
                 cloud=aws
                 END
-                if [ -n "$device" ]; then echo 'zone.buckets=${ZoneBuckets}${ThirdBucket}' >> settings; fi
+                if [ -n '${ZoneBuckets}' ]; then echo 'zone.buckets=${ZoneBuckets}${ThirdBucket}' >> settings; fi
                 if [ -n '${SettingsKey}' ]; then aws s3 cp --only-show-errors s3://${PackageBucket}/${SettingsKey} - >> settings; fi
                 install -o root -g weir -m 0640 settings /etc/weir/weir.properties
                 cd /
@@ -499,7 +507,8 @@ Resources:
                 done
                 trap - EXIT
                 report SUCCESS || true
-              - WalDevice: { Fn::If: [HasZoneBuckets, /dev/sdf, ""] }
+              - WalDevice: { Fn::If: [HasVolumes, /dev/sdf, ""] }
+                WalRemote: { Fn::If: [IsAuto, auto, express] }
                 # AWS says which name each bucket's zone has in this account. So no broker takes its own zone's bucket for another one.
                 ZoneBuckets:
                   Fn::If:

@@ -22,7 +22,7 @@ objectStore:
 zones: []
 zoneLabel: topology.kubernetes.io/zone
 # A zone bucket for each of the zones, such as us-east-1a: s3://NAME--use1-az4--x-s3/weir?region=us-east-1.
-# wal.kind=express needs at least two. Relayed records go through them too.
+# wal.kind=express needs at least two. wal.kind=auto uses them while they are cheaper. Relayed records go through them too.
 zoneBuckets: {}
 # The setting zone.relay: none, reads or all. With reads, consumers use a broker in their own zone. With all, producers do too.
 zoneRelay: none
@@ -30,8 +30,9 @@ zoneRelay: none
 replicas: 1
 
 wal:
+  # auto: a volume, mirrored to a broker or a zone bucket in another zone, whichever is cheaper. It is recommended with several zones.
   # s3: only the bucket. peer: a volume, mirrored to a broker in another zone. mirror-s3: a volume, mirrored to the bucket.
-  # express: a volume, mirrored to the bucket that zoneBuckets names for another zone. It is the recommended kind on AWS.
+  # express: a volume, mirrored to the bucket that zoneBuckets names for another zone.
   # regional: a volume that the cloud keeps in several zones. One StatefulSet spans the zones, and replicas counts all its brokers.
   # bucket and mirror-bucket are other names for s3 and mirror-s3. All four work with every kind of bucket.
   kind: s3

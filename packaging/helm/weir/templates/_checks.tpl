@@ -14,10 +14,10 @@
 {{- end -}}
 {{- end -}}
 
-{{- if and (eq $values.wal.kind "peer") (eq (len $values.zones) 1) -}}
-{{- fail "wal.kind=peer keeps each copy in another zone, and zones has only one. Add a zone, or use wal.kind=mirror-s3." -}}
+{{- if and (has $values.wal.kind (list "auto" "peer")) (eq (len $values.zones) 1) -}}
+{{- fail (printf "wal.kind=%s keeps each copy in another zone, and zones has only one. Add a zone, or use wal.kind=mirror-s3." $values.wal.kind) -}}
 {{- end -}}
-{{- if and (has $values.wal.kind (list "peer" "express" "regional")) $values.wal.bucket -}}
+{{- if and (has $values.wal.kind (list "auto" "peer" "express" "regional")) $values.wal.bucket -}}
 {{- fail (printf "wal.bucket has no effect with wal.kind=%s. Remove it, or use wal.kind=mirror-s3." $values.wal.kind) -}}
 {{- end -}}
 {{- if and (eq $values.wal.kind "express") (lt (len ($values.zoneBuckets | default dict)) 2) -}}

@@ -112,6 +112,15 @@ describe("zone buckets", () => {
     expect(userData).toContain("\nwal=s3:\ndevice=''\n");
   });
 
+  test("Wal=auto needs only volumes, and a stack that does not name it keeps express:", () => {
+    const { userData, ...stack } = deploy({ Wal: "auto" });
+    expect(stack).toMatchObject({ buckets: [], permissions: undefined, endpoint: undefined, volumes: [{}, { DeviceName: "/dev/sdf" }] });
+    expect(userData).toContain("\ndevice='/dev/sdf'\n");
+    expect(userData).toContain("if [ -n '' ]; then echo 'zone.buckets=");
+    const readWal = (parameters: Record<string, string>) => /wal=mirror:block:\$device,(.*)/.exec(deploy(parameters).userData)?.[1];
+    expect([readWal({ Wal: "auto" }), readWal({ ...IDS, Wal: "auto" }), readWal(IDS)]).toEqual(["auto:", "auto:", "express:"]);
+  });
+
   test.each([3, 2])("each of %d buckets is listed under the name that its zone has in the account, and may be used", (count) => {
     const { buckets, permissions, volumes, userData } = deploy(Object.fromEntries(Object.entries(IDS).slice(0, count)));
     const listed = parseZoneBuckets(/'zone\.buckets=(.*?)'/.exec(userData)?.[1] ?? "", "user data", "s3://data/weir");

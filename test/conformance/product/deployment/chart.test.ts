@@ -88,6 +88,14 @@ describe("workloads", () => {
     }
   });
 
+  helmTest("auto needs no zone buckets, and takes them when they are added", async () => {
+    const wal = { kind: "auto" };
+    const [first, grown] = await Promise.all([renderChart({ zones, wal }), renderChart({ zones, zoneBuckets, wal })]);
+    expect(await readSettings(first, 0)).toMatchObject({ wal: "mirror:block:/dev/weir-wal,auto:", "broker.rack": "a" });
+    expect(await readSettings(first, 0)).not.toHaveProperty(["zone.buckets"]);
+    expect(await readSettings(grown, 0)).toMatchObject({ "zone.buckets": `a=${zoneBuckets.a},b=${zoneBuckets.b}` });
+  });
+
   helmTest("only a pod with a block volume is in the group disk, unless the values name other groups", async () => {
     const listGroups = async (values: Values) => (await renderWorkloads(values))[0]!.spec.template.spec.securityContext.supplementalGroups;
     const wal = { kind: "peer" };
@@ -264,6 +272,7 @@ describe("refusals", () => {
     ["'replica' not allowed", { replica: 3 }],
     ["more than 52 characters", { zones: ["z".repeat(48)] }],
     ["zones has only one", { zones: ["a"], wal: { kind: "peer" } }],
+    ["wal.kind=auto keeps each copy in another zone", { zones: ["a"], wal: { kind: "auto" } }],
     ["wal.bucket has no effect", { wal: { kind: "peer", bucket: "s3://other" } }],
     ["no effect with wal.kind=express", { ...express, wal: { kind: "express", bucket: "s3://other" } }],
     ["zoneBuckets needs at least two zones", { ...express, zoneBuckets: { a: zoneBuckets.a } }],
