@@ -7,7 +7,7 @@
  *                           [--terabytes 0.1] (in the bucket, for the scenario `long-past`)
  *                           [--relay none|reads|all] (the clients are in three zones, and this is `zone.relay`)
  *
- * SCENARIO is a name, "cuts" for all cuts, or "all". Each runs with each kind of `--wal` that it applies to. `device`, `express` and `mirror-express` are kinds too.
+ * SCENARIO is a name, "cuts" for all cuts, or "all". Each runs with each kind of `--wal` that it applies to. `device`, `auto`, `express` and `mirror-express` are kinds too.
  * `--seconds` is the least time from one round to the next. `--lasts` is the length of a freeze, a cut, an outage or a watch for moves, in seconds.
  * The scenarios of balancing, notices and scaling have their own load and a single round.
  * The exit code is 1 if there is a finding. Times are printed, and are never a finding.

@@ -36,6 +36,7 @@ export const walSettings = {
   "mirror-s3": { wal: `mirror:${DEVICE},s3:` },
   express: { wal: "express:" },
   "mirror-express": { wal: `mirror:${DEVICE},express:` },
+  auto: { wal: `mirror:${DEVICE},auto:` },
   device: { wal: DEVICE, "cluster.brokers": "many", "advertised.host": "route" },
 } as const satisfies Record<string, Settings>;
 
@@ -44,7 +45,7 @@ export const walKinds = Object.keys(walSettings) as readonly WalKind[];
 
 export const remoteWalKinds = walKinds.filter((kind) => kind !== "device");
 /** The remote kinds that need no fast buckets. Programs run these by default. */
-export const plainWalKinds = remoteWalKinds.filter((kind) => !isExpress(walSettings[kind].wal));
+export const plainWalKinds = remoteWalKinds.filter((kind) => !hasFastBuckets({ wal: kind }));
 
 function isExpress(wal: string | undefined): boolean {
   return wal?.endsWith("express:") === true;
@@ -72,7 +73,7 @@ export interface HostsOptions extends BrokerOptions {
   readonly fastNetwork?: boolean;
   /**
    * Each zone has a fast bucket, and brokers have `zone.buckets`. All buckets then take the times of their model in `s3-latency.ts`.
-   * Default: only for the kinds with `express:`.
+   * Default: only for the kinds with `express:` or `auto:`.
    */
   readonly fastBuckets?: boolean;
 }
@@ -205,6 +206,7 @@ export class Hosts {
     const shows = async (host: Host, sample: string): Promise<boolean> => (await host.get("/metrics")).text.includes(`\n${sample} 1`);
     const hasHolder = (host: Host): Promise<boolean> | boolean => {
       if (isExpress(host.wal)) return shows(host, "weir_wal_side_fast");
+      if (host.wal === walSettings.auto.wal) return shows(host, "weir_wal_mirror_degraded").then((isDegraded) => !isDegraded);
       return host.wal !== walSettings.peer.wal || this.present.length === 1 || shows(host, 'weir_wal_side{kind="peer"}');
     };
     return (await Promise.all(this.present.map(hasHolder))).every((has) => has);
@@ -251,7 +253,7 @@ export class Hosts {
 }
 
 function hasFastBuckets({ fastBuckets, wal }: HostsOptions): boolean {
-  return fastBuckets ?? isExpress(walSettings[wal].wal);
+  return fastBuckets ?? (wal === "auto" || isExpress(walSettings[wal].wal));
 }
 
 /** Of the cluster's bucket. */

@@ -92,6 +92,11 @@ export class OverloadStage {
   async measure(seconds: number): Promise<Window> {
     await this.tell("figures");
     await Bun.sleep(1000 * seconds);
+    return this.takeFigures(seconds);
+  }
+
+  /** Of the time since the last figures, which was so long. */
+  async takeFigures(seconds: number): Promise<Window> {
     const { loads, assignments } = await this.tell<{ loads: Record<string, LoadFigures>; assignments: number }>("figures");
     const of = (load: string): LoadFigures => loads[load] ?? { bytes: 0, p99Ms: Number.POSITIVE_INFINITY, errors: 0, throttled: 0 };
     return { of, assignments, rateOf: (...names) => names.reduce((sum, name) => sum + of(name).bytes, 0) / seconds };
