@@ -3,14 +3,17 @@
  *
  *   bun scripts/cost-model.ts [--rates 1,10,100,1000,10000] (MB/s) [--INPUT NUMBER]...
  *   bun scripts/cost-model.ts --short         only the set-ups whose clients are rack-aware
+ *   bun scripts/cost-model.ts --chart > docs/images/cost.svg
  *   bun scripts/cost-model.ts --inputs        lists the inputs with their defaults
  */
 import { parseArgs } from "node:util";
+import { type Comparison, drawChart, LOADS, listComparisons, listKafkaRanges } from "./lib/cost-chart.ts";
 import {
   type Clients,
   chooseMachines,
   DEFAULT_INPUTS,
   EXPRESS_MIRROR,
+  getAutoUsage,
   getExpressBreakEven,
   getKafkaUsage,
   getWeirUsage,
@@ -47,6 +50,8 @@ function formatTable(header: readonly string[], rows: readonly (readonly string[
 type System = readonly [name: string, getUsage: (mbPerSecond: number, inputs: Inputs) => Usage];
 
 const SYSTEMS: readonly System[] = [
+  ["Weir, mirror with `auto:`", (rate, inputs) => getAutoUsage(rate, inputs)],
+  ["Weir, mirror with `auto:`, rack-aware", (rate, inputs) => getAutoUsage(rate, inputs, "rack-aware")],
   ...Object.entries(KINDS).map(([name, wal]): System => [`Weir, ${name}`, (rate, inputs) => getWeirUsage(wal, rate, inputs)]),
   ...LOCAL_ROWS.map(
     ([name, clients]): System => [`Weir, ${name}, ${clients}`, (rate, inputs) => getWeirUsage(KINDS[name], rate, inputs, clients)],
@@ -72,6 +77,12 @@ function listTypes(givenNames: readonly string[]): readonly MachineType[] {
   return isGiven("machine-") && !isGiven("optimized-") ? ["ordinary"] : MACHINE_TYPES;
 }
 
+function describeKafkaRanges(comparison: Comparison): string {
+  const [show, ranges] = [(rate: number): number => Number(rate.toPrecision(2)), listKafkaRanges(comparison)];
+  const loads = ranges.map(([from, to]) => `${from === LOADS.least ? "up to" : `from ${show(from)} to`} ${show(to)} MB/s`).join(" and ");
+  return `With ${comparison.title}, Kafka with tiered storage costs less than \`auto:\` ${loads || "at no load"}.`;
+}
+
 function parseNumber(name: string, text: string): number {
   const value = /^\d*\.?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (ABOVE_ZERO.has(name) ? value > 0 : value >= 0) return value;
@@ -81,7 +92,7 @@ function parseNumber(name: string, text: string): number {
 /** What the program prints for these arguments. */
 export function renderCostModel(args: readonly string[]): string {
   const numbers = Object.fromEntries(["rates", ...Object.keys(INPUTS)].map((name) => [name, { type: "string" } as const]));
-  const options = { ...numbers, inputs: { type: "boolean" }, short: { type: "boolean" } } as const;
+  const options = { ...numbers, inputs: { type: "boolean" }, short: { type: "boolean" }, chart: { type: "boolean" } } as const;
   const values: Record<string, unknown> = parseArgs({ args: [...args], options }).values;
   if (values.inputs === true) {
     const rows = Object.entries(INPUTS).map(([name, { value, about }]) => [`\`--${name}\``, `${value}`, about]);
@@ -89,14 +100,18 @@ export function renderCostModel(args: readonly string[]): string {
   }
   const given = Object.keys(INPUTS).flatMap((name) => (name in values ? [[name, parseNumber(name, `${values[name]}`)]] : []));
   const inputs: Inputs = { ...DEFAULT_INPUTS, ...Object.fromEntries(given) };
+  const types = listTypes(Object.keys(values));
+  const comparisons = listComparisons(inputs, types);
+  if (values.chart === true) return drawChart(comparisons).trimEnd();
   const rates = `${values.rates ?? DEFAULT_RATES}`.split(",").map((text) => parseNumber("rates", text));
   const dollars = ["Machines", "Volumes", "Bucket", "Requests", "Traffic", "Total"].map((part) => `${part}, $`);
   const header = ["Produced", "System", "Machines", ...dollars, "Machine type"];
   const systems = SYSTEMS.filter(([name]) => values.short !== true || name.endsWith("rack-aware"));
-  const rows = rates.flatMap((rate) => listRows(systems, rate, inputs, listTypes(Object.keys(values))));
+  const rows = rates.flatMap((rate) => listRows(systems, rate, inputs, types));
   const breakEven = getExpressBreakEven(inputs);
   const from = Number.isFinite(breakEven) ? `from ${breakEven.toFixed(1)} MB/s on a broker` : "at no rate";
-  return `${formatTable(header, rows)}\n\n\`express:\` costs less than \`peer:\` ${from}.`;
+  const sentences = [...comparisons.map(describeKafkaRanges), `\`express:\` costs less than \`peer:\` ${from}.`];
+  return `${formatTable(header, rows)}\n\n${sentences.join("\n")}`;
 }
 
 function main(): number {

@@ -1,5 +1,6 @@
 /** What a steady load costs in a month, with Weir and with Kafka. ../README.md explains the model, and `../cost-model.ts` prints it. */
 import { findExpressBreakEven } from "../../src/client/admin/zones/zone-bucket-costs.ts";
+import { LEAST_SAVING } from "../../src/cluster/sides/replica-choice.ts";
 import { ZONE_BUCKET_PACE } from "../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
 
@@ -172,6 +173,24 @@ export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, 
   };
 }
 
+/**
+ * `auto:` with zone buckets. A broker leaves a place only if the other one saves 5 % of the replica's cost, so near the break-even it may
+ * be in either. The model then takes the dearer one.
+ */
+export function getAutoUsage(mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
+  const onPeers = getWeirUsage(WAL_KINDS["mirror with `peer:`"], mbPerSecond, inputs, clients);
+  const inBuckets = getWeirUsage(EXPRESS_MIRROR, mbPerSecond, inputs, clients);
+  const peer = (mbPerSecond / 1000) * inputs["traffic-price"];
+  const priceExpress = ({ machines }: Usage): number =>
+    (countFastObjects(machines, mbPerSecond) / 1000) * inputs["express-write-price"] +
+    (mbPerSecond / 1000) * (inputs["express-upload-price"] + inputs["express-traffic-price"]);
+  const staysOnPeers = priceExpress(onPeers) >= (1 - LEAST_SAVING) * peer;
+  const staysInBuckets = peer >= (1 - LEAST_SAVING) * priceExpress(inBuckets);
+  if (staysOnPeers !== staysInBuckets) return staysOnPeers ? onPeers : inBuckets;
+  const [ofPeers, ofBuckets] = [onPeers, inBuckets].map((usage) => sumDollars(getDollars(usage, inputs)));
+  return ofPeers! > ofBuckets! ? onPeers : inBuckets;
+}
+
 /** Consumers fetch from the replica in their own zone. Tiered storage uploads large segments, so its requests are left out. */
 export function getKafkaUsage(isTiered: boolean, mbPerSecond: number, inputs: Inputs, hasRackAwareProducers = false): Usage {
   const fanOut = inputs["fan-out"];
@@ -221,6 +240,8 @@ export function getDollars(usage: Usage, inputs: Inputs): Dollars {
   };
 }
 
+const sumDollars = (dollars: Dollars): number => Object.values(dollars).reduce((sum, part) => sum + part);
+
 export const MACHINE_TYPES = ["ordinary", "optimized"] as const;
 export type MachineType = (typeof MACHINE_TYPES)[number];
 
@@ -238,7 +259,7 @@ export function chooseMachines(getUsage: (inputs: Inputs) => Usage, inputs: Inpu
     const ofType = type === "ordinary" ? inputs : optimized;
     const usage = getUsage(ofType);
     const dollars = getDollars(usage, ofType);
-    return { type, usage, dollars, totalDollars: Object.values(dollars).reduce((sum, part) => sum + part) };
+    return { type, usage, dollars, totalDollars: sumDollars(dollars) };
   });
   return choices.reduce((best, choice) => (choice.totalDollars < best.totalDollars ? choice : best));
 }
