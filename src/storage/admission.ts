@@ -140,7 +140,7 @@ export class Admission {
     const { wal, bandwidth } = this.#options;
     const windowBytes = bandwidth.wal.bytes;
     const fits = wal.pendingBytes + Math.min(bytes, windowBytes / 2) <= windowBytes;
-    return fits && this.catchUp.mayProduce && !this.#bottleneck.mustAwaitUploads;
+    return fits && this.catchUp.mayProduce && !this.#bottleneck.mustAwaitUploads();
   }
 
   #tryPass(sender: object, bytes: number): boolean {

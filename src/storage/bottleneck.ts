@@ -98,9 +98,11 @@ export class Bottleneck {
    * A backlog is no debt. Example: a burst has left 800 MB, and uploads deliver 40 MB/s. Producers do not wait 20 s for all of it. They may
    * append 30 MB/s meanwhile.
    */
-  get mustAwaitUploads(): boolean {
+  mustAwaitUploads(): boolean {
     const { wal, getBacklogBytes, isUploadAwaited } = this.#options;
     if (!this.areUploadsBehind) return false;
+    // The bytes that are admitted now would hide an upload that has ended since the last look.
+    this.#followBacklog();
     return getBacklogBytes() >= this.#backlog.allowedBytes || wal.usedShare >= NEARLY_FULL || isUploadAwaited();
   }
 

@@ -69,7 +69,7 @@ export const FITNESS_MUTANTS: readonly Mutant[] = [
     tests: OVERLOAD_TESTS,
     harm: "a small producer waits behind the whole backlog of a full network",
     file: "src/storage/admission.ts",
-    find: "return fits && this.catchUp.mayProduce && !this.#bottleneck.mustAwaitUploads;",
+    find: "return fits && this.catchUp.mayProduce && !this.#bottleneck.mustAwaitUploads();",
     replace: "return fits || true;",
   },
   {

@@ -162,9 +162,8 @@ test("after a burst, producers get three quarters of what uploads deliver, and d
   expect(fill()).toBe(0);
   for (let upload = 0; upload < 3; upload++) {
     uploads.backlogBytes -= 40 * LARGE;
-    await clock.advance(500);
     expect(fill()).toBe(30);
-    await clock.advance(500);
+    await clock.advance(1_000);
   }
   uploads.backlogBytes -= 40 * LARGE;
   wal.usedShare = 0.9;
