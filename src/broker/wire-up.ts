@@ -175,7 +175,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const wal = undo.add(opened.wal);
     replicas.shareVolumeWith(wal);
     const mirror = undo.add(
-      wireMirror({ ...parts, buckets: sides, peerSides: replicas.peerSides, wal, isYielding: membership.isYielding }),
+      wireMirror({ ...parts, buckets: sides, peerSides: replicas.peerSides, wal, lease, isYielding: membership.isYielding }),
     );
 
     // 7. Serving.

@@ -370,6 +370,7 @@ export const EVENTS = {
   "wal.side-lost":
     "The bucket has lost this broker's WAL replica. The broker starts a new replica, or repairs this one after its next upload.",
   "wal.side-declined": "The WAL's remote replica could not be moved. It stays where it is, and another attempt follows if needed.",
+  "wal.side-stuck": "With `auto:`, the WAL's replica has been unable to move to the cheaper place for 30 minutes. The line says why.",
   "wal.mirror-degraded":
     "For 2 s, a mirrored WAL has had no working remote replica of the kind that `wal` names. It uses the cluster's bucket if it can. The line says why.",
   "wal.mirror-restored": "A mirrored WAL has a remote replica of the configured kind again.",

@@ -1,5 +1,6 @@
 /** Constructs what watches and replaces the remote replica (side) of a mirrored or `express:` WAL while the WAL is open. */
 
+import type { Lease } from "../../cluster/lease.ts";
 import type { StreamSides } from "../../cluster/replicas/stream-sides.ts";
 import { AutoPreference } from "../../cluster/sides/auto-preference.ts";
 import { BucketPreference } from "../../cluster/sides/bucket-preference.ts";
@@ -22,10 +23,14 @@ import { makeOwnZoneCheck } from "./own-zone-check.ts";
 import { explainNoBucket, listWantedBuckets } from "./wanted-buckets.ts";
 import type { Sides } from "./wire-sides.ts";
 
+/** Among other brokers, the metadata log is read four times a second. */
+const LOG_READ_WITHIN_MS = 1_000;
+
 export interface MirrorInputs extends RegisteredParts {
   readonly buckets: Sides;
   readonly peerSides: StreamSides;
   readonly wal: Wal;
+  readonly lease: Lease | undefined;
   readonly isYielding: () => boolean;
 }
 
@@ -53,6 +58,7 @@ export function wireMirror(inputs: MirrorInputs): Mirror | undefined {
     setSide: (listing) => metadata.setSide(listing),
     isYielding: inputs.isYielding,
     getUsedShare: () => wal.usedShare,
+    isLogAvailable: () => (inputs.lease?.unreadMs ?? 0) < LOG_READ_WITHIN_MS,
     isRetired: () => !isInUse(metadata.image.getRemoteWal(walId)),
   });
   return {
@@ -90,5 +96,6 @@ function makePreference(inputs: MirrorInputs, sides: RemoteSides): SidePreferenc
   const choice = new ReplicaChoice({ windowMs, pace, prices: getZoneBucketPrices(config), zonePrice: getZonePrice(config), clock });
   sides.onWrite(({ bytes }) => choice.noteCommit(usedBytesOf(bytes)));
   const preferences = { peer, express: preferBucket() };
-  return new AutoPreference({ preferences, choice, isNetworkFull: () => bandwidth.isFull, windowMs, clock });
+  const hasZoneBuckets = usesZoneBuckets(config);
+  return new AutoPreference({ preferences, choice, isNetworkFull: () => bandwidth.isFull, hasZoneBuckets, windowMs, clock });
 }

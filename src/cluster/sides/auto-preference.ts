@@ -7,28 +7,43 @@
 import type { Clock } from "../../base/clock.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 import { type ReplicaChoice, type ReplicaKind, SLICES } from "./replica-choice.ts";
-import type { SidePreference } from "./side-preference.ts";
+import type { BetterPlace, SidePreference } from "./side-preference.ts";
 
 export interface AutoPreferenceOptions {
   readonly preferences: Readonly<Record<ReplicaKind, SidePreference>>;
-  readonly choice: Pick<ReplicaChoice, "wanted" | "reason" | "look">;
+  readonly choice: Pick<ReplicaChoice, "wanted" | "isKnown" | "avoidsPeers" | "reason" | "look">;
   /** The bytes of producers queue in the network. */
   readonly isNetworkFull: () => boolean;
+  readonly hasZoneBuckets: boolean;
   /** `wal.auto.window.ms` */
   readonly windowMs: number;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
 const WINDOWS_BETWEEN_MOVES = 2;
+/** A place that declines is avoided only for a moment, so the next ones are tried at once. Later it would rank first again. */
+const ATTEMPTS_OF_A_MOVE = 3;
+const STUCK_AFTER_WINDOWS = 3;
 const NAMES: Readonly<Record<ReplicaKind, string>> = { peer: "a peer", express: "a zone bucket" };
 
 export class AutoPreference implements SidePreference {
   readonly #options: AutoPreferenceOptions;
   /** A working replica is not moved before this time. */
   #nextMoveMs = Number.NEGATIVE_INFINITY;
+  /** The last place that `takeBetter` has named, and how many attempts that move has had. */
+  #attempt: { readonly place: SidePlace; readonly count: number } | undefined;
+  #declinedCount = 0;
+  /** When the replica was last seen in the wanted kind of place. */
+  #rightMs: number;
 
   constructor(options: AutoPreferenceOptions) {
     this.#options = options;
+    this.#rightMs = options.clock.monotonicMs();
+  }
+
+  get isStuck(): boolean {
+    const { hasZoneBuckets, windowMs, clock } = this.#options;
+    return hasZoneBuckets && clock.monotonicMs() - this.#rightMs > STUCK_AFTER_WINDOWS * windowMs;
   }
 
   isPreferred(place: SidePlace): boolean {
@@ -43,20 +58,24 @@ export class AutoPreference implements SidePreference {
     return typeof second === "string" ? `${first}; ${second}` : second;
   }
 
-  takeBetter(place: SidePlace, mayMove: boolean): { readonly place: SidePlace; readonly reason: string } | undefined {
+  takeBetter(place: SidePlace, mayMove: boolean): BetterPlace | undefined {
     const { preferences, choice, isNetworkFull, windowMs, clock } = this.#options;
+    const nowMs = clock.monotonicMs();
     choice.look(place.kind === "peer" && isNetworkFull());
-    if (!mayMove || kindOf(place) === choice.wanted || clock.monotonicMs() < this.#nextMoveMs) return undefined;
+    if (kindOf(place) === choice.wanted) this.#rightMs = nowMs;
+    if (kindOf(place) === choice.wanted || !mayMove || !choice.isKnown || nowMs < this.#nextMoveMs) return undefined;
     const better = preferences[choice.wanted].choose();
     if (typeof better === "string") return undefined;
-    // An attempt that fails counts too, because it may have copied the WAL.
-    this.#nextMoveMs = clock.monotonicMs() + WINDOWS_BETWEEN_MOVES * windowMs;
-    return { place: better, reason: choice.reason };
+    this.#nextMoveMs = nowMs + WINDOWS_BETWEEN_MOVES * windowMs;
+    this.#attempt = { place: better, count: this.#declinedCount + 1 };
+    this.#declinedCount = 0;
+    return { place: better, reason: choice.reason, mayPause: choice.avoidsPeers };
   }
 
   explain(place: SidePlace): string {
     const { preferences, choice, clock } = this.#options;
     if (kindOf(place) === choice.wanted) return choice.reason;
+    if (!choice.isKnown) return "no peer was available, and the broker does not know its load yet";
     const better = preferences[choice.wanted].choose();
     const waitMinutes = Math.ceil((this.#nextMoveMs - clock.monotonicMs()) / 60_000);
     const next = waitMinutes > 0 ? `is next, in ${waitMinutes} min` : "is next";
@@ -76,6 +95,10 @@ export class AutoPreference implements SidePreference {
   }
 
   noteDeclined(place: SidePlace): void {
+    if (place === this.#attempt?.place && this.#attempt.count < ATTEMPTS_OF_A_MOVE) {
+      this.#declinedCount = this.#attempt.count;
+      this.#nextMoveMs = this.#options.clock.monotonicMs();
+    }
     this.#at(place).noteDeclined(place);
   }
 

@@ -53,11 +53,16 @@ export class ReplicaChoice {
   }
 
   get wanted(): ReplicaKind {
-    return this.#avoidsPeers ? "express" : this.#cheaper;
+    return this.avoidsPeers ? "express" : this.#cheaper;
+  }
+
+  /** False: `wanted` is only the first guess. */
+  get isKnown(): boolean {
+    return this.#slices.length >= LEAST_SLICES || this.avoidsPeers;
   }
 
   get reason(): string {
-    return this.#avoidsPeers ? "the network was full, and a replica on a peer also uses that peer's network" : this.#costs;
+    return this.avoidsPeers ? "the network was full, and a replica on a peer also uses that peer's network" : this.#costs;
   }
 
   /** Hot path. */
@@ -74,7 +79,8 @@ export class ReplicaChoice {
     if (isFull) this.#open.fullLooks += 1;
   }
 
-  get #avoidsPeers(): boolean {
+  /** The network was full. */
+  get avoidsPeers(): boolean {
     return this.#options.clock.monotonicMs() < this.#fullUntilMs;
   }
 

@@ -34,6 +34,8 @@ export interface SideManagerOptions {
   readonly isRetired: () => boolean;
   /** This broker asks to be taken over. Its holder seals the replica for that, and a change of sides would undo the takeover. */
   readonly isYielding: () => boolean;
+  /** The metadata log was read a moment ago. */
+  readonly isLogAvailable: () => boolean;
   /** Of the WAL's space, from 0 to 1. */
   readonly getUsedShare: () => number;
   readonly clock: Clock;
@@ -49,8 +51,8 @@ const STALL_LIMIT_MS = 1_000;
 const UNHURRIED_STALL_LIMIT_MS = 5_000;
 /** Between a failed change to the cluster's bucket and the next one. */
 const FALLBACK_PAUSE_MS = 1_000;
-/** No space of the WAL is freed while a new side is filled. A side that works is not worth a full WAL. */
-const OPTIONAL_CHANGE = { beginsBelowShare: 1 / 2, endsAtShare: 3 / 4 };
+/** A side that works is not worth a pause or a full WAL. No space of the WAL is freed while a new side is filled. */
+const OPTIONAL_CHANGE = { beginsBelowShare: 1 / 2, endsAtShare: 3 / 4, longestPauseMs: 200 };
 /** A broker that starts reaches its preferred side sooner, and warns of nothing. */
 const WARN_AFTER_MS = 2_000;
 
@@ -69,6 +71,7 @@ export class SideManager {
   #soundMs: number;
   #hasWarned = false;
   #isDraining = false;
+  #wasStuck = false;
 
   constructor(options: SideManagerOptions) {
     const { clock, metrics } = options;
@@ -83,7 +86,8 @@ export class SideManager {
 
   /** For /readyz. */
   get warning(): string | undefined {
-    return this.#hasWarned && this.#isDegraded ? this.#describeDegradation() : undefined;
+    if (this.#isDegraded) return this.#hasWarned ? this.#describeDegradation() : undefined;
+    return this.#options.preference.isStuck === true ? `the WAL's replica cannot move to the better place: ${this.reason}` : undefined;
   }
 
   /** For `weir cluster brokers`: why the side is where it is. Undefined: the settings leave no choice, or the mirror is degraded. */
@@ -155,24 +159,35 @@ export class SideManager {
   }
 
   #changeIfBetter(): void {
-    const { sides, preference, isYielding, getUsedShare, onBug } = this.#options;
-    const mayMove = !this.#isDraining && !isYielding() && getUsedShare() < OPTIONAL_CHANGE.beginsBelowShare;
+    const { sides, preference, isYielding, logger, onBug } = this.#options;
+    const mayMove = !this.#isDraining && !isYielding() && this.#findReasonToStay(OPTIONAL_CHANGE.beginsBelowShare) === undefined;
     const better = preference.takeBetter?.(sides.listed.side.listing.place, mayMove);
-    if (better !== undefined) this.#change(better.place, better.reason).catch(onBug);
+    const { warning } = this;
+    if (warning !== undefined && !this.#wasStuck) logger.warn("wal.side-stuck", warning);
+    this.#wasStuck = warning !== undefined;
+    if (better === undefined) return;
+    this.#change(better.place, better.reason, better.mayPause ? undefined : OPTIONAL_CHANGE.longestPauseMs).catch(onBug);
+  }
+
+  /** For a side that works. Until the metadata log has answered a proposal, acknowledgements depend on both sides. */
+  #findReasonToStay(fullShare: number): string | undefined {
+    const { getUsedShare, isLogAvailable } = this.#options;
+    if (getUsedShare() >= fullShare) return "the WAL is filling up";
+    return isLogAvailable() ? undefined : "the metadata log cannot be read";
   }
 
   /** Gives up a new side that stalls, unless nothing better could follow it. Also gives up a fallback that is no longer needed. */
   #watchChange({ to, step }: ChangeStatus, stallMs: number): void {
-    const { sides, preference, getUsedShare } = this.#options;
+    const { sides, preference } = this.#options;
     const isOptional = !this.#isDegraded && !this.#askedToMove.has(sides.listed.side);
     if (isOptional && isFallback(to.side.listing.place)) {
       const message = `${sides.listed.side.description} responds again`;
       sides.abandonChange(new Trouble({ code: "side-recovered", message, retryable: true }));
       return;
     }
-    if (isOptional && getUsedShare() >= OPTIONAL_CHANGE.endsAtShare) {
-      const message = `the WAL has filled up while it was copied to ${to.side.description}`;
-      sides.abandonChange(new Trouble({ code: "side-stalled", message, retryable: true }));
+    const reasonToStay = isOptional ? this.#findReasonToStay(OPTIONAL_CHANGE.endsAtShare) : undefined;
+    if (reasonToStay !== undefined) {
+      sides.abandonChange(new Trouble({ code: "side-stalled", message: reasonToStay, retryable: true }));
       return;
     }
     const isAwaited = this.#fault !== undefined || step !== "copying";
@@ -187,7 +202,7 @@ export class SideManager {
     );
   }
 
-  async #change(place: SidePlace, reason: string): Promise<void> {
+  async #change(place: SidePlace, reason: string, longestPauseMs?: number): Promise<void> {
     const { sides, preference, makeSide, setSide, isRetired, clock, logger } = this.#options;
     const startedMs = clock.monotonicMs();
     const side = makeSide({ number: sides.nextNumber, place });
@@ -199,7 +214,7 @@ export class SideManager {
     this.#isChanging = true;
     let trouble: Trouble | undefined;
     try {
-      trouble = await sides.changeTo(side, () => setSide(side.listing));
+      trouble = await sides.changeTo(side, () => setSide(side.listing), longestPauseMs);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       // The epoch has ended. That is no failure at the end of a drain.

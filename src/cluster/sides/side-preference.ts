@@ -1,6 +1,13 @@
 /** The interface that says where `wal=` wants the WAL's remote replica: `peer-preference.ts`, `bucket-preference.ts`, or both in `auto-preference.ts`. */
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 
+export interface BetterPlace {
+  readonly place: SidePlace;
+  readonly reason: string;
+  /** Producers wait anyway, so the move may hold their acknowledgements up. */
+  readonly mayPause: boolean;
+}
+
 export interface SidePreference {
   /** False for the place that only stands in, which is the cluster's bucket. */
   isPreferred(place: SidePlace): boolean;
@@ -13,8 +20,10 @@ export interface SidePreference {
   /** A change to a preferred place has not succeeded. */
   noteDeclined(place: SidePlace): void;
   /** Called at each look while the side works. With `mayMove`, a place to which it should move all the same, and why. The caller then tries that. */
-  takeBetter?(place: SidePlace, mayMove: boolean): { readonly place: SidePlace; readonly reason: string } | undefined;
+  takeBetter?(place: SidePlace, mayMove: boolean): BetterPlace | undefined;
   /** Why the side is at this preferred place and at no other. */
   explain?(place: SidePlace): string;
+  /** The side has been unable to move to a better place for long. */
+  readonly isStuck?: boolean;
   close(): void;
 }

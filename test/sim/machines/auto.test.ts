@@ -7,6 +7,7 @@ import { LimitedCluster } from "../overload/limited-cluster.ts";
 import { Loads } from "../overload/loads.ts";
 import type { SimHost } from "../world/sim-hosts.ts";
 import { isOfSide } from "../world/store-rules.ts";
+import { BusyProducer } from "./busy-producer.ts";
 import { TOPIC } from "./failure-scripts.ts";
 import { ScriptedHosts } from "./scripted-hosts.ts";
 
@@ -92,8 +93,44 @@ test("a zone bucket that hangs costs producers nothing while the replica is on a
   writeLarge();
   cluster.run(20_000);
   expect(findPlace(cluster, owner)).toBe("peer");
-  expect(cluster.events.filter(({ event }) => event === "wal.side-declined").length).toBeWithin(1, 3);
+  expect(cluster.events.filter(({ event }) => event === "wal.side-declined").length).toBeGreaterThan(0);
+  expect(cluster.events.filter(({ event }) => event === "wal.side-stuck")).toHaveLength(1);
   expect(Math.max(...latenciesMs)).toBeLessThan(50);
+});
+
+test("a zone bucket that is only slow costs producers nothing either", () => {
+  const { cluster, owner, latenciesMs, writeLarge } = start();
+  for (const bucket of cluster.brokers.fastBuckets) bucket.slowness = 150;
+  latenciesMs.length = 0;
+  writeLarge();
+  cluster.run(15_000);
+  expect(findPlace(cluster, owner)).toBe("peer");
+  expect(cluster.events.map(({ message }) => message)).toContainEqual(expect.stringContaining("is too slow"));
+  expect(Math.max(...latenciesMs)).toBeLessThan(50);
+});
+
+test("no move begins while the cluster's bucket is down, so the zone buckets may fail too", () => {
+  const { cluster, latenciesMs, writeLarge } = start();
+  cluster.addStoreRule(({ isClusterBucket }) => (isClusterBucket ? { kind: "refuse" } : undefined));
+  cluster.run(1_500);
+  writeLarge();
+  cluster.run(3_000);
+  for (const zone of "abc") cluster.failFastBucket(zone);
+  cluster.run(500);
+  latenciesMs.length = 0;
+  cluster.run(1_000);
+  expect(latenciesMs.length).toBeGreaterThan(10);
+});
+
+test("a broker that stores no replicas does not keep it from the one that does", () => {
+  const kinds = ["auto", "auto", "mirror-express"] as const;
+  const cluster = new ScriptedHosts({ hosts: kinds.map((kind, index) => ({ kind, zone: "abc"[index] })), settings: QUICK });
+  const large = new Loads(cluster).write(cluster.createTopic(1, TOPIC, 3).indexOf(2), LARGE, () => {});
+  const owner = cluster.hosts[1]!;
+  cluster.runUntil("it has a zone bucket", () => findPlace(cluster, owner) === "zone bucket");
+  large.kill("the load ends");
+  new BusyProducer(cluster, TOPIC, owner);
+  cluster.runUntil("it has a peer", () => cluster.brokers.tryFindHolder(owner) === cluster.hosts[0], 8_000);
 });
 
 test("a full network makes it leave its peer, although that is cheaper", () => {
@@ -102,7 +139,7 @@ test("a full network makes it leave its peer, although that is cheaper", () => {
   cluster.flood(partition, 4, 30_000);
   cluster.runUntil("it has a zone bucket", () => findPlace(cluster, owner) === "zone bucket", 90_000);
   cluster.run(1_000);
-  expect(cluster.takeHarm()).toEqual([expect.stringContaining("the network was full")]);
+  expect(cluster.takeHarm().filter((line) => line.startsWith("host-2"))).toEqual([expect.stringContaining("the network was full")]);
   expectRecords(cluster);
 });
 

@@ -168,15 +168,16 @@ export class RemoteSides {
   /**
    * Makes `side` the listed side. Returns why it has not become that. The log then never lists it, and it is closed. Rejects if `propose`
    * does. The outcome is unknown then, so releases wait for both sides from then on.
+   * `longestPauseMs`: the change is given up if releases would wait about so long for the new side to catch up.
    */
-  async changeTo(side: WalSide, propose: ProposeSide): Promise<Trouble | undefined> {
+  async changeTo(side: WalSide, propose: ProposeSide, longestPauseMs = Infinity): Promise<Trouble | undefined> {
     assert(this.#options.changesSides && this.#change === undefined && !this.#isClosed, "an open WAL makes one change at a time");
     assert(side.listing.number > this.#lastNumber, `side number ${side.listing.number} is used again`);
     this.#lastNumber = side.listing.number;
     const change: Change = { to: this.#makeFeed(side), step: "copying", isLive: false };
     this.#change = change;
     try {
-      await this.#fill(change);
+      await this.#fill(change, longestPauseMs);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       change.to.fail(error);
@@ -247,20 +248,28 @@ export class RemoteSides {
   }
 
   /** Resolves when the new side has every released commit, and releases wait for it. */
-  async #fill(change: Change): Promise<void> {
+  async #fill(change: Change, longestPauseMs: number): Promise<void> {
     const { to } = change;
+    const { clock } = this.#options;
     const begun = to.begin({ ...this.#options.header, side: { number: to.side.listing.number, first: this.#committed } });
     // Any of them may become the committed position, which must not fall inside an object of a bucket.
     for (const cut of this.#cuts) to.side.noteCut(cut);
     await begun;
     // What was released during one round is copied in the next, until little is left or the copy no longer gains.
     let [leftBlocks, leftBeforeBlocks] = [this.#releasedLsn - to.sentLsn, Infinity];
-    while (leftBlocks > JOIN_WITHIN_BLOCKS && leftBlocks < leftBeforeBlocks) {
+    // The last round shows how long the rest will take.
+    let roundMs = Infinity;
+    while ((leftBlocks > JOIN_WITHIN_BLOCKS || roundMs > longestPauseMs) && leftBlocks < leftBeforeBlocks) {
+      const beganMs = clock.monotonicMs();
       await this.#copy(to, this.#releasedLsn);
       await to.until(() => to.durableLsn === to.sentLsn);
-      [leftBlocks, leftBeforeBlocks] = [this.#releasedLsn - to.sentLsn, leftBlocks];
+      [leftBlocks, leftBeforeBlocks, roundMs] = [this.#releasedLsn - to.sentLsn, leftBlocks, clock.monotonicMs() - beganMs];
     }
     if (to.failure !== undefined) return;
+    if (roundMs > longestPauseMs) {
+      const message = `${to.side.description} is too slow: the last part of its copy took ${Math.round(roundMs)} ms`;
+      throw new Trouble({ code: "side-stalled", message, retryable: true });
+    }
     change.step = "joining";
     await this.#copy(to, this.#releasedLsn);
     if (to.failure !== undefined) return;

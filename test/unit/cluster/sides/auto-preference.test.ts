@@ -34,7 +34,7 @@ class Broker {
   readonly #choice: ReplicaChoice;
 
   constructor(zonePrice = 0.02) {
-    const common = { windowMs: WINDOW_MS, clock: { monotonicMs: () => this.nowMs } };
+    const common = { windowMs: WINDOW_MS, hasZoneBuckets: true, clock: { monotonicMs: () => this.nowMs } };
     this.#choice = new ReplicaChoice({ ...common, pace: ZONE_BUCKET_PACE, prices: EXPRESS_PRICES, zonePrice });
     this.auto = new AutoPreference({ ...common, preferences: this.preferences, choice: this.#choice, isNetworkFull: () => this.isFull });
   }
@@ -106,6 +106,7 @@ test("if one kind is unavailable the other is taken, and with neither both reaso
   const { auto, preferences } = broker;
   preferences.peer.obstacle = "no broker serves";
   expect(auto.choose()).toBe(BUCKET);
+  broker.run(4, 1);
   expect(auto.explain(BUCKET)).toEndWith("; a peer is not used, because no broker serves");
   preferences.express.obstacle = "the bucket fails";
   expect(auto.choose()).toBe("no broker serves; the bucket fails");
@@ -118,4 +119,30 @@ test("a replica does not return within a minute to a kind that has failed", () =
   broker.auto.noteLost(PEER);
   broker.place = BUCKET;
   expect(broker.run(5, 1).moves).toEqual([6]);
+});
+
+test("a broker that has found no peer at its start stays in its bucket until it knows its load", () => {
+  const broker = new Broker();
+  broker.place = BUCKET;
+  expect(broker.run(10, 50).moves).toEqual([]);
+});
+
+test("a move that is declined has three attempts, and the next ones 20 minutes later", () => {
+  const broker = new Broker().run(2.9, 50);
+  const attempts: number[] = [];
+  for (; broker.nowMs < 30 * MINUTE_MS; broker.nowMs += 1_000) {
+    const better = broker.auto.takeBetter(PEER, true);
+    if (better === undefined) continue;
+    attempts.push(Math.floor(broker.nowMs / MINUTE_MS));
+    broker.auto.noteDeclined(better.place);
+    // Without commits the window would forget the load.
+    if (attempts.length === 3) broker.run(19.9, 50);
+  }
+  expect(attempts.slice(0, 6)).toEqual([3, 3, 3, 23, 23, 23]);
+});
+
+test("a replica that cannot move for half an hour is stuck", () => {
+  const broker = new Broker();
+  broker.preferences.express.obstacle = "the bucket denies access";
+  expect([broker.run(32, 50).auto.isStuck, broker.run(2, 50).auto.isStuck, broker.run(20, 1).auto.isStuck]).toEqual([false, true, false]);
 });

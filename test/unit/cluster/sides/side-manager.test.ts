@@ -33,6 +33,7 @@ async function keep(makePreference: (stage: MirrorStage) => SidePreference) {
     isRetired: () => world.isRetired,
     isYielding: () => false,
     getUsedShare: () => 0,
+    isLogAvailable: () => true,
     clock: stage.clock,
     logger: stage.logger,
     metrics,
