@@ -99,7 +99,9 @@ export class OrdinaryCluster extends ScriptedHosts implements Site {
     this.network.splitsWrites = false;
     this.faults.storeLatencyMs = 12;
     this.brokers.hasRelays = day.relay !== "none";
-    if (day.network !== undefined) for (const { address } of this.hosts) this.faults.limits.set(address, day.network);
+    // The checks allow for one loss. Every upload fills the queue, so a second one would be a hiccup that nobody has drawn.
+    if (day.network !== undefined)
+      for (const { address } of this.hosts) this.faults.limits.set(address, { ...day.network, losesOnce: true });
     this.createTopic(1, TOPIC, this.ledgers.length);
   }
 

@@ -8,6 +8,8 @@ import type { SimProcess } from "./process.ts";
 export interface NetworkLimit {
   readonly bytesPerSecond: number;
   readonly queueMs: number;
+  /** No packet is lost a second time, which would delay it by 600 ms. */
+  readonly losesOnce?: boolean;
 }
 
 const HEADER_BYTES = 100;
@@ -46,7 +48,7 @@ export class NetworkLimits {
     if (!isSmall || link[end] - nowMs <= link.queueMs) return link[end] - nowMs;
     let waitMs = link.queueMs;
     for (let repeatMs = FIRST_REPEAT_MS; random.chance(LOSS_PERCENT); repeatMs *= 2) waitMs += repeatMs;
-    return waitMs;
+    return link.losesOnce === true ? Math.min(waitMs, link.queueMs + FIRST_REPEAT_MS) : waitMs;
   }
 }
 
