@@ -2,6 +2,7 @@
  * The time of a transaction, in ms and in durable writes. Needs Kafka's jars and the Python clients.
  *
  *   bun test/bench/transactions.ts [--server EXECUTABLE] [--wal device,express,s3] [--brokers 1,3] [--rows java,librdkafka,streams,aborts] [--seconds 8]
+ *                                  [--override NAME=VALUE]... [--streams NAME=VALUE]...
  *
  * A producer commits one transaction after the other, each with a record for six partitions and a group's offset. A durable write is the
  * median of plain acknowledgements, also one after the other. With three brokers, the first has only the transaction's coordinator. The row
@@ -19,7 +20,11 @@ import { openStage, type Stage, TOPICS, WALS } from "./transactions/stage.ts";
 
 const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
 const { values } = parseArgs({
-  options: { server: text(weirExecutable), wal: text(WALS.join()), brokers: text("1"), rows: text("java,librdkafka"), seconds: text("8") },
+  options: {
+    ...{ server: text(weirExecutable), wal: text(WALS.join()), brokers: text("1"), rows: text("java,librdkafka"), seconds: text("8") },
+    override: { type: "string", multiple: true, default: [] },
+    streams: { type: "string", multiple: true, default: [] },
+  },
 });
 const CLASSES = join(repositoryRoot, "build", "bench", "transactions");
 const SOURCES = join(import.meta.dir, "transactions");
@@ -28,7 +33,9 @@ const SOURCES = join(import.meta.dir, "transactions");
 async function readTimes(row: string, { bootstrap }: Stage, seconds = values.seconds): Promise<number[]> {
   const java = [...javaProgram("streams", CLASSES, "Transactions", SHORT_LIVED), bootstrap, row === "java" ? "loop" : row];
   const command = row === "librdkafka" ? [python, join(SOURCES, "producers.py"), bootstrap, "loop"] : java;
-  const times: number[] = JSON.parse((await mustRunTool([...command, seconds])).trim().split("\n").at(-1)!);
+  const times: number[] = JSON.parse(
+    (await mustRunTool([...command, seconds, ...(row === "streams" ? values.streams : [])])).trim().split("\n").at(-1)!,
+  );
   return times.sort((left, right) => left - right);
 }
 
@@ -59,7 +66,7 @@ for (const name of values.wal.split(",")) {
   if (wal === undefined) throw new Error(`--wal is a list of ${WALS.join(", ")}`);
   for (const brokerCount of values.brokers.split(",").map(Number)) {
     await using parts = new AsyncDisposableStack();
-    const stage = await openStage(parts, resolve(values.server), wal, brokerCount);
+    const stage = await openStage(parts, resolve(values.server), wal, brokerCount, values.override);
     if (brokerCount >= 3) await spread(stage);
     const writeMs = findShare(await readTimes("write", stage, String(Number(values.seconds) / 2)), 0.5);
     for (const row of values.rows.split(",")) {

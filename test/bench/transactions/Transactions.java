@@ -18,7 +18,7 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Produced;
 
-/** Transactions BOOTSTRAP write|loop|streams SECONDS prints the measured times in ms, as JSON. The first seconds are left out. */
+/** Transactions BOOTSTRAP write|loop|streams SECONDS [STREAMS_SETTING=VALUE]... prints the measured times in ms, as JSON. The first seconds are left out. */
 public class Transactions {
   static final int PARTITIONS = 6;
   static final long WARM_NANOS = 3_000_000_000L;
@@ -28,7 +28,7 @@ public class Transactions {
   public static void main(String[] args) throws Exception {
     bootstrap = args[0];
     measuredNanos = (long) (Double.parseDouble(args[2]) * 1e9);
-    System.out.println(args[1].equals("write") ? write() : args[1].equals("loop") ? loop() : streams());
+    System.out.println(args[1].equals("write") ? write() : args[1].equals("loop") ? loop() : streams(List.of(args).subList(3, args.length)));
     Runtime.getRuntime().halt(0);
   }
 
@@ -76,11 +76,12 @@ public class Transactions {
   }
 
   /** Kafka Streams copies 200 records a second with exactly-once. A time lasts from the input's send to the committed output's receipt. */
-  static List<Double> streams() throws Exception {
+  static List<Double> streams(List<String> overrides) throws Exception {
     var builder = new StreamsBuilder();
     builder.stream("input", Consumed.with(Serdes.Long(), Serdes.Long())).to("output", Produced.with(Serdes.Long(), Serdes.Long()));
     var settings = new Properties();
     settings.putAll(Map.of("bootstrap.servers", bootstrap, "application.id", "copy", "processing.guarantee", "exactly_once_v2"));
+    for (var override : overrides) settings.put(override.split("=")[0], override.split("=")[1]);
     new KafkaStreams(builder.build(), settings).start();
     var reader = openConsumer();
     reader.assign(reader.partitionsFor("output").stream().map(each -> new TopicPartition("output", each.partition())).toList());

@@ -17,7 +17,13 @@ export interface Stage {
 }
 
 /** A device is a file in memory. The buckets are behind TLS. */
-export async function openStage(parts: AsyncDisposableStack, executable: string, wal: Wal, brokerCount: number): Promise<Stage> {
+export async function openStage(
+  parts: AsyncDisposableStack,
+  executable: string,
+  wal: Wal,
+  brokerCount: number,
+  overrides: readonly string[] = [],
+): Promise<Stage> {
   const root = mkdtempSync("/dev/shm/weir-bench-");
   parts.defer(() => rmSync(root, { recursive: true }));
   const authority = new TestAuthority();
@@ -40,7 +46,9 @@ export async function openStage(parts: AsyncDisposableStack, executable: string,
       wal: { device, express: `mirror:${device},express:`, s3: "s3:" }[wal],
       ...(fast && { "broker.rack": "a", "zone.buckets": `b=${fast.urlOf("fast")}` }),
     };
-    return parts.use(await WeirProcess.start({ folder, executable, environment, settings }));
+    return parts.use(
+      await WeirProcess.start({ folder, executable, environment, settings, args: overrides.flatMap((each) => ["--override", each]) }),
+    );
   };
   const { bootstrap } = await start(1);
   await Promise.all(Array.from({ length: brokerCount - 1 }, (_, index) => start(index + 2)));
