@@ -10,6 +10,8 @@ export interface Options {
   /** Of the whole cluster, in MB a second. */
   readonly rates: readonly number[];
   readonly seconds: number;
+  /** In dollars a GB. */
+  readonly zonePrice: number;
   say(line: string): void;
 }
 
@@ -96,13 +98,13 @@ async function readCounted({ hosts }: OverloadStage) {
   };
 }
 
-async function model({ rates, seconds, say }: Options): Promise<readonly string[]> {
+async function model({ rates, seconds, zonePrice, say }: Options): Promise<readonly string[]> {
   const findings: string[] = [];
-  const inputs = { ...DEFAULT_INPUTS, "fan-out": 0 };
+  const inputs = { ...DEFAULT_INPUTS, "fan-out": 0, "traffic-price": zonePrice };
   for (const rate of rates) {
-    await using stage = await open("auto", { "wal.auto.window.ms": "10000" }, true);
+    await using stage = await open("auto", { "wal.auto.window.ms": "5000", "zone.price": `${zonePrice}` }, true);
     await stage.tell("run", "steady", 6, rate * 1e6, 4_000);
-    await stage.measure(15);
+    await stage.measure(12);
     const before = await readCounted(stage);
     const mbPerSecond = (await stage.measure(seconds)).rateOf("steady") / 1e6;
     const after = await readCounted(stage);
