@@ -24,7 +24,7 @@ test("names are unique, scenarios exist, and what hides has an entry in which it
   for (const { scenario, hiddenBy } of SIM_MUTANTS) {
     expect(scenarios).toContain(scenario);
     if (hiddenBy === undefined || hiddenBy.includes("(later: ")) continue;
-    expect(names.has(hiddenBy.split(": ").at(-1) ?? "")).toBe(true);
+    expect(MUTANTS.map(({ name }) => name)).toContain(hiddenBy.split(": ").at(-1) ?? "");
   }
 });
 

@@ -15,7 +15,8 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "each-marker-durable-before-decision",
-    scenario: "crowded",
+    // Clients see it only if the broker dies in those milliseconds, and the producer does not repeat its commit. That takes many seeds.
+    tests: ["test/unit/transaction/release-order.test.ts"],
     harm: "markers are written, each durable before the next, and then the decision",
     file: "src/transaction/transaction-shard.ts",
     find: "    const failure = this.#append(entry, next, () => {\n      const complete",
