@@ -40,6 +40,10 @@ describe("workloads", () => {
     expect(Bun.YAML.parse(readFileSync(join(CHART, "Chart.yaml"), "utf8"))).toMatchObject({ version, appVersion: version });
   });
 
+  helmTest("the values that a parent chart passes to a dependency are accepted", async () => {
+    expect(await renderWorkloads({ enabled: true, global: { team: "platform" } })).toHaveLength(1);
+  });
+
   helmTest("the Service has the port of schema.registry.listener", async () => {
     const manifests = await renderChart({ settings: { "schema.registry.listener": ":8081" } });
     expect(findService(manifests, "weir").spec.ports.at(-1)).toEqual({ name: "registry", port: 8081, targetPort: 8081 });
