@@ -65,6 +65,8 @@ function toElement(value: Value): Partial<Bun.XML.Element> {
 
 const REHYDRATE = "Rehydrate the blob to the hot tier, and exclude this prefix from the account's lifecycle management rules.";
 const IMMUTABLE = "Use a container without an immutability policy and without a legal hold, because Weir replaces and deletes its blobs.";
+const ENABLE_KEY =
+  "Check that the account's encryption key exists in Key Vault and is enabled, and that the account's identity may use it.";
 const LEASED = "Break the blob's lease. Weir takes none, so another program has it.";
 
 /** By Azure's error code. */
@@ -81,6 +83,15 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map<string, Verdict>([
   ],
   ["KeyBasedAuthenticationNotPermitted", { remedy: "The account forbids keys. Unset the key or the SAS, and use a managed identity." }],
   ["AccountIsDisabled", { remedy: "Enable the storage account and its subscription." }],
+  ["InsufficientAccountPermissions", { remedy: "Enable the storage account and its subscription, and use its primary endpoint." }],
+  ["AuthorizationSourceIPMismatch", { remedy: "Use a SAS whose range of addresses includes this machine's." }],
+  ["AuthorizationProtocolMismatch", { remedy: "Use an https:// endpoint. The SAS allows no other protocol." }],
+  ["AuthorizationServiceMismatch", { remedy: "Use a SAS that includes the Blob service." }],
+  ["AuthorizationResourceTypeMismatch", { remedy: "Use a SAS that includes the resource types Container and Object." }],
+  ["ContainerDisabled", { remedy: "The container is disabled. Ask the account's administrator or Azure's support to enable it." }],
+  ["KeyVaultEncryptionKeyNotFound", { remedy: ENABLE_KEY }],
+  ["KeyVaultAccessTokenCannotBeAcquired", { remedy: ENABLE_KEY }],
+  ["KeyVaultVaultNotFound", { remedy: ENABLE_KEY }],
   ["AccountRequiresHttps", { meaning: "store-redirected" }],
   ["BlobArchived", { remedy: REHYDRATE }],
   ["BlobBeingRehydrated", { remedy: REHYDRATE }],

@@ -26,6 +26,8 @@ const CAUSES: readonly (readonly [pattern: RegExp, meaning: Meaning, remedy?: st
   [/^401 /, "credentials-refused"],
   [/^409 /, "store-conflict"],
   [/^429 |^403 (?:user)?rateLimitExceeded /i, "store-unavailable", SLOW_DOWN],
+  [/^403 (?:quotaExceeded|dailyLimitExceeded) /, "store-access-denied", "Raise the project's quota that this line names."],
+  [/^403 accessNotConfigured /, "store-access-denied", "Enable the Cloud Storage API in the project that this line names."],
   [/^400 \S* Provided (?:CRC32C|MD5)/, "store-checksum-mismatch"],
   [/^400 .*requester pays/i, "store-access-denied", "Add ?userProject=PROJECT to the URL, or turn off Requester Pays for the bucket."],
   [

@@ -30,6 +30,9 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
 const REMEDY_BY_CODE: ReadonlyMap<string, string> = new Map([
   ["FileImmutable", "Use a bucket without a retention policy, because Weir deletes its own objects."],
   ["InvalidObjectState", "Restore the object, and exclude this prefix from lifecycle rules that move objects to Archive."],
+  ["UserDisable", "Alibaba Cloud has disabled the account. Check that OSS is activated, and that no payment is overdue."],
+  ["BucketDisable", "Alibaba Cloud has disabled the bucket. Check for overdue payments, or ask its support."],
+  ["KmsServiceNotEnabled", "Activate KMS for the account, or change the bucket's server-side encryption."],
   ["PublicEndpointForbidden", "Add internal=true to the URL. OSS rejects its public endpoint for this bucket."],
 ]);
 

@@ -9,6 +9,7 @@ import { Trouble } from "../../base/trouble.ts";
 import { type CallFailure, classifyEnded, classifyNetworkError, classifyStatus, REDIRECTS } from "../http/failures.ts";
 import { describeError, type StoreTroubleCode, type StoreTroubleContext, storeTrouble } from "../troubles.ts";
 import { isDirectoryBucket } from "./s3-bucket.ts";
+import { tryFindS3Cause } from "./s3-causes.ts";
 import { UNTRUSTED_STORE_REMEDY } from "./s3-trust.ts";
 
 export interface S3Failure extends CallFailure {
@@ -91,6 +92,8 @@ export function classifyS3Error(failure: S3Failure): unknown {
   }
   const known = CODE_BY_S3_NAME.get(name);
   if (failure.credentialsWorked === true && areCredentialsRefused(error)) return make("store-credentials-expired", failure);
+  const cause = status !== undefined && (status < 500 || status === 507) ? tryFindS3Cause(toSaid(error)) : undefined;
+  if (cause !== undefined) return make(cause.code, failure, { remedy: cause.remedy });
   if (known !== undefined) return make(known, failure);
   if (ELSEWHERE.has(name) || REDIRECTS.has(status)) return classifyElsewhere(failure, name);
   // By name, because the SDK gives it the status 503 when it came with 200.
@@ -99,6 +102,8 @@ export function classifyS3Error(failure: S3Failure): unknown {
   if (mayRefuseCrc32c(failure, status)) return make("store-refused", failure, { remedy: MD5_REMEDY });
   return make(status === 409 ? "store-conflict" : classifyStatus(status, isCreate), failure);
 }
+
+const toSaid = (error: unknown): string => (error instanceof Error ? `${error.name}: ${error.message}` : "");
 
 const MD5_REMEDY =
   "If the store does not know the CRC32C that Weir sends with each object, add checksum=md5 to the options of its s3:// URL.";
@@ -123,8 +128,10 @@ export function toServiceError({ status, reason, body }: { status: number; reaso
 }
 
 /** What a store says of one key in the response to DeleteObjects. */
-export function classifyKeyError(code: string): StoreTroubleCode {
-  return CODE_BY_S3_NAME.get(code) ?? (code === "InternalError" ? "store-unavailable" : "store-refused");
+export function classifyKeyError(code: string, context: StoreTroubleContext): Trouble {
+  const cause = tryFindS3Cause(context.detail);
+  if (cause !== undefined) return s3Trouble(cause.code, { ...context, remedy: cause.remedy });
+  return s3Trouble(CODE_BY_S3_NAME.get(code) ?? (code === "InternalError" ? "store-unavailable" : "store-refused"), context);
 }
 
 function classifyElsewhere(failure: S3Failure, name: string): Trouble {

@@ -43,7 +43,6 @@ import {
   isPreconditionFailed,
   isRangeUnsatisfiable,
   isTooManyRequests,
-  s3Trouble,
 } from "./s3-errors.ts";
 import type { SdkCallOptions } from "./s3-http.ts";
 import { S3Sessions } from "./s3-sessions.ts";
@@ -216,7 +215,7 @@ export class S3Store extends ServerStore<ServerCall> {
       const key = Key.slice(this.calls.keyPrefix.length);
       const context = this.calls.getContext("delete", key, `${Code}: ${Message}`);
       if (!asked.has(key)) throw storeTrouble("store-refused", context);
-      if (Code !== "NoSuchKey") kept.push({ key, trouble: s3Trouble(classifyKeyError(Code), context) });
+      if (Code !== "NoSuchKey") kept.push({ key, trouble: classifyKeyError(Code, context) });
     }
     return kept;
   }

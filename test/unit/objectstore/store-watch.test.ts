@@ -92,6 +92,13 @@ describe("the watch", () => {
     expect(world.logger.names()).toEqual(["store.unavailable", "store.unavailable", "store.unavailable"]);
   });
 
+  test("a request that is held back from a full store has the remedy of a full store", async () => {
+    const world = newWorld();
+    world.trouble = "store-full";
+    for (let failures = 0; failures < 20; failures++) await ask(world);
+    await expect(world.store.get("a")).rejects.toMatchObject({ code: "store-unavailable", remedy: "Trust it." });
+  });
+
   test("U3: deletions that fail, however many, are no outage and do not end one", async () => {
     const world = newWorld();
     const inner = new MemoryStore(world.clock);

@@ -1,0 +1,61 @@
+/**
+ * Rejections of S3 and of compatible stores whose status misleads. Ceph's full bucket and AWS's suspended account both get 403, as wrong
+ * credentials do. The codes are those of the vendors' documentation. They were not provoked on the real services.
+ */
+import type { StoreTroubleCode } from "../troubles.ts";
+
+export interface S3Cause {
+  readonly code: StoreTroubleCode;
+  readonly remedy: string;
+}
+
+const CONTINUES = "Writes are retried and continue without a restart.";
+
+/** The first whose pattern matches "CODE: MESSAGE" applies. */
+const CAUSES: readonly (readonly [pattern: RegExp, code: StoreTroubleCode, remedy: string])[] = [
+  [
+    /^(?:QuotaExceeded|XMinioAdminBucketQuotaExceeded):/,
+    "store-full",
+    `Raise the quota of the bucket or of its owner, or free space in it. A quota can also limit the number of objects. ${CONTINUES}`,
+  ],
+  [/^(?:XMinioStorageFull|InsufficientCapacity):/, "store-full", `Free space on the store's disks, or add disks. ${CONTINUES}`],
+  [
+    /^(?:AccountProblem|AllAccessDisabled|InvalidPayer|NotSignedUp|NotEntitled):/,
+    "store-access-denied",
+    "The provider has disabled the account or the bucket. Check the account's billing and subscription, or ask the provider's support.",
+  ],
+  [/^UserSuspended:/, "store-access-denied", "Enable the user or the bucket. In Ceph, that is `radosgw-admin user enable`."],
+  [
+    /^InvalidObjectState:/,
+    "store-access-denied",
+    "Restore the object from its archive class, and exclude this prefix from lifecycle rules and Intelligent-Tiering's archive tiers.",
+  ],
+  [/^KMS\.ThrottlingException:/, "store-unavailable", "Turn on S3 Bucket Keys, or raise the request quota of KMS. Requests are retried."],
+  [
+    /^KMS\.(?:Disabled|NotFound|KMSInvalidState|InvalidKeyUsage)Exception:/,
+    "store-refused",
+    "Check that the bucket's KMS key exists, is symmetric and enabled, and is not pending deletion.",
+  ],
+  [
+    /^(?:ObjectLockedByBucketPolicy:|AccessDenied: .*object lock)/i,
+    "store-access-denied",
+    "The object is locked. Wait until its retention ends, or remove its legal hold. A cluster's own bucket must have no locks.",
+  ],
+  [
+    /^AccessDenied: .*(?:service|resource) control policy/,
+    "store-access-denied",
+    "Change the organization's control policy that denies this request. No permission of the role overrides it.",
+  ],
+  [/^AccessDenied: .*VPC endpoint policy/, "store-access-denied", "Allow this bucket and action in the policy of the VPC endpoint."],
+  [
+    /^AccessDenied: .*explicit deny/,
+    "store-access-denied",
+    "Change the Deny statement in the policy that this line names. No further permission overrides it.",
+  ],
+];
+
+/** `said` is "CODE: MESSAGE". */
+export function tryFindS3Cause(said: string): S3Cause | undefined {
+  const found = CAUSES.find(([pattern]) => pattern.test(said));
+  return found && { code: found[1], remedy: found[2] };
+}
