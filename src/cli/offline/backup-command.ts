@@ -13,8 +13,9 @@ import { printAll } from "../remote/broker-session.ts";
 import { eraseStatusLine } from "../status-line.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";
-import { type BackupPlace, describePartial, parseAt, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
+import { type BackupPlace, choosePoint, describePartial, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
+import { readChosenTime } from "./point-choice.ts";
 
 export interface Schedule {
   readonly keepMs: number | undefined;
@@ -100,8 +101,9 @@ export function runList(where: BackupPlace, maxAgeMs: number | undefined): Promi
 
 export function runVerify(where: BackupPlace, at: string | undefined): Promise<number> {
   return withBackup(where, async ({ world, openBackup }) => {
-    const atMs = parseAt(at, world.clock.wallMs());
+    const choice = choosePoint(at, world.clock.wallMs());
     const backup = await Backup.open(await openBackup(true), world);
+    const atMs = await readChosenTime(choice, backup);
     const point = await backup.find(atMs);
     const { objects, bytes, faultCount, faults } = await verifyPoint(backup, point, world);
     const summary = `point ${point.number} of ${showTime(point.timeMs)}: ${counted(objects, "object")} (${renderBytes(bytes)}) verified, ${faultCount} missing or damaged`;

@@ -3,15 +3,14 @@ import type { BackupWorld } from "../../backup/backup-world.ts";
 import type { PartialTransactions, Point } from "../../backup/point-format.ts";
 import type { Clock } from "../../base/clock.ts";
 import { invalidValue, mistake, Trouble } from "../../base/trouble.ts";
-import { parseAmount } from "../../base/units.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { type OutputForm, renderTable } from "../output.ts";
 import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
-import { explainZone, parseTime } from "../remote/records/positions.ts";
 import { writeLine } from "../terminal.ts";
 import { type OpenStore, withStores } from "./bucket-session.ts";
+import { type PointChoice, parseAt } from "./point-choice.ts";
 
 const COLLECT_ABOVE_BYTES = 200e6;
 const COLLECT_EVERY_MS = 250;
@@ -33,8 +32,6 @@ export interface BackupSession {
   /** The troubles of every store name `object.store`. This corrects those of the backup's store. */
   readonly blame: (trouble: Trouble) => Trouble;
 }
-
-const AT_FORMS = "use a time of `weir backup list`, or a time ago such as -2h";
 
 /** Gives what `body` gives. Rejects with a Trouble. */
 export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: (session: BackupSession) => Promise<T>): Promise<T> {
@@ -79,17 +76,11 @@ export function refuseOverlap(backup: StorePlace, cluster: StorePlace): void {
   );
 }
 
-/** Undefined: the newest point. */
-export function parseAt(text: string | undefined, nowMs: number): number | undefined {
-  if (text === undefined || text === "latest") return undefined;
-  const ago = /^-\d.*[a-z]$/i.test(text) ? parseAmount(text.slice(1), "ms") : undefined;
-  if (ago !== undefined && "problem" in ago) throw invalidValue("--at", text, ago.problem);
-  if (ago !== undefined) return Math.max(0, nowMs - Number(ago.value));
-  const timeMs = Number(parseTime("--at", text, AT_FORMS));
-  const zone = explainZone(text);
-  if (zone !== undefined) writeLine(2, `weir: warning: ${zone}`);
-  // The time of a point without its milliseconds still means that point.
-  return /[T ]\d\d?:\d\d:\d\d(?!\.)/i.test(text) ? timeMs + 999 : timeMs;
+/** Parses `--at`, and says how a time without a date or a zone was read. */
+export function choosePoint(text: string | undefined, nowMs: number): PointChoice {
+  const choice = parseAt(text, nowMs);
+  if ("timeMs" in choice && choice.warning !== undefined) writeLine(2, `weir: warning: ${choice.warning}`);
+  return choice;
 }
 
 export function toJson({ number, timeMs, topics, objects, bytes, partialTransactions }: Point) {

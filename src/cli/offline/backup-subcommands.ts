@@ -21,7 +21,8 @@ Examples:
 
 Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.`;
 
-const AT_HELP = "the newest backup point at or before this time, such as 2027-01-05T14:00Z or -2h (default: the newest)";
+const AT_HELP =
+  "a backup point's number, or the newest point at or before a time, such as 2027-01-05T14:00Z, 03:00 or -2h (default: the newest)";
 const LEAST_BUFFER_BYTES = 16 * 1024 * 1024;
 
 interface PlaceFlags {

@@ -9,8 +9,9 @@ import { counted, lossNotAccepted, renderJson, renderLines } from "../output.ts"
 import { readConfig } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { writeLine } from "../terminal.ts";
-import { type BackupPlace, describePartial, parseAt, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
+import { type BackupPlace, choosePoint, describePartial, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
+import { readChosenTime } from "./point-choice.ts";
 import type { RecoveryOptions } from "./recovery-session.ts";
 
 const OLD_MS = 3_600_000;
@@ -24,8 +25,9 @@ export function runRestoreFrom(where: BackupPlace, at: string | undefined, optio
   return withBackup(where, async ({ world, place, openBackup, open }) => {
     refuseOverlap(place, objectStore);
     const nowMs = world.clock.wallMs();
-    const atMs = parseAt(at, nowMs);
+    const choice = choosePoint(at, nowMs);
     const backup = await Backup.open(await openBackup(true), world);
+    const atMs = await readChosenTime(choice, backup);
     let json = {};
     const accept = (plan: RestorePlan): boolean => {
       json = { sourceClusterId: backup.clusterId, ...toJson(plan.point), links: plan.links, tables: plan.tables };

@@ -51,8 +51,8 @@ testWeir("a duration without a unit is refused, and prunes nothing", async () =>
   expect(await ask("backup list ./vault --max-age 1h")).toMatchObject([{ point: 1, time: point.time, topics: 1 }]);
 });
 
-testWeir("the time of a point finds it, also without its milliseconds", async () => {
-  for (const time of [point.time, point.time.replace(/\.\d+/, "")])
+testWeir("a point is found by its number, and by its time with or without milliseconds", async () => {
+  for (const time of [point.time, point.time.replace(/\.\d+/, ""), "1"])
     expect(await ask(`backup verify ./vault --at ${time}`)).toMatchObject({ point: 1, faultCount: 0 });
   for (const time of [new Date(point.timeMs - 1).toISOString(), "-2h"])
     expect(await weir(`backup verify ./vault --at ${time}`)).toMatchObject(ending(2, `its oldest point is of ${point.time}`));
