@@ -30,9 +30,24 @@ const HARMLESS: readonly (readonly [RegExp, RegExp])[] = [
   ],
 ];
 
+/** Settings of widely used plugins, and any plugin's switches and quantities. A number alone could be a PIN, so its name must have a unit. */
+const OF_PLUGINS: readonly (readonly [RegExp, RegExp])[] = [
+  [/^[a-z]+(?:[._][a-z]+)+$/, BOOLEAN],
+  [/^(?:[a-z]+[._])+(?:size|ms|seconds|bytes|records|rows|retries|attempts|timeout|interval|port|partitions|threads)$/, NUMBER],
+  [/^(?:format|storage|partitioner)\.class$/, CLASS],
+  [/^(?:(?:table|schema|column|database)\.(?:include|exclude)\.list|table\.whitelist|topic\.prefix|pk\.fields|slot\.name)$/, NAMES],
+  [
+    /^(?:mode|(?:insert|pk|snapshot|decimal\.handling)\.mode|plugin\.name)$/,
+    /^(?:none|bulk|incrementing|timestamp|timestamp\+incrementing|insert|upsert|update|kafka|record_key|record_value|initial|initial_only|always|never|no_data|when_needed|precise|double|string|pgoutput|decoderbufs)$/i,
+  ],
+];
+const SECRET_NAME = /pass|pwd|secret|token|credential|jaas/i;
+
 export function tryShowValue(name: string, value: string | null | undefined): string | undefined {
   const text = value?.trim();
-  return text !== undefined && HARMLESS.some(([names, form]) => names.test(name) && form.test(text)) ? text : undefined;
+  if (text === undefined) return undefined;
+  const fits = ([names, form]: readonly [RegExp, RegExp]): boolean => names.test(name) && form.test(text);
+  return HARMLESS.some(fits) || (!SECRET_NAME.test(name) && OF_PLUGINS.some(fits)) ? text : undefined;
 }
 
 /** A broken line of a properties file turns a piece of a secret into a name, which then has no value or an unusual form. */

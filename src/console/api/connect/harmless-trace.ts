@@ -26,7 +26,20 @@ const COMMON_WORDS: ReadonlySet<string> = new Set(
   table target task tasks than that the there this time timed timeout to token tolerance too topic topics transaction transformation try
   trying type unable unauthorized unavailable uncaught unexpected unique unknown unreachable unrecognized unrecoverable unsupported until
   up update url urls use used user username using valid validation value values version violates waiting was were when which while will
-  with within without worker write writing you your`.split(/\s+/),
+  with within without worker write writing you your
+  active alter also another attempting automatically both called changes conflict current deadlock declared defined deleted disabled
+  either enable enabled equal even every extracting foreign further greater increase instead integer least less logical manually
+  maps might multiple need needs non-null numeric optional other recoverable restart restarted rows same see serialized since smaller
+  tables tombstone unset unsuccessful what whether would`.split(/\s+/),
+);
+
+/** Classes and settings that the errors of Connect and of its usual plugins name, although a connector need not have them. */
+const KNOWN_NAMES: ReadonlySet<string> = new Set(
+  `JsonConverter StringConverter ByteArrayConverter AvroConverter ProtobufConverter JsonSchemaConverter JsonNode HashMap schemas.enable
+  key.converter value.converter header.converter schema.registry.url errors.tolerance tasks.max max.request.size message.max.bytes
+  max.message.bytes max.poll.interval.ms max.poll.records buffer.memory offset.flush.timeout.ms auto.create auto.evolve pk.mode pk.fields
+  insert.mode delete.enabled key.ignore schema.ignore snapshot.mode wal_level binlog_format binlog_row_image max_replication_slots
+  pg_hba.conf record_key record_value`.split(/\s+/),
 );
 
 const HIDDEN = "…";
@@ -37,7 +50,7 @@ const MAX_CAUSES = 8;
 const MAX_MESSAGE_WORDS = 60;
 const MAX_WORD_LENGTH = 300;
 
-const splitWords = (text: string): string[] => text.toLowerCase().split(/[^a-z]+/);
+const splitWords = (text: string): string[] => [/[^a-z]+/, /\D+/, /[^\w.]+/].flatMap((gap) => text.toLowerCase().split(gap));
 
 /** Only the classes. The last is the root cause. */
 export const listExceptions = (trace: string): string[] => [...trace.matchAll(CAUSE)].slice(-MAX_CAUSES).map(([, type]) => type!);
@@ -46,12 +59,15 @@ export const listExceptions = (trace: string): string[] => [...trace.matchAll(CA
 export function makeTraceFilter(settings: RawSettings, shown: readonly ShownSetting[]): (trace: string) => string {
   const own = new Set(shown.flatMap(({ name, value }) => [name, ...(value?.split(/\s*,\s*/) ?? [])]));
   const hidden = Object.entries(settings).filter(([name, value]) => name !== "name" && tryShowValue(name, value) === undefined);
-  // A password can be a common word.
+  // A password can be a common word, or equal a shown value.
   const suspect = new Set(hidden.flatMap(([, value]) => splitWords(value ?? "")));
   const isKnown = (token: string): boolean => {
     if (token.length > MAX_WORD_LENGTH) return false;
     const word = token.replace(/^["'([]{1,2}/, "").replace(/(?<!\[)["')\]]{0,2}[.,:;!]?$/, "");
     const lower = word.toLowerCase();
+    // A switch may follow its name, as in schemas.enable=false.
+    const name = word.replace(/=(?:true|false)$/, "");
+    if (KNOWN_NAMES.has(name) && !own.has(word)) return !hidden.some(([, value]) => value?.toLowerCase().includes(name.toLowerCase()));
     return word !== "" && (own.has(word) || COMMON_WORDS.has(lower)) && !suspect.has(lower);
   };
   const showMessage = (message: string): string => {

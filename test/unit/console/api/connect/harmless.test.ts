@@ -50,3 +50,22 @@ test("only exceptions and frames are left of the lines of a trace", () => {
   const expected = [lines[0], lines[1], "Caused by: a.InnerError: Invalid key …", lines[7]].join("\n");
   expect([filter(lines.join("\n")), filter(lines.join("\r\n")), filter("hunter2")]).toEqual([expected, expected, "…"]);
 });
+
+test("an error keeps the setting that it tells the user to change", () => {
+  const trace = `a.DataException: JsonConverter with schemas.enable requires "schema" and "payload" fields. Set schemas.enable=false.`;
+  expect(filter(trace, { "db.password": "hunter2" })).toBe(trace);
+  expect(filter("a.BadException: Set schemas.enable=hunter2")).toBe("a.BadException: Set …");
+  expect(filter("a.BadException: Bad password JsonConverter", { "db.password": "JsonConverter" })).toBe("a.BadException: Bad password …");
+});
+
+test("the quantities, switches and modes of a plugin are shown, unless their name or form could be a secret's", () => {
+  const shown = { "auto.create": "true", "batch.size": "3000", "insert.mode": "upsert" };
+  expect(showSettings(shown).map(({ value }) => value)).toEqual(Object.values(shown));
+  const hidden = { "batch.size": "hunter2", "card.pin": "1234", "db.password": "true", "insert.mode": "hunter2", "secret.bytes": "1234" };
+  expect(showSettings(hidden).filter(({ value }) => value !== null)).toEqual([]);
+});
+
+test.each(["3000", "record_key"])("the password %s is hidden, although another setting has that value", (password) => {
+  const settings = { "batch.size": "3000", "pk.mode": "record_key", "db.password": password };
+  expect(filter(`a.BadException: Bad password ${password}`, settings)).toBe("a.BadException: Bad password …");
+});
