@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import { browserMissing, canBrowse, launchBrowser, Tab, type TabOptions } from "../../support/browser.ts";
+import { FakeConnect } from "../../support/fake-connect.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";
 import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
@@ -109,4 +110,23 @@ check("the page stops saying that the cluster is healthy when its broker is gone
   await tab.page.getByRole("heading", { name: "The broker does not respond" }).waitFor();
   // Chromium logs each failed connection.
   expect(tab.problems.splice(0).filter((problem) => !problem.includes("net::ERR_"))).toEqual([]);
+});
+
+check("a failed connector needs attention", async () => {
+  await using connect = new FakeConnect();
+  connect.add("working");
+  connect.add("archive", {}, "a.BadException: failed");
+  await using stack = new AsyncDisposableStack();
+  const folder = stack.use(new TemporaryFolder("overview-connect")).path;
+  const settings = { wal: `file:${folder}/wal?size=64MiB`, "console.connect.urls": connect.url };
+  const own = stack.use(await WeirProcess.start({ folder, settings }));
+  await using tab = await Tab.open(browser, `http://127.0.0.1:${own.httpPort}`);
+  const { page } = tab;
+  await page.goto("/");
+  await page.getByRole("heading", { name: "The brokers are healthy, but a connector needs attention" }).waitFor();
+  const text = await page.getByRole("list", { name: "What needs attention" }).textContent();
+  expect(text).toContain("Connector archive has 1 failed task.");
+  expect(text).not.toContain("working");
+  await page.getByRole("link", { name: "Show failures" }).click();
+  await page.getByRole("row", { name: /1 task failed/ }).waitFor();
 });

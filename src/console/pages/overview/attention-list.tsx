@@ -10,6 +10,7 @@ const SEVERITIES = { error: ["danger", "Error"], warning: ["warning", "Warning"]
 const FIRST_SHOWN = 4;
 
 function listLinks({ code, broker, group, topic }: Attention): (readonly [string, string])[] {
+  if (code === "connector-failed") return [["Show failures", "/connectors"]];
   if (topic !== undefined && code.startsWith("table-")) return [["Show table", `${topicUrl(topic)}/table`]];
   return [
     ...(broker === null ? [] : [["Show brokers", "/brokers"] as const]),

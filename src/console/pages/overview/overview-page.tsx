@@ -33,6 +33,7 @@ import {
   useServerEvent,
 } from "../kit/kit.ts";
 import { EventsCard } from "./events-card.tsx";
+import { HealthWithConnectors } from "./failed-connectors.tsx";
 import { Health } from "./health.tsx";
 import { HistoryCharts } from "./history-charts.tsx";
 import { NoPermissions } from "./no-permissions.tsx";
@@ -161,7 +162,7 @@ function Content({ cluster }: { cluster: ClusterOverview }) {
   }
   return (
     <>
-      <Health cluster={cluster} />
+      {session.value?.showsConnectors ? <HealthWithConnectors cluster={cluster} /> : <Health cluster={cluster} />}
       {cluster.counts.topics === 0 ? (
         <>
           <Welcome />
