@@ -145,7 +145,8 @@ function judgeBroker({ id, state, takeover, waiting = [], degraded, survives, ma
   }
   if (degraded) note("warning", "wal-degraded", `The WAL of broker ${id} is degraded: ${degraded}.`);
   if (survives === "nothing" && state !== "stopped" && state !== "left") {
-    note("info", "wal-volatile", `The WAL of broker ${id} is in memory.`, "A crash loses the records that are not uploaded yet.");
+    const loss = "With --memory, any stop loses all topics and records. Otherwise a crash loses the records that are not uploaded yet.";
+    note("info", "wal-volatile", `The WAL of broker ${id} is in memory.`, loss);
   }
   if (marks.includes("slow")) note("warning", "broker-slow", `Broker ${id} commits much more slowly than the others.`, "Check its volume.");
   if (marks.includes("notice")) note("warning", "broker-notice", `The cloud has announced that the machine of broker ${id} may end.`);

@@ -55,3 +55,9 @@ test("a stuck application does not get the headline of a lost broker", () => {
   expect(headline(["table-stopped"])).toBe("The brokers are healthy, but a table needs attention");
   expect(headline(["group-stuck"], [lost])).toBe("The cluster is degraded");
 });
+
+test("the note on a WAL in memory does not promise that --memory keeps uploaded records", () => {
+  const brokers: BrokerReportFields[] = [{ id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0, survives: "nothing" }];
+  const { attention } = judgeCluster({ offlinePartitions: 0, missing: [], cluster: { brokers, vitals: new Map() } });
+  expect(attention[0]?.remedy).toContain("With --memory, any stop loses all");
+});
