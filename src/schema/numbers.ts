@@ -57,6 +57,13 @@ export function toCanonicalNumber(text: string): string {
   return `${sign}${digits.slice(0, wholeDigits).padEnd(wholeDigits, "0")}.${digits.slice(wholeDigits) || "0"}`;
 }
 
+/** As a Java program writes the number after it has parsed it: 19.90 becomes 19.9. An integer stays exact. Others are rounded to a double. */
+export function toJavaNumber(text: string): string {
+  if (!/[.eE]/.test(text)) return toCanonicalNumber(text);
+  const value = Number(text);
+  return Number.isFinite(value) && !Object.is(value, -0) ? toCanonicalNumber(value.toExponential()) : showDouble(value);
+}
+
 /** JSON has no numbers for these, so they are strings. */
 export function isNonFiniteName(value: ExactJson): value is string {
   return value === "NaN" || value === "Infinity" || value === "-Infinity";

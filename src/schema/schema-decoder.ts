@@ -6,7 +6,17 @@
  * - "schema-too-costly": the work has exceeded the limit of time or memory.
  * - "decoder-unavailable" (retryable): the process cannot be started, or too much work is waiting.
  */
-import type { Direction, EntityTags, Incompatibility, MapPositions, Policy, SchemaForm, SchemaSource, TagChange } from "./schema.ts";
+import type {
+  Dialect,
+  Direction,
+  EntityTags,
+  Incompatibility,
+  MapPositions,
+  Policy,
+  SchemaForm,
+  SchemaSource,
+  TagChange,
+} from "./schema.ts";
 
 /** For one record. */
 export type Converted<Value> = { readonly value: Value } | { readonly problem: string };
@@ -24,7 +34,12 @@ export interface SchemaDecoder {
   changeTags(schema: SchemaSource, changes: readonly TagChange[]): Promise<string>;
   /** A record that is wrong or too costly has a problem, and does not affect the others. */
   decode(schema: SchemaSource, payloads: readonly Uint8Array[], messageName?: string): Promise<readonly Converted<string>[]>;
-  encode(schema: SchemaSource, texts: readonly string[], messageName?: string): Promise<readonly Converted<Uint8Array>[]>;
+  encode(
+    schema: SchemaSource,
+    texts: readonly string[],
+    messageName?: string,
+    dialect?: Dialect,
+  ): Promise<readonly Converted<Uint8Array>[]>;
   makeExample(schema: SchemaSource, messageName?: string): Promise<string>;
   /** Ends the process. Open and later calls reject. */
   close(): void;

@@ -101,6 +101,9 @@ export interface Incompatibility {
   readonly remedy: string;
 }
 
+/** How the JSON of a record is read where Confluent's REST Proxy differs from what `decode` writes. docs/http-api.md has the differences. */
+export type Dialect = "rest-proxy";
+
 /** A schema or a record is wrong or beyond a limit. The message says where and why, and never holds more than a line of the input. */
 export class SchemaError extends Error {
   override readonly name = "SchemaError";
@@ -123,7 +126,7 @@ export interface SchemaFormat<Parsed> {
   /** JSON text on one line. No number is rounded. With `messageName`, a Protobuf payload has no indexes, and no undeclared field. */
   decode(schema: Parsed, payload: Uint8Array, messageName?: string): string;
   /** Accepts what `decode` returns. `messageName` chooses among Protobuf's messages, by name or by indexes such as "1.0". The default is the first one. */
-  encode(schema: Parsed, json: string, messageName?: string): Uint8Array;
+  encode(schema: Parsed, json: string, messageName?: string, dialect?: Dialect): Uint8Array;
   /** JSON text for `encode`, for a person to fill in. */
   makeExample?(schema: Parsed, messageName?: string): string;
 }

@@ -25,6 +25,6 @@ export const avroFormat: SchemaFormat<AvroSchema> = {
   listNames: ({ root }) => getBranches(root).flatMap((branch) => (isNamed(branch) ? [branch.fullName] : [])),
   openTags,
   decode: ({ root }, payload) => decodeRecord(root, payload),
-  encode: ({ root }, json) => encodeRecord(root, json),
+  encode: ({ root }, json, _messageName, dialect) => encodeRecord(root, json, dialect),
   makeExample: ({ root }) => printExactJson(makeExample(root)),
 };

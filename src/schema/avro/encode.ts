@@ -4,7 +4,7 @@ import { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber, type ExactObject, parseExactJson } from "../exact-json.ts";
 import { MAX_DECODED_BYTES, MAX_DEPTH } from "../limits.ts";
 import { fitsBits, isNonFiniteName, tryScale } from "../numbers.ts";
-import { SchemaError } from "../schema.ts";
+import { type Dialect, SchemaError } from "../schema.ts";
 import { BadValue, BinaryWriter } from "./binary.ts";
 import { hasValidDefault } from "./defaults.ts";
 import { tryGetBytesNotation, tryGetTimeNotation } from "./logical-types.ts";
@@ -15,10 +15,11 @@ import { quote, quoteAll, showValue } from "./wording.ts";
 
 /**
  * - plain: as a person writes it.
+ * - standard: the REST Proxy's. A string for a decimal is its bytes, as in Avro's JSON encoding. "12" is 0x3132, which is 12594.
  * - wrapped: directly within a wrapper. A string for a decimal is its bytes there, as in Avro's JSON encoding.
  * - default: as in a schema. Logical types and wrappers do not exist, and a union takes the first branch that fits.
  */
-type Notation = "plain" | "wrapped" | "default";
+type Notation = "plain" | "standard" | "wrapped" | "default";
 
 /** Defaults and the branches of unions can make the work much larger than the text. */
 const FREE_STEPS = 200_000;
@@ -28,11 +29,14 @@ const FAILED_TRY_STEPS = 20;
 /** A plain value is offered to the branches that would change it least first. */
 const RANKS: Readonly<Partial<Record<Branch["kind"], number>>> = { bytes: 1, fixed: 1, double: 2, float: 3 };
 
-export function encodeRecord(root: AvroType, json: string): Uint8Array {
+export function encodeRecord(root: AvroType, json: string, dialect?: Dialect): Uint8Array {
   if (Buffer.byteLength(json) > MAX_DECODED_BYTES) throw new SchemaError(`The record has more than ${MAX_DECODED_BYTES} bytes.`);
   // Each level may have a wrapper.
   const value = parseExactJson(json, "The record", 2 * MAX_DEPTH + 2);
-  const encoder = new Encoder(Math.min(MAX_STEPS, FREE_STEPS + STEPS_PER_CHARACTER * json.length));
+  const encoder = new Encoder(
+    Math.min(MAX_STEPS, FREE_STEPS + STEPS_PER_CHARACTER * json.length),
+    dialect === "rest-proxy" ? "standard" : "plain",
+  );
   try {
     return encoder.writeRoot(root, value);
   } catch (error) {
@@ -51,22 +55,27 @@ class Encoder {
   readonly path: Step[] = [];
   readonly #output = new BinaryWriter();
   readonly #budget: Budget;
+  /** Of the root, and of fields and elements. */
+  readonly #notation: Notation;
+  /** Within a value of a union that has no wrapper. The names of its fields then choose the branch. */
+  #isGuessing = false;
 
-  constructor(steps: number) {
+  constructor(steps: number, notation: Notation) {
+    this.#notation = notation;
     this.#budget = new Budget(steps, "The record takes too much work to encode. Wrap the values of unions, and write more of the fields.");
   }
 
   writeRoot(root: AvroType, value: ExactJson): Uint8Array {
     // Serializers write a record of the type bytes as it is, without a length.
-    if (root.kind === "bytes") return new Uint8Array(toBytes(root, value, "plain"));
-    this.#write(root, value, "plain");
+    if (root.kind === "bytes") return new Uint8Array(toBytes(root, value, this.#notation));
+    this.#write(root, value, this.#notation);
     return this.#output.copy();
   }
 
   #write(type: AvroType, value: ExactJson, notation: Notation): void {
     const text = value instanceof ExactNumber ? value.text : value;
     this.#budget.spend(1 + (typeof text === "string" ? text.length >> 5 : 0));
-    const inner = notation === "wrapped" ? "plain" : notation;
+    const inner = notation === "default" ? notation : this.#notation;
     if (type.kind === "union") this.#writeUnion(type, value, notation);
     else if (type.kind === "record") this.#writeRecord(type, value, inner);
     else if ("element" in type) this.#writeCollection(type, value, inner);
@@ -139,7 +148,10 @@ class Encoder {
     if (!(value instanceof Map)) throw expected(`an object for the record ${quote(fullName)}`, value);
     if (notation !== "default") {
       this.#budget.spend(value.size);
-      for (const key of value.keys()) if (!fields.has(key)) throw new BadValue(`The record ${quote(fullName)} has no field ${quote(key)}.`);
+      const unknown = value.keys().find((key) => !fields.has(key));
+      // Beside a missing field, an unknown one is probably misspelled, and the default would replace its value.
+      const isIgnored = () => notation === "standard" && !this.#isGuessing && fields.keys().every((name) => value.has(name));
+      if (unknown !== undefined && !isIgnored()) throw new BadValue(`The record ${quote(fullName)} has no field ${quote(unknown)}.`);
     }
     for (const field of fields.values()) {
       const member = value.get(field.name);
@@ -211,8 +223,10 @@ class Encoder {
   #tryInTurn(union: UnionType, indexes: Iterable<number>, value: ExactJson, notation: Notation, failures: Failure[]): boolean {
     const start = this.#output.length;
     const depth = this.path.length;
+    const wasGuessing = this.#isGuessing;
     for (const index of indexes) {
       try {
+        this.#isGuessing = wasGuessing || notation === "plain";
         this.#output.writeLong(index);
         this.#write(union.branches[index]!, value, notation);
         return true;
@@ -221,6 +235,8 @@ class Encoder {
         this.#budget.spend(FAILED_TRY_STEPS);
         this.#output.length = start;
         failures.push({ error, steps: this.path.splice(depth) });
+      } finally {
+        this.#isGuessing = wasGuessing;
       }
     }
     return false;
@@ -266,8 +282,14 @@ function toBytes(type: Branch, value: ExactJson, notation: Notation): Uint8Array
   const wrapped = isDecimal && value instanceof Map && value.size === 1 ? value.get(getBranchName(type)) : undefined;
   if (wrapped !== undefined) return toBytes(type, wrapped, "wrapped");
   const size = type.kind === "fixed" ? type.size : undefined;
-  const mayBeRaw = typeof value === "string" && (!isDecimal || notation === "wrapped");
-  if (mayBeRaw && value.length === (size ?? value.length) && !/[\u0100-\uffff]/.test(value)) return Buffer.from(value, "latin1");
+  const fits = typeof value === "string" && value.length === (size ?? value.length) && !/[\u0100-\uffff]/.test(value);
+  const raw = fits ? Buffer.from(value, "latin1") : undefined;
+  if (isDecimal && notation === "standard" && typeof value === "string") {
+    // An amount in quotes, such as "12.30", is mostly too large as bytes. Storing it as the amount would hide that shorter ones change.
+    if (raw !== undefined && (logical?.tryShow(raw) !== undefined || logical?.tryRead(value) === undefined)) return raw;
+    throw expected("a number without quotes, or a string with one character for each byte of the unscaled decimal", value);
+  }
+  if (raw !== undefined && (!isDecimal || notation === "wrapped")) return raw;
   const bytes = logical?.tryRead(value);
   if (bytes !== undefined) return bytes;
   throw expected(

@@ -113,7 +113,7 @@ function perform(task: Task, parsed: readonly Parsed[], record: Buffer): Uint8Ar
     case "check":
       throw new Error("Only the checker process checks batches.");
     case "encode":
-      return limit(format.encode(schema, record.toString(), task.messageName), MAX_VALUE_BYTES);
+      return limit(format.encode(schema, record.toString(), task.messageName, task.dialect), MAX_VALUE_BYTES);
   }
 }
 

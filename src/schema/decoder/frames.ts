@@ -20,7 +20,7 @@
  */
 import { frame, LENGTH_BYTES, type Message, MessageReader } from "../../machine/child-frames.ts";
 import { MAX_DECODED_BYTES } from "../limits.ts";
-import type { Direction, Policy, SchemaForm, SchemaSource, SchemaType, TagChange } from "../schema.ts";
+import type { Dialect, Direction, Policy, SchemaForm, SchemaSource, SchemaType, TagChange } from "../schema.ts";
 import type { SchemaId } from "../wire-format.ts";
 
 export interface ChildLimits {
@@ -45,7 +45,7 @@ export type Task =
   | { readonly verb: "changeTags"; readonly changes: readonly TagChange[] }
   | { readonly verb: "listNames" | "listFields" | "listTags" | "locateMaps" }
   | { readonly verb: "decode"; readonly messageName?: string | undefined }
-  | { readonly verb: "encode" | "makeExample"; readonly messageName: string | undefined };
+  | { readonly verb: "encode" | "makeExample"; readonly messageName: string | undefined; readonly dialect?: Dialect | undefined };
 
 export const countSchemas = (task: Task): number => (task.verb === "check" ? task.ids.length : task.verb === "compare" ? 2 : 1);
 export const hasRecords = ({ verb }: Task): boolean => verb === "decode" || verb === "encode" || verb === "check";

@@ -6,6 +6,7 @@ import { startConfinedProcess } from "../../machine/confined-process.ts";
 import { listRunningProgram } from "../../machine/own-program.ts";
 import { MAX_INCOMPATIBILITIES, MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES } from "../limits.ts";
 import {
+  type Dialect,
   type Direction,
   ENTITY_TYPES,
   type EntityTags,
@@ -83,8 +84,13 @@ export class ProcessDecoder implements SchemaDecoder {
     });
   }
 
-  encode(schema: SchemaSource, texts: readonly string[], messageName?: string): Promise<readonly Converted<Uint8Array>[]> {
-    return this.#run({ verb: "encode", messageName }, [schema], texts, (body) => new Uint8Array(body));
+  encode(
+    schema: SchemaSource,
+    texts: readonly string[],
+    messageName?: string,
+    dialect?: Dialect,
+  ): Promise<readonly Converted<Uint8Array>[]> {
+    return this.#run({ verb: "encode", messageName, dialect }, [schema], texts, (body) => new Uint8Array(body));
   }
 
   makeExample(schema: SchemaSource, messageName?: string): Promise<string> {

@@ -2,8 +2,8 @@
 import { type DescExtension, type DescField, type DescMessage, type JsonValue, type Registry, ScalarType } from "@bufbuild/protobuf";
 import { hasCustomJsonRepresentation, isWrapperDesc } from "@bufbuild/protobuf/wkt";
 import { type ExactJson, ExactNumber } from "../../exact-json.ts";
-import { showFloat, tryScale } from "../../numbers.ts";
-import { SchemaError } from "../../schema.ts";
+import { showFloat, toJavaNumber, tryScale } from "../../numbers.ts";
+import { type Dialect, SchemaError } from "../../schema.ts";
 import { clip, show } from "../origin.ts";
 import { getIntegerRange } from "../syntax/literals.ts";
 import { findAnyType } from "./check-wire.ts";
@@ -18,8 +18,10 @@ export function fromLibrary(message: DescMessage, json: JsonValue, registry: Reg
 }
 
 /** A 64-bit integer becomes a string, which the library reads exactly. */
-export function toLibrary(message: DescMessage, json: ExactJson, registry: Registry): JsonValue {
-  return toPlain(new Walk(registry, prepareNumber).convertMessage(message, json, message.name));
+export function toLibrary(message: DescMessage, json: ExactJson, registry: Registry, dialect?: Dialect): JsonValue {
+  return toPlain(
+    new Walk(registry, dialect === "rest-proxy" ? prepareLeniently : prepareNumber).convertMessage(message, json, message.name),
+  );
 }
 
 const fieldsOfMessages = new WeakMap<DescMessage, ReadonlyMap<string, DescField>>();
@@ -81,6 +83,14 @@ class Walk {
 function shortenFloat(type: ScalarType, json: ExactJson): ExactJson {
   const isFloat = type === ScalarType.FLOAT && json instanceof ExactNumber && Number(json.text) !== 0;
   return isFloat ? new ExactNumber(showFloat(Number(json.text))) : json;
+}
+
+/** Java's parser takes any scalar for a string, and a boolean in quotes. */
+function prepareLeniently(type: ScalarType, json: ExactJson, path: string): ExactJson {
+  if (type === ScalarType.STRING && json instanceof ExactNumber && Number.isFinite(Number(json.text))) return toJavaNumber(json.text);
+  if (type === ScalarType.STRING && typeof json === "boolean") return String(json);
+  if (type === ScalarType.BOOL && (json === "true" || json === "false")) return json === "true";
+  return prepareNumber(type, json, path);
 }
 
 function prepareNumber(type: ScalarType, json: ExactJson, path: string): ExactJson {

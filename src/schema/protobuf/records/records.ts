@@ -15,7 +15,7 @@ import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import * as wkt from "@bufbuild/protobuf/wkt";
 import { parseExactJson, printExactJson } from "../../exact-json.ts";
 import { MAX_DECODED_BYTES, MAX_DEPTH } from "../../limits.ts";
-import { SchemaError } from "../../schema.ts";
+import { type Dialect, SchemaError } from "../../schema.ts";
 import { translateErrors } from "../library-errors.ts";
 import type { LinkedSchema } from "../link/link.ts";
 import { getLocalName, listMessages, type MessageType } from "../model.ts";
@@ -65,13 +65,13 @@ export function decodeMessage(schema: LinkedSchema, message: MessageType, bytes:
   });
 }
 
-export function encodeRecord(schema: LinkedSchema, text: string, messageName: string | undefined): Uint8Array {
+export function encodeRecord(schema: LinkedSchema, text: string, messageName: string | undefined, dialect?: Dialect): Uint8Array {
   const message = findMessage(schema, messageName);
   if (Buffer.byteLength(text) > MAX_DECODED_BYTES) throw refuseSize();
   // A repeated message takes two levels of JSON.
   const json = parseExactJson(text, "The record", 2 * MAX_DEPTH);
   return useLibrary(schema, message, (type, registry) => {
-    const bytes = toBinary(type, fromJson(type, toLibrary(type, json, registry), { registry, recursionLimit: 2 * MAX_DEPTH }));
+    const bytes = toBinary(type, fromJson(type, toLibrary(type, json, registry, dialect), { registry, recursionLimit: 2 * MAX_DEPTH }));
     checkWire(type, bytes, registry);
     return writeMessageIndexes(schema, message, new BinaryWriter()).raw(bytes).finish();
   });
