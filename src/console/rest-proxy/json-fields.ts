@@ -5,7 +5,6 @@ import { trimLine } from "../../client/records/record-lines.ts";
 import { type ExactJson, ExactNumber, parseExactJson } from "../../schema/exact-json.ts";
 import { SchemaError } from "../../schema/schema.ts";
 import { MAX_STRUCTURE_BYTES } from "../api/records/parse-records.ts";
-import { MAX_RECORDS } from "../api/records/record-schemas.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 const MAX_INT = 2 ** 31 - 1;
@@ -65,6 +64,12 @@ export class Fields {
     throw this.reject(field, "must be a whole number from 0");
   }
 
+  /** No schema has an id below 1. Typed languages send 0 or -1 for a field that is not set. */
+  getSchemaId(field: string): number | undefined {
+    const json = this.get(field);
+    return json instanceof ExactNumber && Number(json.text) <= 0 ? undefined : this.getInt(field);
+  }
+
   /** In any case. */
   getChoice<Choice extends string>(field: string, choices: readonly Choice[]): Choice | undefined {
     const text = this.getText(field)?.toUpperCase();
@@ -83,7 +88,12 @@ export class Fields {
 }
 
 /** The items of the array `list` stay unparsed, so that the event loop gets turns between them. `others`: the other fields of the body. */
-export function splitBody(whole: Buffer, list: string, others: readonly string[]): { readonly body: Fields; readonly items: Buffer[] } {
+export function splitBody(
+  whole: Buffer,
+  list: string,
+  others: readonly string[],
+  maxItems: number,
+): { readonly body: Fields; readonly items: Buffer[] } {
   const json = trimLine(whole);
   const pieces = [...splitInside(json, true).take(MAX_BODY_PIECES)];
   const quoted = Buffer.from(`"${list}"`);
@@ -93,8 +103,8 @@ export function splitBody(whole: Buffer, list: string, others: readonly string[]
   const body = new Fields(parseJson(rest, "the body"), "the body", [list, ...others]);
   const emptied = body.get(list);
   if (array === undefined || !Array.isArray(emptied) || emptied.length > 0) throw body.reject(list, "must be an array, and occur once");
-  const items = [...splitInside(array, false).take(MAX_RECORDS + 1)];
+  const items = [...splitInside(array, false).take(maxItems + 1)];
   if (items.length === 0) throw body.reject(list, "must not be empty");
-  if (items.length > MAX_RECORDS) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than ${MAX_RECORDS} records`);
+  if (items.length > maxItems) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than ${maxItems} records`);
   return { body, items };
 }

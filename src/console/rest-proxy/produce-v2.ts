@@ -3,15 +3,14 @@ import { Turns } from "../../base/turns.ts";
 import { printExactJson } from "../../schema/exact-json.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import { Fields, parseJson, splitBody } from "./json-fields.ts";
-import { findPartitionError, openTopic, type ProxyCall, writeRecords } from "./proxy-call.ts";
+import { printKey } from "./key-json.ts";
+import { chargeRecords, findPartitionError, MAX_BODY_RECORDS, openTopic, type ProxyCall, writeRecords } from "./proxy-call.ts";
 import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
 import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS } from "./proxy-schemas.ts";
 
 const PARTS = ["key", "value"] as const;
 const SCHEMA_FIELDS = PARTS.flatMap((part) => [`${part}_schema`, `${part}_schema_id`]);
 const CONTENT_TYPE = /^application\/(?:json|octet-stream|vnd\.kafka(?:\.(binary|json|avro|protobuf|jsonschema))?(?:\.v[12])?\+json)$/;
-/** The `error_code` of one record. */
-const [NOT_RETRIABLE, RETRIABLE] = [1, 2];
 
 /** A string is JSON that a schema will encode. */
 type Draft = Record<RecordPart, Uint8Array | string | null> & { readonly name: string; readonly partition: number | undefined };
@@ -26,7 +25,8 @@ export interface RequestV2 {
 export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Response> {
   const format = readFormat(request.contentType);
   const turns = new Turns(call.services.clock, "an import");
-  const { body, items } = splitBody(request.body, "records", SCHEMA_FIELDS);
+  const { body, items } = splitBody(request.body, "records", SCHEMA_FIELDS, MAX_BODY_RECORDS);
+  chargeRecords(call, items.length);
   const drafts: Draft[] = [];
   for (const item of items) {
     if (turns.isOver) await turns.next();
@@ -50,13 +50,18 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
   const results = await writeRecords(call, topic, records);
   const offsets = results.map((result) =>
     result instanceof ProxyError
-      ? { partition: null, offset: null, error_code: result.isRetriable ? RETRIABLE : NOT_RETRIABLE, error: result.message }
+      ? { partition: null, offset: null, error_code: toRecordCode(result), error: result.message }
       : { partition: result.partition, offset: result.offset, error_code: null, error: null },
   );
   if (!results.every((result) => result instanceof ProxyError)) return Response.json({ offsets, ...ids });
   // Many clients look only at the status.
   const first = results[0]!;
   return Response.json({ ...first.toJSON(), offsets, ...ids }, { status: first.status, headers: first.headers });
+}
+
+function toRecordCode({ status, errorCode, isRetriable }: ProxyError): number {
+  if (status === 401 || status === 403) return errorCode;
+  return isRetriable ? ProxyCodes.RETRIABLE : ProxyCodes.NOT_RETRIABLE;
 }
 
 function readFormat(contentType: string): string {
@@ -73,13 +78,14 @@ function readRecord(json: Buffer, name: string, format: string, ofPath: number |
   const readPart = (part: RecordPart): Draft[RecordPart] => {
     const data = fields.get(part);
     if (format === "BINARY" || data === undefined) return fields.getBase64(part);
-    return format === "JSON" ? Buffer.from(printExactJson(data)) : printExactJson(data);
+    return format === "JSON" ? Buffer.from(part === "key" ? printKey(data) : printExactJson(data)) : printExactJson(data);
   };
   return { name, partition, key: readPart("key"), value: readPart("value") };
 }
 
 function readSchema(body: Fields, part: RecordPart, format: string, drafts: readonly Draft[]): NamedSchema | undefined {
-  const [type, id, text] = [SCHEMA_FORMATS[format], body.getInt(`${part}_schema_id`), body.getText(`${part}_schema`)];
+  // Typed languages send 0 and "" for the fields that are not set.
+  const [type, id, text] = [SCHEMA_FORMATS[format], body.getSchemaId(`${part}_schema_id`), body.getText(`${part}_schema`) || undefined];
   if ((id ?? text) !== undefined) {
     if (type !== undefined) return { part, type, id, text };
     throw body.reject(`the schema of the ${part}`, "needs a Content-Type with avro, protobuf or jsonschema");
@@ -99,5 +105,5 @@ async function encodePart(schemas: ProxySchemas, named: NamedSchema, drafts: rea
     if (result instanceof ProxyError) throw result;
     filled[at]![part] = result;
   }
-  return found.encoder.id;
+  return found.id;
 }

@@ -2,12 +2,23 @@
 import { z } from "zod";
 import { Turns } from "../../base/turns.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
-import { type ExactJson, printExactJson } from "../../schema/exact-json.ts";
+import { type ExactJson, ExactNumber, printExactJson } from "../../schema/exact-json.ts";
+import { trySplitDecimal } from "../../schema/numbers.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import { MAX_RECORD_HEADERS, MAX_RECORDS } from "../api/records/record-schemas.ts";
 import { Fields, parseJson, splitBody } from "./json-fields.ts";
+import { printKey } from "./key-json.ts";
 import { ObjectCutter } from "./object-cutter.ts";
-import { findPartitionError, type NewRecord, openTopic, type ProxyCall, type Stored, writeRecords } from "./proxy-call.ts";
+import {
+  chargeRecords,
+  findPartitionError,
+  MAX_BODY_RECORDS,
+  type NewRecord,
+  openTopic,
+  type ProxyCall,
+  type Stored,
+  writeRecords,
+} from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
 import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS, STRATEGIES, toFormat } from "./proxy-schemas.ts";
 
@@ -15,6 +26,8 @@ const RECORD_FIELDS = ["partition_id", "headers", "key", "value", "timestamp"];
 const SCHEMA_FIELDS = ["subject", "subject_name_strategy", "schema_id", "schema_version", "schema"];
 const FORMATS = ["BINARY", "JSON", "STRING", ...Object.keys(SCHEMA_FORMATS)];
 const Timestamp = z.iso.datetime({ offset: true });
+/** The end of the range of a Date. */
+const MAX_TIME_MS = 8.64e15;
 
 export interface Target {
   /** It is not checked, so that producers keep the id of their former cluster. */
@@ -40,14 +53,20 @@ type Report = ReturnType<typeof toReport> | ProxyError;
 export const printReports = (reports: readonly Report[]): string =>
   reports.map((report) => `${JSON.stringify(report instanceof ProxyError ? report : { error_code: 200, ...report })}\r\n`).join("");
 
-/** For a body with a length. Many clients look only at the status, so it is that of the first error if no record is stored. */
+/**
+ * For a body with a length. As at the REST Proxy, a wrong record leaves the status at 200. Many clients look only at the status, so it does
+ * show that nothing was stored for want of a permission, or for a reason that a retry can overcome.
+ */
 export async function produceV3(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
   const cutter = new ObjectCutter();
-  const objects = [...cutter.cut(body).take(MAX_RECORDS + 1)];
-  if (objects.length > MAX_RECORDS) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than ${MAX_RECORDS} records`);
+  const objects = [...cutter.cut(body).take(MAX_BODY_RECORDS + 1)];
+  if (objects.length > MAX_BODY_RECORDS) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than ${MAX_BODY_RECORDS} records`);
   cutter.expectEnd();
+  chargeRecords(call, objects.length, target.clusterId.length + target.topic.length);
   const reports = await produceObjects(call, target, objects);
-  const failure = reports.every((report) => report instanceof ProxyError) ? reports[0] : undefined;
+  const errors = reports.filter((report) => report instanceof ProxyError);
+  const failure =
+    errors.length < reports.length ? undefined : errors.find(({ isRetriable, status }) => isRetriable || [401, 403, 408].includes(status));
   return new Response(printReports(reports), { status: failure?.status ?? 200, headers: failure?.headers ?? {} });
 }
 
@@ -58,7 +77,7 @@ export function produceObjects(call: ProxyCall, target: Target, objects: readonl
 export async function produceBatch(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
   const turns = new Turns(call.services.clock, "an import");
   const entries = new Map<string, Fields>();
-  for (const json of splitBody(body, "entries", []).items) {
+  for (const json of splitBody(body, "entries", [], MAX_RECORDS).items) {
     if (turns.isOver) await turns.next();
     const name = `entry ${entries.size + 1}`;
     const fields = new Fields(parseJson(json, name), name, ["id", ...RECORD_FIELDS]);
@@ -127,9 +146,9 @@ async function encodeParts(call: ProxyCall, topic: string, part: RecordPart, dra
     try {
       const schemas = new ProxySchemas(call, topic);
       const found = await schemas.find(group[0]![part]!.pending!.schema);
-      const [{ subject, encoder }, version] = [found, await schemas.findVersion(found)];
-      if (version === undefined) throw invalid(`${part}: the subject ${subject} does not have schema ${encoder.id}`);
-      const format = { type: toFormat(encoder.type), subject, schema_id: encoder.id, schema_version: version };
+      const [{ subject, id, source }, version] = [found, await schemas.findVersion(found)];
+      if (version === undefined) throw invalid(`${part}: the subject ${subject} does not have schema ${id}`);
+      const format = { type: toFormat(source.type), subject, schema_id: id, schema_version: version };
       const inputs = group.map((draft) => ({ text: draft[part]!.pending!.text, name: `the ${part}` }));
       for (const [at, result] of (await schemas.encode(found, inputs)).entries()) {
         if (result instanceof ProxyError) group[at]!.outcome = result;
@@ -142,13 +161,21 @@ async function encodeParts(call: ProxyCall, topic: string, part: RecordPart, dra
   }
 }
 
-function readRecord(fields: Fields): Draft {
-  const time = fields.get("timestamp");
+/** A number counts seconds. NaN: it is no time. */
+function parseTimeMs(time: ExactJson): number {
+  const seconds = time instanceof ExactNumber && time.text.length < 64 ? trySplitDecimal(time.text) : undefined;
+  // Multiplying the double would lose a millisecond of 1.001.
+  if (seconds !== undefined) return Math.floor(Number(`${seconds.sign}0${seconds.digits}e${3 - seconds.scale}`));
   // Python's str() writes a space for the T, and Java's SimpleDateFormat writes +0200.
   const iso = typeof time === "string" ? time.replace(" ", "T").replace(/([+-]\d\d)(\d\d)$/, "$1:$2") : "";
-  const timeMs = time === undefined ? undefined : Date.parse(Timestamp.safeParse(iso).data ?? "");
-  if (timeMs !== undefined && !(timeMs >= 0))
-    throw fields.reject("timestamp", "must be a time from 1970 on with a zone, such as 2024-05-31T12:30:00Z");
+  return Date.parse(Timestamp.safeParse(iso).data ?? "");
+}
+
+function readRecord(fields: Fields): Draft {
+  const time = fields.get("timestamp");
+  const timeMs = time === undefined ? undefined : parseTimeMs(time);
+  if (timeMs !== undefined && !(timeMs >= 0 && timeMs <= MAX_TIME_MS))
+    throw fields.reject("timestamp", "must be a time from 1970 on, in seconds or with a zone, such as 2024-05-31T12:30:00Z");
   return {
     partition: fields.getInt("partition_id"),
     headers: readHeaders(fields),
@@ -180,7 +207,8 @@ function readPart(json: ExactJson | undefined, part: RecordPart): Part | undefin
   if (isPlain && given.length > 0) throw fields.reject(given[0]!, `cannot be combined with the type ${format}`);
   if (data === undefined) return { bytes: null, format: { type: format } };
   if (format === "BINARY") return { bytes: fields.getBase64("data"), format: { type: format } };
-  if (isPlain) return { bytes: Buffer.from(format === "JSON" ? printExactJson(data) : fields.getText("data")!), format: { type: format } };
+  if (format === "JSON") return { bytes: Buffer.from(part === "key" ? printKey(data) : printExactJson(data)), format: { type: format } };
+  if (isPlain) return { bytes: Buffer.from(fields.getText("data")!), format: { type: format } };
 
   const choices = given.filter((field) => field.startsWith("schema"));
   if (choices.length > 1) throw fields.reject(choices.join(" and "), "exclude each other");

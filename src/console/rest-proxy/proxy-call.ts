@@ -4,6 +4,7 @@ import { partitionOfKey } from "../../client/partitioner.ts";
 import { describeMissingPartition } from "../../client/records/record-lines.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
 import type { RecordLimits } from "../api/records/record-limits.ts";
+import { MAX_RECORDS } from "../api/records/record-schemas.ts";
 import { RecordWriter } from "../api/records/write-records.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpUser } from "../users/http-user.ts";
@@ -31,6 +32,16 @@ export interface Stored {
   readonly partition: number;
   readonly offset: number;
   readonly timestampMs: number;
+}
+
+/** In a body with a length. The REST Proxy has no such limit, so it is higher than that of Weir's own API. */
+export const MAX_BODY_RECORDS = 100_000;
+/** An estimate for the objects of one record and its report. */
+const BYTES_OF_A_RECORD = 400;
+
+/** Small records take far more memory than their text. `reportBytes`: what each report repeats of the request. */
+export function chargeRecords(call: ProxyCall, count: number, reportBytes = 0): void {
+  if (count > MAX_RECORDS) call.charge((count - MAX_RECORDS) * (BYTES_OF_A_RECORD + reportBytes));
 }
 
 const NOT_SENT = new ProxyError(ProxyCodes.RETRIABLE, "the record was not sent, because an earlier record of its partition has failed");

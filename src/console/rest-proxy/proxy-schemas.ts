@@ -1,13 +1,11 @@
 /** Finds or registers the schemas that a REST Proxy request names, with the user's permissions, and encodes JSON by them. */
 import { Trouble } from "../../base/trouble.ts";
 import { RegistryRefusal } from "../../client/registry/answers.ts";
-import type { RecordCodec, RecordEncoder } from "../../client/registry/record-codec.ts";
 import { RegistryClient } from "../../client/registry/registry-client.ts";
 import { SchemaCache } from "../../client/registry/schema-cache.ts";
-import type { SchemaType } from "../../schema/schema.ts";
-import type { RecordPart } from "../../schema/wire-format.ts";
+import type { SchemaSource, SchemaType } from "../../schema/schema.ts";
+import { prefixSchemaId, type RecordPart } from "../../schema/wire-format.ts";
 import { RECORDS_AT_ONCE } from "../api/records/decode-records.ts";
-import { openCodec } from "../api/records/encode-records.ts";
 import { askAsUser } from "../api/schemas/user-registry.ts";
 import type { ProxyCall } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
@@ -15,6 +13,9 @@ import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 /** The registry's type for each format that has schemas. */
 export const SCHEMA_FORMATS: Readonly<Record<string, SchemaType>> = { AVRO: "AVRO", PROTOBUF: "PROTOBUF", JSONSCHEMA: "JSON" };
 export const STRATEGIES = ["TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"] as const;
+
+/** This keeps a call far below the decoder's limits for time and output. */
+const CHARACTERS_AT_ONCE = 2 * 1024 ** 2;
 
 /** The first of `id`, `text` and `version` counts. Without them, it is the subject's latest version. */
 export interface NamedSchema {
@@ -32,7 +33,8 @@ export interface FoundSchema {
   readonly subject: string;
   /** Undefined: the request has named an id. */
   readonly version: number | undefined;
-  readonly encoder: RecordEncoder;
+  readonly id: number;
+  readonly source: SchemaSource;
 }
 
 export const toFormat = (type: SchemaType): string => (type === "JSON" ? "JSONSCHEMA" : type);
@@ -41,48 +43,58 @@ export class ProxySchemas {
   readonly #call: ProxyCall;
   readonly #topic: string;
   readonly #registry: RegistryClient;
-  readonly #codec: RecordCodec;
+  readonly #schemas: SchemaCache;
 
   constructor(call: ProxyCall, topic: string) {
     this.#call = call;
     this.#topic = topic;
     this.#registry = new RegistryClient(askAsUser(call));
-    this.#codec = openCodec(call);
+    this.#schemas = new SchemaCache(this.#registry);
   }
 
   async find(named: NamedSchema): Promise<FoundSchema> {
     try {
       const subject = named.subject ?? (await this.#nameSubject(named));
       const { id, version } = await this.#findId(named, subject);
-      const encoder = await this.#codec.openEncoder({ subject, id });
-      if ((named.type ?? encoder.type) === encoder.type) return { subject, version, encoder };
-      throw new ProxyError(ProxyCodes.INVALID_SCHEMA, `schema ${id} is ${toFormat(encoder.type)}, and not ${toFormat(named.type!)}`);
+      const { source } = await this.#schemas.read(id, subject);
+      if ((named.type ?? source.type) === source.type) return { subject, version, id, source };
+      throw new ProxyError(ProxyCodes.INVALID_SCHEMA, `schema ${id} is ${toFormat(source.type)}, and not ${toFormat(named.type!)}`);
     } catch (error) {
       const status = error instanceof RegistryRefusal ? error.status : undefined;
       if (!(error instanceof Trouble) || status === 403) throw error;
-      const code = status === 422 || error.code === "schema-invalid" ? ProxyCodes.INVALID_SCHEMA : ProxyCodes.SCHEMA_LOOKUP_FAILED;
+      const isInvalid = status === 422 || error.code === "schema-invalid";
+      // HTTP clients retry the status 408, so only an error that can pass gets it.
+      const code = isInvalid ? ProxyCodes.INVALID_SCHEMA : error.retryable ? ProxyCodes.SCHEMA_LOOKUP_FAILED : ProxyCodes.SCHEMA_REJECTED;
       throw new ProxyError(code, `the schema of the ${named.part} cannot be registered or found: ${error.message}`);
     }
   }
 
   /** Undefined: the subject does not have the schema. */
-  async findVersion({ subject, version, encoder }: FoundSchema): Promise<number | undefined> {
-    return version ?? (await this.#registry.lookUp(subject, await this.#registry.readSchema(encoder.id, subject)))?.version;
+  async findVersion({ subject, version, id }: FoundSchema): Promise<number | undefined> {
+    return version ?? (await this.#registry.lookUp(subject, await this.#registry.readSchema(id, subject)))?.version;
   }
 
   /** `name` begins the error of a text that does not fit. */
-  async encode({ encoder }: FoundSchema, inputs: readonly { text: string; name: string }[]): Promise<(Uint8Array | ProxyError)[]> {
+  async encode({ id, source }: FoundSchema, inputs: readonly { text: string; name: string }[]): Promise<(Uint8Array | ProxyError)[]> {
     const outputs: (Uint8Array | ProxyError)[] = [];
     while (outputs.length < inputs.length) {
-      const some = inputs.slice(outputs.length, outputs.length + RECORDS_AT_ONCE);
+      const some: { text: string; name: string }[] = [];
+      let characters = 0;
+      for (const input of inputs.slice(outputs.length, outputs.length + RECORDS_AT_ONCE)) {
+        some.push(input);
+        characters += input.text.length;
+        if (characters >= CHARACTERS_AT_ONCE) break;
+      }
+      const texts = some.map(({ text }) => text);
+      const results = await this.#call.services.getSchemaDecoder().encode(source, texts, undefined, "rest-proxy");
       let growthBytes = 0;
-      for (const [at, result] of (await encoder.encode(some.map(({ text }) => text))).entries()) {
+      for (const [at, result] of results.entries()) {
         const { text, name } = some[at]!;
         if ("value" in result) growthBytes += result.value.length - text.length;
         outputs.push(
           "value" in result
-            ? result.value
-            : new ProxyError(ProxyCodes.CONVERSION_FAILED, `${name} does not fit schema ${encoder.id}: ${result.problem}`),
+            ? prefixSchemaId(id, result.value)
+            : new ProxyError(ProxyCodes.MALFORMED, `${name} does not fit schema ${id}: ${result.problem}`),
         );
       }
       // A schema's defaults can make a record far larger than its text.
@@ -93,16 +105,23 @@ export class ProxySchemas {
 
   async #findId({ id, text, type, version }: NamedSchema, subject: string): Promise<{ readonly id: number; readonly version?: number }> {
     if (id !== undefined) return { id };
-    if (text !== undefined) return this.#registry.register(subject, { schemaType: type!, schema: text, references: [] });
-    return this.#registry.readVersion(subject, version ?? "latest");
+    if (text === undefined) return this.#registry.readVersion(subject, version ?? "latest");
+    const schema = { schemaType: type!, schema: text, references: [] };
+    if (type !== "PROTOBUF") return this.#registry.register(subject, schema);
+    // A registration adds a version if only a map has moved among the nested messages. The new id would move the keys to other partitions.
+    // These routes write only the first message, so that order does not matter.
+    const known = await this.#registry.lookUp(subject, schema).catch((error: unknown) => {
+      if (error instanceof RegistryRefusal && error.status < 500 && !error.retryable) return undefined;
+      throw error;
+    });
+    return known ?? this.#registry.register(subject, schema);
   }
 
   async #nameSubject({ part, strategy = "TOPIC_NAME", id, text, type }: NamedSchema): Promise<string> {
     const ofTopic = `${this.#topic}-${part}`;
     if (strategy === "TOPIC_NAME") return ofTopic;
     if ((id ?? text) === undefined) throw invalid(`${part}: the strategy ${strategy} needs schema or schema_id`);
-    const source =
-      id === undefined ? { type: type!, text: text!, references: [] } : (await new SchemaCache(this.#registry).read(id, ofTopic)).source;
+    const source = id === undefined ? { type: type!, text: text!, references: [] } : (await this.#schemas.read(id, ofTopic)).source;
     const [name] = await this.#call.services.getSchemaDecoder().listNames(source);
     if (name === undefined) throw invalid(`${part}: the strategy ${strategy} needs a schema with a name or a title`);
     return strategy === "RECORD_NAME" ? name : `${this.#topic}-${name}`;

@@ -45,6 +45,7 @@ const failure = (status: number, code: number, words = "") => ({
   status,
   body: { error_code: code, message: expect.stringContaining(words) },
 });
+const reported = (code: number, words = "") => failure(200, code, words);
 const readDecoded = async (topic: string) => (await http.read(topic, "decode=true")).records.map(({ decodedValue }) => decodedValue?.json);
 
 function openStream(topic: string, user = ROOT) {
@@ -72,10 +73,41 @@ check("v2 registers a schema by its text, and takes it by its id", async () => {
     const named = { value_schema_id: first.body.value_schema_id };
     expect((await v2(format, format, { ...named, records: [{ value: { id: 2 } }, { value: null }] })).body).toMatchObject(named);
     const wrong = { ...named, records: [{ value: { id: 3 } }, { value: { id: "x" } }] };
-    expect(await v2(format, format, wrong)).toMatchObject(failure(422, 42203, "the value of record 2"));
+    expect(await v2(format, format, wrong)).toMatchObject(failure(400, 400, "the value of record 2"));
     expect(await v2(format, format === "avro" ? "protobuf" : "avro", wrong)).toMatchObject(failure(422, 42205));
     expect(await readDecoded(format)).toEqual([expect.stringContaining("9007199254740993"), expect.stringContaining("2"), undefined]);
   }
+});
+
+check("an Avro decimal is its bytes in v2 and v3, and an extra field is ignored", async () => {
+  const amount = { name: "amount", type: { type: "bytes", logicalType: "decimal", precision: 10, scale: 2 } };
+  const value_schema = JSON.stringify({ type: "record", name: "Payment", fields: [amount] });
+  await v2("payments", "avro", { value_schema, records: [{ value: { amount: "12", note: "x" } }] });
+  await send(v3Path("payments"), { value: { data: { amount: "\u0004\u00ce" } } });
+  expect(await readDecoded("payments")).toEqual(['{"amount":125.94}', '{"amount":12.30}']);
+  expect(await v2("payments", "avro", { value_schema: '"int"', records: [{ value: 1 }] })).toMatchObject(failure(422, 42207));
+});
+
+check("keys keep the partitions and the schema ids that the REST Proxy gave them", async () => {
+  await create("names", 7);
+  const { body } = await v2("names", "json", '{"records": [{"key": "a😀"}, {"key": {"p": 19.90}}]}');
+  expect(body.offsets).toMatchObject([{ partition: 6 }, { partition: 3 }]);
+  expect((await send(v3Path("names"), { key: { type: "JSON", data: "a😀" } })).body.partition_id).toBe(6);
+  const [fields, nested] = ["string user = 1; map<string, string> m = 2;", "message I { int32 x = 1; }"];
+  const schema = `syntax = "proto3"; message K { ${fields} ${nested} }`;
+  const { id } = (await send("/registry/subjects/carts-key/versions", { schemaType: "PROTOBUF", schema })).body;
+  const key_schema = `syntax = "proto3"; message K { ${nested} ${fields} }`;
+  expect((await v2("carts", "protobuf", { key_schema, records: [{ key: { user: "u" } }] })).body.key_schema_id).toBe(id);
+});
+
+check("v2 takes unset schema fields, scalars of another type for Protobuf, and 12,000 records", async () => {
+  const unset = { key_schema_id: 0, key_schema: "", value_schema_id: 0 };
+  const value_schema = 'syntax = "proto3"; message Item { string sku = 1; string flag = 2; bool sold = 3; }';
+  await v2("items", "protobuf", { ...unset, value_schema, records: [{ value: { sku: 123, flag: true, sold: "true" } }] });
+  expect(await readDecoded("items")).toEqual(['{"sku":"123","flag":"true","sold":true}']);
+  const { body } = await v2("many", "json", { ...unset, records: Array(12_000).fill({ value: 1 }) });
+  expect(body.offsets.at(-1)).toMatchObject({ offset: 11_999 });
+  expect(await v2("many", "json", { records: Array(100_001).fill({}) })).toMatchObject(failure(413, 413));
 });
 
 check("v2 stores nothing of a wrong request, and has the REST Proxy's codes", async () => {
@@ -88,7 +120,7 @@ check("v2 stores nothing of a wrong request, and has the REST Proxy's codes", as
     ["wrong", "avro", { value_schema: '"string"', records: [{ key: "k" }] }, failure(422, 42201)],
     ["wrong", "avro", { records }, failure(422, 42202)],
     ["wrong", "avro", { value_schema: "{", records }, failure(422, 42205)],
-    ["wrong", "avro", { value_schema_id: 999, records }, failure(408, 40801)],
+    ["wrong", "avro", { value_schema_id: 999, records }, failure(422, 42207)],
     ["wrong", "json", { value_schema: '"string"', records }, failure(422, 422, "Content-Type")],
     ["wrong", "binary", { records: [...records, { value: "a b" }] }, failure(422, 422, "record 2: value must be a string in base64")],
     ["wrong", "json", { records: [{ vaule: 1 }] }, failure(422, 422, "vaule")],
@@ -107,7 +139,7 @@ check("a record that is too large fails alone, and sets the status only if no ot
   await create("small", 1, { "max.message.bytes": "1000" });
   const large = { value: "x".repeat(2000) };
   const { status, body } = await v2("small", "json", { records: [{ value: 1 }, large, { value: 2 }] });
-  expect([status, body.offsets]).toMatchObject([200, [{ offset: 0 }, { offset: null, error_code: 1 }, { offset: 1 }]]);
+  expect([status, body.offsets]).toMatchObject([200, [{ offset: 0 }, { offset: null, error_code: 50002 }, { offset: 1 }]]);
   expect(await v2("small", "json", { records: [large] })).toMatchObject(failure(413, 413));
 });
 
@@ -125,7 +157,7 @@ check("a record that the topic rejects fails alone, with its own reason", async 
 check("a batch is not sent again for each of its invalid records", async () => {
   await create("schemaless", 1, { "weir.schema.check": "refuse" });
   const { status, body } = await v2("schemaless", "json", { records: Array(100).fill({ value: 1 }) });
-  expect([status, body.offsets[0], body.offsets[99]]).toMatchObject([400, { error_code: 1 }, { error_code: 2 }]);
+  expect([status, body.offsets[0], body.offsets[99]]).toMatchObject([400, { error_code: 50002 }, { error_code: 50003 }]);
 });
 
 check("v3 stores the partition, the headers and the time of a record", async () => {
@@ -153,11 +185,13 @@ check("v3 stores the partition, the headers and the time of a record", async () 
   expect((await http.read("full")).records).toMatchObject([
     { partition: 2, timestamp: "1717158600500", key: { data: "k" }, value: { data: "é" }, headers },
   ]);
-  const reported = Date.parse((await send(v3Path("stamped"), record)).body.timestamp);
-  expect((await http.read("stamped")).records).toMatchObject([{ timestamp: `${reported}` }]);
+  const reportedMs = Date.parse((await send(v3Path("stamped"), record)).body.timestamp);
+  expect((await http.read("stamped")).records).toMatchObject([{ timestamp: `${reportedMs}` }]);
   expect((await send(v3Path("full"), { timestamp: "2024-05-31 14:30:00+0200" })).body.timestamp).toBe("2024-05-31T12:30:00.000Z");
-  for (const timestamp of ["2024-02-30T00:00:00Z", "2024-05-31T12:30:00", 1717158600])
-    expect(await send(v3Path("full"), { timestamp })).toMatchObject(failure(422, 422, "timestamp"));
+  for (const timestamp of ["2024-02-30T00:00:00Z", "2024-05-31T12:30:00", -1, 1e300])
+    expect(await send(v3Path("full"), { timestamp })).toMatchObject(reported(422, "timestamp"));
+  expect((await send(v3Path("full"), { timestamp: 1717158600 })).body.timestamp).toBe("2024-05-31T12:30:00.000Z");
+  expect((await send(v3Path("full"), { timestamp: 1.001 })).body.timestamp).toBe("1970-01-01T00:00:01.001Z");
 });
 
 check("v3 finds a schema by text, id, version, subject and strategy", async () => {
@@ -175,7 +209,7 @@ check("v3 finds a schema by text, id, version, subject and strategy", async () =
     expect((await post(fields)).body.value).toEqual({ type: "AVRO", subject, schema_id, schema_version: 1, size: 6 });
   }
   for (const fields of [{ schema_id, subject: "other" }, { schema: AVRO }, { schema_id, schema_version: 1 }, { type: "JSON", schema_id }])
-    expect(await post(fields)).toMatchObject(failure(422, 422));
+    expect(await post(fields)).toMatchObject(reported(422));
   expect(await readDecoded("named")).toEqual(Array(8).fill('{"id":1}'));
 });
 
@@ -274,7 +308,7 @@ testIf(hasWeir, weirMissing)(
     const own = { value_schema: AVRO, records: [{ value: { id: 1 } }] };
     const { value_schema_id: schema_id } = (await v2("shop.orders", "avro", own, as(MEMBER))).body;
     const post = (topic: string, value: object) => send(v3Path(topic), { value }, as(MEMBER));
-    expect((await post("shop.orders", { schema_id, data: { id: 2 } })).status).toBe(200);
+    expect((await post("shop.orders", { schema_id, data: { id: 2 } })).body.error_code).toBe(200);
     expect(await readDecoded("shop.orders")).toEqual(['{"id":1}', '{"id":2}']);
     for (const topic of ["secret", "not-there"]) {
       expect(await v2(topic, "avro", own, as(MEMBER))).toMatchObject(failure(403, 40301));
@@ -283,7 +317,7 @@ testIf(hasWeir, weirMissing)(
     }
     expect((await v2("shop.orders", "avro", { value_schema_id: outside, records: [{ value: "s" }] }, as(MEMBER))).status).not.toBe(200);
     for (const subject of ["secret-value", ":.:secret-value"])
-      expect((await post("shop.orders", { subject, data: "s" })).status).not.toBe(200);
+      expect((await post("shop.orders", { subject, data: "s" })).body.error_code).not.toBe(200);
     expect((await send("/topics", undefined, as(MEMBER))).body).toEqual(["shop.orders"]);
     expect((await send("/v3/clusters/any/topics", undefined, as(MEMBER))).body.data).toMatchObject([{ topic_name: "shop.orders" }]);
   },
