@@ -44,7 +44,7 @@ export function sortKeys(value: ExactJson): ExactJson {
 }
 
 const NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
-const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
+const UNICODE_ESCAPE = /\\u[0-9a-fA-F]{4}/y;
 /** All but the control characters, the quote and the backslash. */
 const UNESCAPED = /[ !#-[\]-\uffff]*/y;
 /** Up to this length, a loop is faster than a regular expression. */
@@ -52,6 +52,8 @@ const SHORT_STRING_LENGTH = 64;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const SPACE = 0x20;
+/** By the code of the character after a backslash: 1 if the escape ends there. */
+const SHORT_ESCAPES = Uint8Array.from({ length: 128 }, (_, code) => Number('"\\/bfnrt'.includes(String.fromCharCode(code))));
 
 class Parser {
   readonly #text: string;
@@ -111,16 +113,19 @@ class Parser {
 
   #readString(): string {
     const start = this.#at++;
-    let hasEscapes = false;
+    let runStart = start;
     for (let code = this.#text.charCodeAt(this.#at); code !== QUOTE; code = this.#text.charCodeAt(this.#at)) {
       if (Number.isNaN(code) || code < SPACE) throw this.#expected("the closing quote of a string");
       if (code !== BACKSLASH) {
-        if (++this.#at - start > SHORT_STRING_LENGTH) this.#skip(UNESCAPED);
-      } else if (this.#skip(ESCAPE)) hasEscapes = true;
-      else throw this.#error("is not valid JSON", "A string has an unknown escape sequence.");
+        if (++this.#at - runStart > SHORT_STRING_LENGTH) this.#skip(UNESCAPED);
+        continue;
+      }
+      if (SHORT_ESCAPES[this.#text.charCodeAt(this.#at + 1)] === 1) this.#at += 2;
+      else if (!this.#skip(UNICODE_ESCAPE)) throw this.#error("is not valid JSON", "A string has an unknown escape sequence.");
+      runStart = this.#at;
     }
     this.#at++;
-    return hasEscapes ? JSON.parse(this.#text.slice(start, this.#at)) : this.#text.slice(start + 1, this.#at - 1);
+    return runStart > start ? JSON.parse(this.#text.slice(start, this.#at)) : this.#text.slice(start + 1, this.#at - 1);
   }
 
   /** Skips white space. */

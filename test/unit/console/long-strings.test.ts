@@ -32,6 +32,15 @@ test("the parser reads only the beginning of a long string", () => {
   expect(reads).toBeLessThan(1000);
 });
 
+test("the parser runs no regular expression for each line break of a string", () => {
+  const text = JSON.stringify("a\n".repeat(10_000));
+  const spy = spyOn(RegExp.prototype, "test");
+  parseExactJson(text);
+  const runs = spy.mock.calls.length;
+  spy.mockRestore();
+  expect(runs).toBeLessThan(1000);
+});
+
 test("escapes count at every place of a long string, also at the end of a chunk", () => {
   for (const special of ['"', "\\", '\\"', '\\\\"}', "\\".repeat(70), "\n", "é😀"]) {
     for (const length of [0, 62, 63, 64, 65, 130]) {
