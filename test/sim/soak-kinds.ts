@@ -71,6 +71,8 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   },
   // The scenarios of other kinds that have most transactions, with lost machines and lost WALs.
   transactions: {
+    // A seed of 10 minutes takes up to 1.5 GB, and a worker had 13 GB after 20 of them.
+    seedsPerWorker: 6,
     shareOf: ({ name }) => (WITH_TRANSACTIONS.includes(name) ? 1 : 0),
     minOperationsPerSecond: 0.5,
     faults: [],
