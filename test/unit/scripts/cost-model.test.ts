@@ -2,11 +2,13 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { renderCostModel } from "../../../scripts/cost-model.ts";
+import { listComparisons, RATES } from "../../../scripts/lib/cost-chart.ts";
 import {
   chooseMachines,
   DEFAULT_INPUTS,
   EXPRESS_MIRROR,
   FETCH_CPU_SECONDS_PER_GB,
+  getAutoUsage,
   getDollars,
   getExpressBreakEven,
   getKafkaUsage,
@@ -14,6 +16,7 @@ import {
   type Inputs,
   KAFKA_CPU_SECONDS_PER_GB,
   QUIET_BROKER,
+  type Usage,
   WAL_KINDS,
 } from "../../../scripts/lib/monthly-cost.ts";
 import { repositoryRoot } from "../../support/tools.ts";
@@ -136,6 +139,16 @@ describe("express:", () => {
   });
 });
 
+test.each(["anywhere", "rack-aware"] as const)("with clients %s, auto: costs at most 5 %% more than the cheaper WAL", (clients) => {
+  const findExcess = (rate: number): number => {
+    const total = (getUsage: (ofType: Inputs) => Usage): number => chooseMachines(getUsage, DEFAULT_INPUTS).totalDollars;
+    const fixed = [peer, EXPRESS_MIRROR].map((wal) => total((ofType) => getWeirUsage(wal, rate, ofType, clients)));
+    return total((ofType) => getAutoUsage(rate, ofType, clients)) / Math.min(...fixed) - 1;
+  };
+  // Near the break-even it may have the dearer one.
+  expect(Math.max(...RATES.map(findExcess))).toBeWithin(0.001, 0.05);
+});
+
 describe("machine types", () => {
   const express = (rate: number) => (ofType: Inputs) => getWeirUsage(EXPRESS_MIRROR, rate, ofType, "rack-aware");
   const findRow = (system: string, ...args: string[]): string | undefined =>
@@ -184,10 +197,14 @@ describe("the program", () => {
     expect(readPage("../scripts/README.md")).toContain(`\n\n${renderCostModel(["--inputs"])}\n\n`);
   });
 
-  test("gives the totals of the README", () => {
-    const totals = renderCostModel(["--rates", "100", "--short"]).match(/[\d,]+(?= \| (?:ordinary|optimized) \|)/g) ?? [];
-    expect(totals).toHaveLength(4);
-    for (const total of totals) expect(readPage("../README.md")).toContain(`| ${total} |`);
+  test("gives the totals of the README, and draws its chart", () => {
+    const format = (dollars: number): string => Math.round(dollars).toLocaleString("en-US");
+    const comparisons = listComparisons(DEFAULT_INPUTS);
+    for (const rate of [1, 10, 100, 1000]) {
+      const cells = comparisons.flatMap(({ weir, kafka }) => [weir(rate), kafka(rate)]).map(format);
+      expect(readPage("../README.md")).toContain(`/s | ${cells.join(" | ")} |`);
+    }
+    expect(readPage("images/cost.svg")).toBe(`${renderCostModel(["--chart"])}\n`);
   });
 
   test("takes rates and prices", () => {
