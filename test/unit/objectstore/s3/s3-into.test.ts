@@ -68,7 +68,7 @@ test("a response that an abort interrupts prints nothing", async () => {
   // The SDK appends a hint to the message, and prints it if that throws. A DOMException does in the executable, which is in strict mode.
   const aborted = Object.defineProperty(new Error(), "message", { get: () => "aborted", set: () => JSON.parse("") });
   const body = new ReadableStream({ pull: (controller) => controller.error(aborted) });
-  using _fetch = spyOn(globalThis, "fetch").mockResolvedValue(new Response(body));
+  using _fetch = spyOn(globalThis, "fetch").mockResolvedValue(new Response(body, { status: 404 }));
   const { server, store } = serve(new ReadableStream(), 0);
   await expect(store.list("")).rejects.toThrow();
   await Promise.all([server.stop(), store.close()]);
