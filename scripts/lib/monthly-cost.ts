@@ -3,6 +3,7 @@ import { findExpressBreakEven } from "../../src/client/admin/zones/zone-bucket-c
 import { LEAST_SAVING } from "../../src/cluster/sides/replica-choice.ts";
 import { ZONE_BUCKET_PACE } from "../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
+import { priceReplica, type ZoneBucketPriceFields } from "../../src/protocol/cost-report.ts";
 
 /** Prices are in dollars. A GB is 10^9 bytes. The machines are m6i.xlarge and m6in.xlarge of "Size the network" in docs/scaling.md. */
 export const INPUTS = {
@@ -180,12 +181,13 @@ export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, 
 export function getAutoUsage(mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
   const onPeers = getWeirUsage(WAL_KINDS["mirror with `peer:`"], mbPerSecond, inputs, clients);
   const inBuckets = getWeirUsage(EXPRESS_MIRROR, mbPerSecond, inputs, clients);
-  const peer = (mbPerSecond / 1000) * inputs["traffic-price"];
-  const priceExpress = ({ machines }: Usage): number =>
-    (countFastObjects(machines, mbPerSecond) / 1000) * inputs["express-write-price"] +
-    (mbPerSecond / 1000) * (inputs["express-upload-price"] + inputs["express-traffic-price"]);
-  const staysOnPeers = priceExpress(onPeers) >= (1 - LEAST_SAVING) * peer;
-  const staysInBuckets = peer >= (1 - LEAST_SAVING) * priceExpress(inBuckets);
+  const priceSecond = ({ machines }: Usage) => {
+    const load = { puts: countFastObjects(machines, mbPerSecond), bytes: mbPerSecond * 1e6 };
+    return priceReplica({ ...load, prices: getZoneBucketPrices(inputs) }, inputs["traffic-price"]);
+  };
+  const [fromPeers, fromBuckets] = [priceSecond(onPeers), priceSecond(inBuckets)];
+  const staysOnPeers = fromPeers.express >= (1 - LEAST_SAVING) * fromPeers.peer;
+  const staysInBuckets = fromBuckets.peer >= (1 - LEAST_SAVING) * fromBuckets.express;
   if (staysOnPeers !== staysInBuckets) return staysOnPeers ? onPeers : inBuckets;
   const [ofPeers, ofBuckets] = [onPeers, inBuckets].map((usage) => sumDollars(getDollars(usage, inputs)));
   return ofPeers! > ofBuckets! ? onPeers : inBuckets;
@@ -264,11 +266,14 @@ export function chooseMachines(getUsage: (inputs: Inputs) => Usage, inputs: Inpu
   return choices.reduce((best, choice) => (choice.totalDollars < best.totalDollars ? choice : best));
 }
 
-/** The MB/s on a broker from which `express:` costs less than `peer:`. Infinity: from none. */
-export function getExpressBreakEven(inputs: Inputs): number {
-  const prices = {
+function getZoneBucketPrices(inputs: Inputs): ZoneBucketPriceFields {
+  return {
     ...{ writes: inputs["express-write-price"], reads: inputs["express-read-price"], crossedGb: inputs["express-traffic-price"] },
     ...{ writtenGb: inputs["express-upload-price"], readGb: inputs["express-retrieval-price"] },
   };
-  return findExpressBreakEven(prices, inputs["traffic-price"], ZONE_BUCKET_PACE.intervalMs) / 1e6;
+}
+
+/** The MB/s on a broker from which `express:` costs less than `peer:`. Infinity: from none. */
+export function getExpressBreakEven(inputs: Inputs): number {
+  return findExpressBreakEven(getZoneBucketPrices(inputs), inputs["traffic-price"], ZONE_BUCKET_PACE.intervalMs) / 1e6;
 }
