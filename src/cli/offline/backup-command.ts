@@ -1,8 +1,9 @@
 /** `weir backup create`, `list` and `verify` (`backup/`). Each gives the exit code, and rejects with a Trouble. */
 import { openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { Backup, REPAIR_REMEDY } from "../../backup/backup.ts";
-import { type CreatedPoint, createPoint, readBackupTime } from "../../backup/create-point.ts";
+import { type CreatedPoint, createPoint } from "../../backup/create-point.ts";
 import { type Pruned, pruneBackup } from "../../backup/pruning.ts";
+import { readBackupTime } from "../../backup/save-point.ts";
 import { verifyPoint } from "../../backup/verify-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";

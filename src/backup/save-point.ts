@@ -1,0 +1,143 @@
+/**
+ * Copies the data of one restore point into the backup. A pass copies what one image refers to. If objects have vanished meanwhile, the next
+ * pass begins with a newer image and keeps what was copied.
+ */
+import type { AuditedCluster } from "../audit/audited-cluster.ts";
+import { renderBytes } from "../base/text/render-bytes.ts";
+import { codeOf, nonRetryable, Trouble } from "../base/trouble.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import type { SegmentObject } from "../metadata/range-run.ts";
+import type { Backup } from "./backup.ts";
+import type { BackupWorld } from "./backup-world.ts";
+import { type CopyResult, describeFaults, measureImage, ObjectCopier } from "./object-copier.ts";
+import { type Point, pointWriter } from "./point-format.ts";
+import { makePointImage, writePointImage } from "./point-image.ts";
+import { SegmentBuilder } from "./segment-builder.ts";
+import { findCommits } from "./transactions/commit-search.ts";
+import { completeCommits } from "./transactions/complete-commits.ts";
+import { OBJECT_GONE } from "./transactions/range-batches.ts";
+
+const PASSES_WITHOUT_GAIN = 3;
+const FAULTS_NAMED = 20;
+/** The `Date` header has whole seconds. */
+const CLOCK_TOLERANCE_MS = 5_000;
+
+/** The store's time, if this machine's clock is wrong. A wrong time would give up points too early. */
+export function readBackupTime({ store }: Backup, { clock }: BackupWorld): number {
+  const skewMs = store.clockSkewMs ?? 0;
+  return clock.wallMs() + (Math.abs(skewMs) > CLOCK_TOLERANCE_MS ? Math.round(skewMs) : 0);
+}
+
+export interface SaveStep {
+  readonly cluster: AuditedCluster;
+  readonly backup: Backup;
+  /** The brokers' `upload.interval.ms`. */
+  readonly uploadIntervalMs: number;
+  /** True: everything that the point needs is read back, and copied again if it is missing or damaged. */
+  readonly repairs: boolean;
+  readonly number: number;
+  /** The point before, if all that it needs is taken to be there. */
+  readonly trusted: Point | undefined;
+  readonly isFirst: boolean;
+  readonly copied: { copiedObjects: number; copiedBytes: number };
+}
+
+/** Stores everything but the manifest. */
+export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omit<Point, "number" | "floor">> {
+  const { cluster, backup, number, trusted, isFirst, repairs, copied } = step;
+  const isKnown = (object: SegmentObject): boolean => object.number < (trusted?.source.nextObjectNumber ?? 0);
+  const trusts = repairs ? "checksums" : trusted === undefined && !isFirst ? "sizes" : "pages";
+  const copier = new ObjectCopier({ from: cluster.store, to: backup.store, isKnown, trusts }, world);
+  const pace = new PassPace(world);
+  for (;;) {
+    const { image: source } = cluster.log;
+    const timeMs = readBackupTime(backup, world);
+    const { result, completion } = await runPass(source, timeMs, copier, step, world);
+    copied.copiedObjects += result.objects;
+    copied.copiedBytes += result.bytes;
+    if (result.faultCount === 0 && completion !== undefined) {
+      const image = makePointImage(source, completion.records);
+      const snapshot = await writePointImage(image, { store: backup.store, number, stored: trusted?.snapshot.chunks ?? [] }, world);
+      const { slot, hashText: hash, nextObjectNumber } = source;
+      const facts = { slot, hash, nextObjectNumber, incarnations: source.brokers().map(({ incarnation }) => incarnation) };
+      const topics = [...image.topics()].filter(({ isInternal }) => !isInternal).length;
+      const { partialTransactions } = completion;
+      return { timeMs, topics, ...measureImage(image), source: facts, partialTransactions, snapshot };
+    }
+    await cluster.log.readToEnd();
+    refuseLosses(cluster.log.image, result);
+    pace.noteFailedPass(result);
+  }
+}
+
+/** `completion` is undefined if an object has vanished. */
+async function runPass(image: ClusterImage, pointMs: number, copier: ObjectCopier, step: SaveStep, world: BackupWorld) {
+  const { cluster, backup, number, trusted, uploadIntervalMs } = step;
+  // The point before has found each transaction whole, and nothing was uploaded since.
+  const isProven = trusted?.partialTransactions.length === 0 && trusted.source.nextObjectNumber === image.nextObjectNumber;
+  const stop = new AbortController();
+  const complete = async () => {
+    const found = isProven ? undefined : await findCommits({ cluster, pointMs, uploadIntervalMs, signal: stop.signal }, world);
+    if (found === undefined) return { records: [], partialTransactions: [] };
+    const nonce = Buffer.from(world.random.fillBytes(new Uint8Array(8))).toString("hex");
+    const builder = new SegmentBuilder({ store: backup.store, crc32c: world.crc32c, writer: pointWriter(number), nonce });
+    const records = await completeCommits({ ...found, image, store: cluster.store, builder }, world);
+    return { records, partialTransactions: found.ledger.listPartial() };
+  };
+  // It begins at once, because the uploads that it needs may be deleted before a long copy ends.
+  const completing = Promise.allSettled([complete()]);
+  let result: CopyResult | undefined;
+  try {
+    result = await copier.copy(image);
+  } finally {
+    if (result?.faultCount !== 0) stop.abort();
+    await completing;
+  }
+  const [completion] = await completing;
+  if (completion.status === "fulfilled") return { result, completion: completion.value };
+  if (stop.signal.aborted || codeOf(completion.reason) === OBJECT_GONE) return { result, completion: undefined };
+  throw completion.reason;
+}
+
+/** `newer`: an image that was read after the faults were found. What it still refers to was not deleted by a broker. */
+function refuseLosses(newer: ClusterImage, { faults }: CopyResult): void {
+  const lost = faults.filter(({ root }) => newer.isReferenced(root.key));
+  if (lost.length === 0) return;
+  const more = lost.length > FAULTS_NAMED ? ". `weir audit --scrub` lists the others" : "";
+  const message = `no point was added, because the cluster's bucket lacks data: ${describeFaults(newer, lost.slice(0, FAULTS_NAMED)).join(". ")}${more}`;
+  const remedy = "put the objects back, repair pages with `weir object repair`, or delete those records";
+  throw nonRetryable("backup-source-damaged", message, remedy);
+}
+
+/** Notices when the passes do not get shorter. */
+class PassPace {
+  readonly #world: BackupWorld;
+  #leastBytes = Number.POSITIVE_INFINITY;
+  #failures = 0;
+  #startMs: number;
+  #lastPassMs = 0;
+
+  constructor(world: BackupWorld) {
+    this.#world = world;
+    this.#startMs = world.clock.monotonicMs();
+  }
+
+  /** Throws Trouble "backup-too-slow". */
+  noteFailedPass({ bytes, faultyBytes }: CopyResult): void {
+    const nowMs = this.#world.clock.monotonicMs();
+    const passMs = nowMs - this.#startMs;
+    // The cluster has written them during the pass before.
+    const dueBytes = bytes + faultyBytes;
+    this.#failures = dueBytes < this.#leastBytes ? 0 : this.#failures + 1;
+    if (this.#failures === PASSES_WITHOUT_GAIN) {
+      const rate = (amount: number, ms: number): string => `${renderBytes(Math.round((1000 * amount) / Math.max(1, ms)))}/s`;
+      throw new Trouble({
+        code: "backup-too-slow",
+        message: `no point was added, because objects are deleted before they are copied: the cluster writes at least ${rate(dueBytes, this.#lastPassMs)}, and the backup copies ${rate(bytes, passMs)}`,
+        remedy: "give the command a larger --buffer or a faster network, or raise the shortest retention",
+        retryable: true,
+      });
+    }
+    [this.#leastBytes, this.#startMs, this.#lastPassMs] = [Math.min(this.#leastBytes, dueBytes), nowMs, passMs];
+  }
+}
