@@ -163,13 +163,20 @@ testIf(hasWeir, weirMissing)(
       using connection = await KafkaConnection.open(brokers[0]!.kafkaPort);
       await createTopicRaw(connection, "orders", { partitions: 2 });
     }
-    for (const { kafkaPort } of brokers) {
-      using connection = await KafkaConnection.open(kafkaPort);
-      for (const partition of [0, 1]) await produceValues(connection, "orders", partition, ["value"]);
+    // The second broker may not know of its partition yet.
+    const unwritten = new Set([0, 1]);
+    while (unwritten.size > 0) {
+      for (const { kafkaPort } of brokers) {
+        using connection = await KafkaConnection.open(kafkaPort);
+        for (const partition of unwritten) {
+          if ((await produceValues(connection, "orders", partition, ["value"])).errorCode === 0) unwritten.delete(partition);
+        }
+      }
     }
     expect(await restore("--accept-data-loss")).toMatchObject({ exitCode: 2, stdout: "" });
-    for (const broker of brokers) await broker.kill();
+    // The WALs go first. Otherwise the second broker can take over the first one before it is killed itself.
     for (const wal of ["one", "two"]) rmSync(stage.path(wal));
+    for (const broker of brokers) await broker.kill();
 
     const shown = await restore();
     expect(shown.exitCode).toBe(2);
