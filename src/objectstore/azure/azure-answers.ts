@@ -88,6 +88,8 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map<string, Verdict>([
   ["AuthorizationProtocolMismatch", { remedy: "Use an https:// endpoint. The SAS allows no other protocol." }],
   ["AuthorizationServiceMismatch", { remedy: "Use a SAS that includes the Blob service." }],
   ["AuthorizationResourceTypeMismatch", { remedy: "Use a SAS that includes the resource types Container and Object." }],
+  ["UnauthorizedBlobOverwrite", { remedy: "Use a SAS with the permission Write. Create alone cannot replace a blob." }],
+  ["InvalidResourceName", { remedy: "Correct the container's name in the URL. It has 3 to 63 lowercase letters, digits and hyphens." }],
   ["ContainerDisabled", { remedy: "The container is disabled. Ask the account's administrator or Azure's support to enable it." }],
   ["KeyVaultEncryptionKeyNotFound", { remedy: ENABLE_KEY }],
   ["KeyVaultAccessTokenCannotBeAcquired", { remedy: ENABLE_KEY }],

@@ -10,8 +10,11 @@ import { isObject, tryParseJson } from "../../base/text/json.ts";
 import type { HttpAnswer, Meaning, Verdict } from "../http/dialect.ts";
 import type { StoreTroubleCode } from "../troubles.ts";
 
+const GRANT_ROLE = "Grant the broker's service account roles/storage.objectUser on the bucket.";
+const WIDEN_SCOPE = "Give the machine or node pool the access scope cloud-platform. The default scopes only read Cloud Storage.";
+
 export const GCS_REMEDIES: Partial<Record<StoreTroubleCode, string>> = {
-  "store-access-denied": "Grant the broker's service account roles/storage.objectUser on the bucket.",
+  "store-access-denied": GRANT_ROLE,
   "store-no-bucket": "Create the bucket with `gcloud storage buckets create`, or correct its name.",
   "store-credentials-expired": "Check that the service account and its key are enabled. A new key file needs no restart.",
 };
@@ -29,17 +32,26 @@ const CAUSES: readonly (readonly [pattern: RegExp, meaning: Meaning, remedy?: st
   [/^403 (?:quotaExceeded|dailyLimitExceeded) /, "store-access-denied", "Raise the project's quota that this line names."],
   [/^403 accessNotConfigured /, "store-access-denied", "Enable the Cloud Storage API in the project that this line names."],
   [/^400 \S* Provided (?:CRC32C|MD5)/, "store-checksum-mismatch"],
-  [/^400 .*requester pays/i, "store-access-denied", "Add ?userProject=PROJECT to the URL, or turn off Requester Pays for the bucket."],
+  [/^403 countryBlocked /, "store-access-denied", "Run the brokers in a country that Google Cloud serves."],
+  [/^403 sslRequired /, "store-redirected", "Use an https:// endpoint."],
+  [
+    /^403 UserProjectAccountProblem /i,
+    "store-access-denied",
+    "Check the billing account of the bucket's project, and of userProject if the URL has one.",
+  ],
+  [
+    /^400 (?:userProjectMissing |.*requester pays)/i,
+    "store-access-denied",
+    "Add ?userProject=PROJECT to the URL, or turn off Requester Pays for the bucket.",
+  ],
   [
     /^40[03] .*(?:serviceusage\.services\.use|user ?project)/i,
     "store-access-denied",
     "Check userProject in the URL, and grant the broker roles/serviceusage.serviceUsageConsumer on that project.",
   ],
-  [
-    /^403 (?:insufficientPermissions |.*scope\(s\)|.*authentication scopes)/,
-    "store-access-denied",
-    "Give the machine or node pool the access scope cloud-platform. The default scopes only read Cloud Storage.",
-  ],
+  [/^403 .*(?:scope\(s\)|authentication scopes)/, "store-access-denied", WIDEN_SCOPE],
+  // Google documents this reason for a missing role too.
+  [/^403 insufficientPermissions /, "store-access-denied", `${GRANT_ROLE} ${WIDEN_SCOPE}`],
   [
     /^403 (?:retentionPolicyNotMet|objectUnderActiveHold|.*(?:retention policy|under active \S+ hold))/,
     "store-access-denied",
@@ -52,7 +64,7 @@ const CAUSES: readonly (readonly [pattern: RegExp, meaning: Meaning, remedy?: st
     "Run the brokers inside the bucket's VPC Service Controls perimeter, or add an ingress rule for them.",
   ],
   [
-    /^40[03] .*Cloud KMS/,
+    /^40[03] (?:cloudKms|.*Cloud KMS)/,
     "store-access-denied",
     "Enable the bucket's key, and grant the Cloud Storage service agent roles/cloudkms.cryptoKeyEncrypterDecrypter on it.",
   ],

@@ -20,21 +20,35 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   ["403 InvalidAccessKeyId", "credentials-refused"],
   ["403 SignatureDoesNotMatch", "credentials-refused"],
   ["403 InvalidSecurityToken", "credentials-refused"],
+  ["403 AccessKeyIdAndSecurityTokenNotMatch", "credentials-refused"],
   ["403 SecurityTokenExpired", "store-credentials-expired"],
   ["403 RequestTimeTooSkewed", "store-clock-skew"],
   ["400 InvalidDigest", "store-checksum-mismatch"],
-  // The body did not arrive in time, so the request was not executed.
+  // The body did not arrive in time or in full, so the request was not executed.
   ["400 RequestTimeout", "store-unavailable"],
+  ["400 IncompleteBody", "store-unavailable"],
 ]);
 
-const REMEDY_BY_CODE: ReadonlyMap<string, string> = new Map([
-  ["FileImmutable", "Use a bucket without a retention policy, because Weir deletes its own objects."],
-  ["InvalidObjectState", "Restore the object, and exclude this prefix from lifecycle rules that move objects to Archive."],
-  ["UserDisable", "Alibaba Cloud has disabled the account. Check that OSS is activated, and that no payment is overdue."],
-  ["BucketDisable", "Alibaba Cloud has disabled the bucket. Check for overdue payments, or ask its support."],
-  ["KmsServiceNotEnabled", "Activate KMS for the account, or change the bucket's server-side encryption."],
-  ["PublicEndpointForbidden", "Add internal=true to the URL. OSS rejects its public endpoint for this bucket."],
-]);
+/** The first whose pattern matches "CODE: MESSAGE" applies. */
+const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
+  [/^FileImmutable:/, "Use a bucket without a retention policy, because Weir deletes its own objects."],
+  [/^InvalidObjectState:/, "Restore the object, and exclude this prefix from lifecycle rules that move objects to Archive."],
+  [
+    /^(?:UserDisable|AbnormalBucketOwnerStatus):/,
+    "Alibaba Cloud has disabled the account. Check that OSS is activated, and that no payment is overdue.",
+  ],
+  [/^InDebt(?:Overdue)?:/, "Pay the account's overdue bill."],
+  [/^BucketDisable:/, "Alibaba Cloud has disabled the bucket for security reasons. Ask its support."],
+  [/^(?:KmsServiceNotEnabled|UbsmsInvalidBid):/, "Activate KMS for the account, or change the bucket's server-side encryption."],
+  [/^AccessDenied: .*forbidden by kms/i, "Allow the AccessKey or the RAM role to use the bucket's KMS key."],
+  [/^AccessDenied: .*VPC endpoint policy/, "Allow this bucket in the policy of the VPC endpoint."],
+  [/^AccessDenied: .*by bucket policy/, "Change the statement of the bucket policy that denies this request."],
+  [/^AccessDenied: .*referer policy/, "Allow an empty Referer in the bucket's hotlink protection."],
+  [
+    /^PublicEndpointForbidden:/,
+    "Run the brokers in the bucket's region, and add internal=true to the URL. OSS rejects its public endpoint for this bucket.",
+  ],
+];
 
 /** OSS compresses some types of content when it may, and then names no length. */
 const PLAIN = { "accept-encoding": "identity" };
@@ -127,7 +141,8 @@ export class OssDialect implements Dialect<OssKeys> {
       const region = /^oss-([a-z0-9-]+?)(?:-internal)?\./.exec(endpoint ?? "")?.[1];
       return { meaning: "store-wrong-region", said, remedy: region && `Set region=${region} in the URL.` };
     }
-    return { meaning: MEANINGS.get(`${status} ${code}`), said, remedy: REMEDY_BY_CODE.get(code) };
+    const [, remedy] = REMEDIES.find(([pattern]) => pattern.test(said)) ?? [];
+    return { meaning: MEANINGS.get(`${status} ${code}`), said, remedy };
   }
 
   isFromStore({ headers }: HttpAnswer): boolean {

@@ -1,6 +1,6 @@
 /**
  * Rejections of S3 and of compatible stores whose status misleads. Ceph's full bucket and AWS's suspended account both get 403, as wrong
- * credentials do. The codes are those of the vendors' documentation. They were not provoked on the real services.
+ * credentials do. The codes are those of the vendors' documentation and sources. They were not provoked on the real services.
  */
 import type { StoreTroubleCode } from "../troubles.ts";
 
@@ -24,6 +24,8 @@ const CAUSES: readonly (readonly [pattern: RegExp, code: StoreTroubleCode, remed
     "store-access-denied",
     "The provider has disabled the account or the bucket. Check the account's billing and subscription, or ask the provider's support.",
   ],
+  [/^InvalidAccessKeyId: Your account is disabled/, "store-access-denied", "Enable the user or its access key in MinIO."],
+  [/^XMinioInsecureClientRequest:/, "store-redirected", "Use an https:// endpoint in object.store."],
   [/^UserSuspended:/, "store-access-denied", "Enable the user or the bucket. In Ceph, that is `radosgw-admin user enable`."],
   [
     /^InvalidObjectState:/,
@@ -36,8 +38,14 @@ const CAUSES: readonly (readonly [pattern: RegExp, code: StoreTroubleCode, remed
     "store-refused",
     "Check that the bucket's KMS key exists, is symmetric and enabled, and is not pending deletion.",
   ],
+  // MinIO calls its KMS with an identity of its own, so no permission of the broker helps.
   [
-    /^(?:ObjectLockedByBucketPolicy:|AccessDenied: .*object lock)/i,
+    /^(?:kms:\w+:|NotImplemented: .*KMS is not configured)/,
+    "store-refused",
+    "Check that the store has a KMS, that the bucket's key exists there, and that the store may use it.",
+  ],
+  [
+    /^(?:ObjectLockedByBucketPolicy:|AccessDenied: .*object lock|InvalidRequest: .*WORM protected)/i,
     "store-access-denied",
     "The object is locked. Wait until its retention ends, or remove its legal hold. A cluster's own bucket must have no locks.",
   ],
@@ -47,6 +55,11 @@ const CAUSES: readonly (readonly [pattern: RegExp, code: StoreTroubleCode, remed
     "Change the organization's control policy that denies this request. No permission of the role overrides it.",
   ],
   [/^AccessDenied: .*VPC endpoint policy/, "store-access-denied", "Allow this bucket and action in the policy of the VPC endpoint."],
+  [
+    /^AccessDenied: .*no (?:permissions boundary|session policy) allows/,
+    "store-access-denied",
+    "Allow the action in the permissions boundary or the session policy that this line names. It limits the role's permissions.",
+  ],
   [
     /^AccessDenied: .*explicit deny/,
     "store-access-denied",

@@ -37,6 +37,7 @@ const CODE_BY_S3_NAME: ReadonlyMap<string, StoreTroubleCode> = new Map<string, S
   ["CredentialsProviderError", "store-no-credentials"],
   ["BadDigest", "store-checksum-mismatch"],
   ["XAmzContentChecksumMismatch", "store-checksum-mismatch"],
+  ["XAmzContentSHA256Mismatch", "store-checksum-mismatch"],
   ["ConditionalRequestConflict", "store-conflict"],
   ["OperationAborted", "store-conflict"],
   ["SlowDown", "store-unavailable"],
@@ -49,8 +50,9 @@ const CODE_BY_S3_NAME: ReadonlyMap<string, StoreTroubleCode> = new Map<string, S
   ["TooManyRequests", "store-unavailable"],
   ["RequestLimitExceeded", "store-unavailable"],
   ["BandwidthLimitExceeded", "store-unavailable"],
-  // Status 400: the body did not arrive in time, so the request was not executed.
+  // Status 400: the body did not arrive in time or in full, so the request was not executed.
   ["RequestTimeout", "store-unavailable"],
+  ["IncompleteBody", "store-unavailable"],
 ]);
 
 /** What S3 answers to a request in another region than the bucket's. */
@@ -91,8 +93,9 @@ export function classifyS3Error(failure: S3Failure): unknown {
     return make("store-unavailable", failure, { said, remedy });
   }
   const known = CODE_BY_S3_NAME.get(name);
-  if (failure.credentialsWorked === true && areCredentialsRefused(error)) return make("store-credentials-expired", failure);
-  const cause = status !== undefined && (status < 500 || status === 507) ? tryFindS3Cause(toSaid(error)) : undefined;
+  const cause = status !== undefined && (status < 500 || status === 501 || status === 507) ? tryFindS3Cause(toSaid(error)) : undefined;
+  if (failure.credentialsWorked === true && areCredentialsRefused(error))
+    return make("store-credentials-expired", failure, cause && { remedy: cause.remedy });
   if (cause !== undefined) return make(cause.code, failure, { remedy: cause.remedy });
   if (known !== undefined) return make(known, failure);
   if (ELSEWHERE.has(name) || REDIRECTS.has(status)) return classifyElsewhere(failure, name);
