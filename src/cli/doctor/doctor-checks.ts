@@ -233,7 +233,7 @@ async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, v
     for (const key of keys.toReversed()) await store.put(key, Buffer.from(nonce), STORE_DEADLINE);
     const { objects, wasUnordered } = await store.list(folder, undefined, STORE_DEADLINE);
     const listed = objects.map(({ key }) => key.slice(folder.length)).join(" ");
-    const remedy = "use a store that lists keys in byte order";
+    const remedy = "use a store that lists keys in byte order: brokers may start on this one, but reject a listing of several pages";
     if (wasUnordered === true) rows.push(failed("listing order", "keys are not listed in byte order", remedy));
     else if (listed === ORDERED_NAMES.join(" ")) rows.push(ok("listing order", "keys are listed in byte order"));
     else rows.push(failed("listing order", `of the keys ${ORDERED_NAMES.join(" ")} the store lists ${listed}`, remedy));
