@@ -1,7 +1,7 @@
 /** The named types of Kafka Connect and Debezium. Each converter writes their names and parameters in its own place. */
 import type { ExactJson } from "../exact-json.ts";
 import type { BytesColumn, FixedColumn } from "./buffers/leaves.ts";
-import { createDecimalMeaning, type DecimalMeaning, putDecimalText } from "./decimals.ts";
+import { createDecimalMeaning, createWidestDecimalMeaning, type DecimalMeaning, putDecimalText } from "./decimals.ts";
 import { deriveShape, hasFields, type Shape } from "./shape.ts";
 import { DATE, type IntegerMeaning, LOCAL_MICROS, LOCAL_MILLIS, LOCAL_NANOS, TIME_MILLIS, TIME_NANOS, TIMESTAMP_MILLIS } from "./times.ts";
 
@@ -28,8 +28,16 @@ export function tryGetConnectDecimal(parameters: ExactJson | ReadonlyMap<string,
   if (!(parameters instanceof Map)) return undefined;
   const readInteger = (text: unknown) => (typeof text === "string" && /^-?\d{1,9}$/.test(text) ? Number(text) : Number.NaN);
   const scale = readInteger(parameters.get("scale"));
-  const precision = readInteger(parameters.get("connect.decimal.precision") ?? parameters.get("precision"));
-  return Number.isNaN(scale) ? undefined : createDecimalMeaning(precision, scale);
+  if (Number.isNaN(scale)) return undefined;
+  return hasPrecision(parameters) ? createDecimalMeaning(readInteger(getPrecision(parameters)), scale) : createWidestDecimalMeaning(scale);
+}
+
+export function hasPrecision(parameters: ExactJson | ReadonlyMap<string, string> | undefined): boolean {
+  return parameters instanceof Map && getPrecision(parameters) !== undefined;
+}
+
+function getPrecision(parameters: ReadonlyMap<string, unknown>): unknown {
+  return parameters.get("connect.decimal.precision") ?? parameters.get("precision");
 }
 
 /** Each value has its own scale, so it becomes a string. Another struct of that name stays what it is. */

@@ -2,13 +2,16 @@
 import { MAX_DECIMAL_BYTES, MAX_DECIMAL_DIGITS, tryShowDecimal } from "../avro/logical-types.ts";
 import { tryScale } from "../numbers.ts";
 import type { Column } from "./buffers/column.ts";
-import type { BytesColumn, FixedColumn } from "./buffers/leaves.ts";
+import { BytesColumn, type FixedColumn } from "./buffers/leaves.ts";
 import { MAX_PRECISION, toDecimalType } from "./column-types.ts";
 import { TWO_TO_32 } from "./longs.ts";
+import { createShape, type Read, type Shape } from "./shape.ts";
 import type { PrimitiveType } from "./table-schema.ts";
 
 export interface DecimalMeaning {
   readonly type: PrimitiveType;
+  /** As in `Shape`. */
+  readonly fitsString?: boolean;
   /** The unscaled number, big-endian, in two's complement. */
   putBytes(column: Column, position: number, bytes: Uint8Array, start: number, end: number): void;
   /** A number of JSON. */
@@ -47,6 +50,22 @@ export function createDecimalMeaning(precision: number, scale: number): DecimalM
     },
     putNumber: (column: FixedColumn, position, text) => put(column, position, tryScale(text, scale, precision)),
   };
+}
+
+/** For a scale without a precision. It gets the most digits that Iceberg has. Tables of release 0.2.0 have a string column for it. */
+export function createWidestDecimalMeaning(scale: number): DecimalMeaning {
+  const [decimal, text] = [createDecimalMeaning(MAX_PRECISION, scale), createDecimalMeaning(Number.NaN, scale)];
+  const choose = (column: Column) => (column instanceof BytesColumn ? text : decimal);
+  return {
+    type: decimal.type,
+    fitsString: true,
+    putBytes: (column, position, bytes, start, end) => choose(column).putBytes(column, position, bytes, start, end),
+    putNumber: (column, position, number) => choose(column).putNumber(column, position, number),
+  };
+}
+
+export function createDecimalShape({ type, fitsString }: DecimalMeaning, read: Read): Shape {
+  return { ...createShape(type, read), fitsString };
 }
 
 export function tryPrintDecimal(unscaled: Uint8Array, scale: number): string | undefined {

@@ -4,6 +4,9 @@
  * The result depends only on names and types. Types that widen to each other are one *family*. A field takes the first of the columns
  * `name`, `name__family`, `name__family_` and so on that is absent or of its family. No column leaves its family or is removed. So once a
  * field has a column, it keeps it in all later schemas of the table.
+ *
+ * A decimal without a precision has two families, its own and `string`. It takes the older of those two columns. So the string column of a
+ * table of release 0.2.0 stays in use, and the workers of both releases fill it alike.
  */
 import type { Column } from "./buffers/column.ts";
 import type { NestedColumn } from "./buffers/nested.ts";
@@ -76,7 +79,7 @@ class Evolution {
   /** Both are of one family. */
   #fit(type: ColumnType, shape: Shape): ColumnType {
     if (typeof type === "string") {
-      if (holdsType(type, shape.type as PrimitiveType)) return type;
+      if (type === "string" || holdsType(type, shape.type as PrimitiveType)) return type;
       this.hasChanged = true;
       return shape.type as PrimitiveType;
     }
@@ -129,17 +132,21 @@ function placeFields(fields: readonly Field[], shapes: readonly Shape[], isReser
       names[at] = name;
     }
   }
-  return shapes.map((shape, at) => {
-    const family = getShapeFamily(shape);
+  const findPlace = (at: number, family: string): Place => {
     const fits = (name: string) => !indexes.has(foldName(name)) || getColumnFamily(fields[indexes.get(foldName(name))!]!.type) === family;
     let name = names[at]!;
     const namesFamily = !fits(name);
     if (namesFamily) {
       name = avoidReserved(`${name}__${family}`);
       while (taken.has(foldName(name)) || !fits(name)) name += "_";
-      taken.add(foldName(name));
     }
     return { name, index: indexes.get(foldName(name)), namesFamily };
+  };
+  return shapes.map((shape, at) => {
+    const [own, asString] = [findPlace(at, getShapeFamily(shape, false)), findPlace(at, getShapeFamily(shape, true))];
+    const place = (asString.index ?? Number.POSITIVE_INFINITY) < (own.index ?? Number.POSITIVE_INFINITY) ? asString : own;
+    taken.add(foldName(place.name));
+    return place;
   });
 }
 
@@ -148,9 +155,10 @@ function getTwinSuffix(name: string): string {
   return (Bun.hash.crc32(name) & 0xffff).toString(16).padStart(4, "0");
 }
 
-function getShapeFamily({ type, members }: Shape): string {
-  if (type === "list") return `list_${getShapeFamily(members[0]!)}`;
-  if (type === "map") return `map_${getKeyFamily(members[0]!.type)}_${getShapeFamily(members[1]!)}`;
+function getShapeFamily({ type, members, fitsString }: Shape, prefersString: boolean): string {
+  if (prefersString && fitsString) return "string";
+  if (type === "list") return `list_${getShapeFamily(members[0]!, prefersString)}`;
+  if (type === "map") return `map_${getKeyFamily(members[0]!.type)}_${getShapeFamily(members[1]!, prefersString)}`;
   return type === "struct" ? type : getPrimitiveFamily(type);
 }
 

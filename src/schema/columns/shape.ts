@@ -21,6 +21,8 @@ export interface Shape {
   readonly read: Read;
   /** A struct whose fields are the branches of a union. */
   readonly isUnion: boolean;
+  /** A decimal that `read` can also write to a string column. It keeps such a column if the table has one. */
+  readonly fitsString?: boolean | undefined;
   /** For a root: the full name of its record or message, if it has one. */
   readonly typeName?: string | undefined;
   /** As the record's schema spells it. Empty outside a struct. */

@@ -17,13 +17,14 @@ import type { ListColumn, StructColumn } from "../buffers/nested.ts";
 import {
   CONNECT_DECIMAL,
   CONNECT_INTEGERS,
+  hasPrecision,
   toVariableDecimal,
   tryGetConnectDecimal,
   VARIABLE_DECIMAL,
   ZONED_TIMESTAMP,
 } from "../connect-types.ts";
 import type { Cursor } from "../cursor.ts";
-import { createDecimalMeaning, type DecimalMeaning } from "../decimals.ts";
+import { createDecimalMeaning, createDecimalShape, createWidestDecimalMeaning, type DecimalMeaning } from "../decimals.ts";
 import { addToPath, createShape, createUnionShape, type Read, type Shape, type ShapeScope, withName } from "../shape.ts";
 import * as times from "../times.ts";
 import { passBytes, readBlockCount, readIndex, readInt, skipValue } from "./avro-binary.ts";
@@ -37,6 +38,9 @@ const LOGICAL_INTEGERS: ReadonlyMap<unknown, times.IntegerMeaning> = new Map([
   ["local-timestamp-millis", times.LOCAL_MILLIS],
   ["local-timestamp-micros", times.LOCAL_MICROS],
 ]);
+
+/** Avro's decimal needs a precision. Connect's converter writes this one for a Decimal that has none. */
+const CONNECT_DEFAULT_PRECISION = 64;
 
 export function createAvroShape(root: AvroType, scope: ShapeScope): Shape {
   // Serializers write a record of the type bytes as it is, without a length.
@@ -110,7 +114,7 @@ function shapeInteger(type: Branch): Shape {
 function shapeBytes(type: Branch, pass: (cursor: Cursor) => number): Shape {
   const decimal = tryGetDecimal(type);
   if (decimal !== undefined) {
-    return createShape(decimal.type, (cursor, column, position) =>
+    return createDecimalShape(decimal, (cursor, column, position) =>
       decimal.putBytes(column, position, cursor.bytes, pass(cursor), cursor.at),
     );
   }
@@ -128,11 +132,14 @@ function shapeBytes(type: Branch, pass: (cursor: Cursor) => number): Shape {
 
 function tryGetDecimal(type: Branch): DecimalMeaning | undefined {
   const { properties } = type;
+  const isConnect = properties.get("connect.name") === CONNECT_DECIMAL;
+  const parameters = properties.get("connect.parameters");
   if (properties.get("logicalType") === "decimal" && tryGetBytesNotation(type) !== undefined) {
     const read = (key: string) => Number((properties.get(key) as ExactNumber | undefined)?.text ?? 0);
-    return createDecimalMeaning(read("precision"), read("scale"));
+    const isDefault = isConnect && read("precision") === CONNECT_DEFAULT_PRECISION && !hasPrecision(parameters);
+    return isDefault ? createWidestDecimalMeaning(read("scale")) : createDecimalMeaning(read("precision"), read("scale"));
   }
-  return properties.get("connect.name") === CONNECT_DECIMAL ? tryGetConnectDecimal(properties.get("connect.parameters")) : undefined;
+  return isConnect ? tryGetConnectDecimal(parameters) : undefined;
 }
 
 function shapeEnum(type: EnumType): Shape {

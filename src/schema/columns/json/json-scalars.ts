@@ -7,7 +7,7 @@ import { BadRecord } from "../buffers/column.ts";
 import { type BytesColumn, type FixedColumn, toSource } from "../buffers/leaves.ts";
 import { CONNECT_DECIMAL, tryGetConnectDecimal } from "../connect-types.ts";
 import type { Cursor } from "../cursor.ts";
-import { createDecimalMeaning, type DecimalMeaning } from "../decimals.ts";
+import { createDecimalMeaning, createDecimalShape, type DecimalMeaning } from "../decimals.ts";
 import { multiply } from "../longs.ts";
 import { createShape, type Shape } from "../shape.ts";
 import { type IntegerMeaning, LONG, putDateText, putTimestampText } from "../times.ts";
@@ -136,7 +136,7 @@ export function shapeConnectBytes(name: ExactJson | undefined, parameters: Exact
 
 /** The converter's setting `decimal.format` chooses between a number and base64, and does not change the schema. */
 function shapeConnectDecimal(decimal: DecimalMeaning): Shape {
-  return createShape(decimal.type, (cursor, column, position) => {
+  return createDecimalShape(decimal, (cursor, column, position) => {
     if (peek(cursor) !== QUOTE) return decimal.putNumber(column, position, cursor.getText(passExpectedNumber(cursor, "a decimal")));
     const bytes = readBase64(cursor);
     decimal.putBytes(column, position, bytes, 0, bytes.length);

@@ -3,7 +3,7 @@ import { type EnumType, type Field, isClosed, Type } from "../../protobuf/model.
 import { type BytesColumn, type FixedColumn, type Source, toSource } from "../buffers/leaves.ts";
 import { CONNECT_DECIMAL, CONNECT_INTEGERS, tryGetConnectDecimal, ZONED_TIMESTAMP } from "../connect-types.ts";
 import type { Cursor } from "../cursor.ts";
-import { UNSIGNED_LONG } from "../decimals.ts";
+import { createDecimalShape, UNSIGNED_LONG } from "../decimals.ts";
 import { createShape, type Shape } from "../shape.ts";
 import { putTimestampText } from "../times.ts";
 import { passBytes } from "./protobuf-wire.ts";
@@ -58,7 +58,7 @@ export function shapeScalar(field: Field, parameters: Parameters): Shape {
     case Type.BYTES: {
       const decimal = name === CONNECT_DECIMAL ? tryGetConnectDecimal(parameters) : undefined;
       if (decimal !== undefined) {
-        return createShape(decimal.type, (cursor, column, position) =>
+        return createDecimalShape(decimal, (cursor, column, position) =>
           decimal.putBytes(column, position, cursor.bytes, passBytes(cursor), cursor.at),
         );
       }

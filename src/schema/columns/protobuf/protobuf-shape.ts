@@ -5,7 +5,7 @@ import { type Field, isDelimited, isMapEntry, isRepeated, type MessageType } fro
 import { readOptions } from "../../protobuf/options/options.ts";
 import type { Value, Values } from "../../protobuf/options/values.ts";
 import type { Column } from "../buffers/column.ts";
-import type { BytesColumn, FixedColumn } from "../buffers/leaves.ts";
+import { BytesColumn, type FixedColumn } from "../buffers/leaves.ts";
 import type { StructColumn } from "../buffers/nested.ts";
 import { toVariableDecimal, tryGetConnectDecimal } from "../connect-types.ts";
 import { putDecimalText, tryPrintDecimal } from "../decimals.ts";
@@ -112,10 +112,11 @@ function shapeWrapper(field: Field, framing: Framing, parameters: Parameters): S
   const reader = new FieldReader(framing);
   const inner = shapeScalar(field, parameters);
   reader.add(field, inner);
-  return createShape(inner.type, (cursor, column, position) => {
+  const read: Read = (cursor, column, position) => {
     inner.column = column;
     reader.read(cursor, column.state, position, false);
-  });
+  };
+  return { ...inner, read };
 }
 
 function getInteger(column: Column | undefined): number {
@@ -145,16 +146,16 @@ function toWellKnown(fullName: string, struct: Shape, parameters: Parameters): S
   return /(?:^|\.)VariableScaleDecimal$/.test(fullName) ? toVariableDecimal(struct) : struct;
 }
 
-/** Each value has its own scale. Without the field's precision and scale, it becomes a string. */
+/** Each value has its own scale. Without the field's scale, it becomes a string. */
 function shapeDecimal(struct: Shape, parameters: Parameters): Shape {
   const decimal = tryGetConnectDecimal(parameters);
   const declaredScale = Number(parameters.get("scale"));
-  const isText = decimal === undefined || decimal.type === "string";
-  return deriveShape(isText ? "string" : decimal.type, struct, (column, position, [value, , scaleColumn]) => {
+  const shape = deriveShape(decimal?.type ?? "string", struct, (column, position, [value, , scaleColumn]) => {
     const { values } = value as BytesColumn;
     const scale = getInteger(scaleColumn);
-    if (isText) putDecimalText(column as BytesColumn, position, values, scale);
+    if (decimal === undefined || column instanceof BytesColumn) putDecimalText(column as BytesColumn, position, values, scale);
     else if (scale === declaredScale) decimal.putBytes(column, position, values, 0, values.length);
     else decimal.putNumber(column, position, tryPrintDecimal(values, scale) ?? "");
   });
+  return { ...shape, fitsString: decimal?.fitsString };
 }
