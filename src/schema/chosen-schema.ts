@@ -1,7 +1,8 @@
 /**
  * The rules for records without a schema id, whose schema a user chooses. The client and Iceberg tables both follow them.
  *
- * - Bytes fit the chosen schema only if it explains all of them. Left-over bytes and undeclared Protobuf fields show a wrong choice.
+ * - Bytes fit a chosen Avro schema only if it explains all of them. Left-over bytes show a wrong choice.
+ * - Protobuf may have unknown fields, within the limits of `checkChosenMessage` in `protobuf/records/records.ts`.
  * - An id in a header counts before the choice.
  * - Plain Avro can begin as an id does. So the id before the data counts only if the bytes do not fit the choice.
  * - If the bytes fit the choice and also name a registered schema, they are not decoded.

@@ -123,7 +123,7 @@ export interface SchemaFormat<Parsed> {
   listNames(schema: Parsed): string[];
   locateMaps?(schema: Parsed): MapPositions;
   openTags(schema: Parsed): TaggedSchema;
-  /** JSON text on one line. No number is rounded. With `messageName`, a Protobuf payload has no indexes, and no undeclared field. */
+  /** JSON text on one line. No number is rounded. With `messageName`, a Protobuf payload has no indexes. */
   decode(schema: Parsed, payload: Uint8Array, messageName?: string): string;
   /** Accepts what `decode` returns. `messageName` chooses among Protobuf's messages, by name or by indexes such as "1.0". The default is the first one. */
   encode(schema: Parsed, json: string, messageName?: string, dialect?: Dialect): Uint8Array;

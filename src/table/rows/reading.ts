@@ -39,7 +39,7 @@ export interface ChosenCheck {
   readonly name: string;
   /** Its records can begin as a schema id does. */
   readonly isAvro: boolean;
-  /** Why the schema does not explain all bytes. It is slow. */
+  /** Why the bytes do not fit the schema. It is slow. */
   findMisfit(bytes: Uint8Array): string | undefined;
 }
 

@@ -15,7 +15,7 @@ import { jsonFormat } from "../../schema/json/json-format.ts";
 import type { LinkedSchema } from "../../schema/protobuf/link/link.ts";
 import type { MessageType } from "../../schema/protobuf/model.ts";
 import { protobufFormat } from "../../schema/protobuf/protobuf-format.ts";
-import { demandDeclaredFields, findMessage } from "../../schema/protobuf/records/records.ts";
+import { checkChosenMessage, findMessage } from "../../schema/protobuf/records/records.ts";
 import { SchemaError, type SchemaSource } from "../../schema/schema.ts";
 import { measureSchemaId, type RecordPart, readSchemaId, SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 import { findIdHeader } from "./id-header.ts";
@@ -142,7 +142,7 @@ export class Readings {
       const message = findMessage(schema, messageName);
       return {
         shape: (scope: ShapeScope) => createProtobufShape(schema, message, scope),
-        check: (bytes: Uint8Array) => demandDeclaredFields(schema, message, bytes),
+        check: (bytes: Uint8Array) => checkChosenMessage(schema, message, bytes),
       };
     });
     if (typeof format === "string") return format;

@@ -142,7 +142,7 @@ check("a user decodes and searches plain Protobuf by a subject, and the browser 
   const schema = 'syntax = "proto3"; package shop; message Key { int32 id = 1; } message Order { int32 id = 1; string city = 2; }';
   const body = JSON.stringify({ schemaType: "PROTOBUF", schema });
   await fetch(`${brokers.originOf(1)}/registry/subjects/shop.proto/versions`, { method: "POST", body });
-  const lines = ["\x08\x01\x12\x05Basel", "\x08\x02\x12\x04Chur", "\x08\x03\x20\x01"].map((value) => ({ value }));
+  const lines = ["\x08\x01\x12\x05Basel", "\x08\x02\x12\x04Chur\x20\x01", "\x20\x01"].map((value) => ({ value }));
   await new HttpRecords(brokers.get(1)).postLines("plain", lines);
   for (const width of [1440, 390]) {
     await using tab = await Tab.open(browser, brokers.originOf(1), { width, expectedStatuses: [400] });

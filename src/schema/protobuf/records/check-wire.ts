@@ -35,7 +35,7 @@ export function checkWire(
   message: DescMessage,
   bytes: Uint8Array,
   registry: Registry,
-): Readonly<Pick<Walk, "unknownFields" | "undeclared">> {
+): Readonly<Pick<Walk, "unknownFields" | "undeclared" | "hasDeclaredField">> {
   const walk = new Walk(registry);
   translateErrors(
     () => walk.checkMessage(message, new BinaryReader(bytes), 1),
@@ -58,6 +58,8 @@ class Walk {
   unknownFields = 0;
   /** The first unknown field whose number is not reserved. */
   undeclared: { readonly owner: string; readonly number: number } | undefined;
+  /** The record has a field whose number is declared or reserved. */
+  hasDeclaredField = false;
   readonly #registry: Registry;
   #jsonLength = 0;
   #properties = 0;
@@ -76,8 +78,8 @@ class Walk {
     const findField = (number: number) => {
       const extension = byNumber.has(number) ? undefined : this.#registry.getExtensionFor(message, number);
       const field = extension === undefined ? byNumber.get(number) : toWireField(extension);
-      if (field === undefined && this.undeclared === undefined && !isReserved(message, number))
-        this.undeclared = { owner: message.typeName, number };
+      if (field !== undefined || isReserved(message, number)) this.hasDeclaredField = true;
+      else this.undeclared ??= { owner: message.typeName, number };
       return field;
     };
     const start = reader.pos;

@@ -1,5 +1,6 @@
 /** Between a payload and Protobuf's JSON mapping, with the field names of the .proto file. */
 
+import { isUtf8 } from "node:buffer";
 import {
   create,
   createFileRegistry,
@@ -37,11 +38,12 @@ const WELL_KNOWN = createRegistry(
 );
 
 const registries = new WeakMap<LinkedSchema, Registry>();
+const longerMessages = new WeakMap<MessageType, readonly MessageType[]>();
 
 export function decodeRecord(schema: LinkedSchema, payload: Uint8Array, messageName?: string): string {
   if (messageName !== undefined) {
     const chosen = findMessage(schema, messageName);
-    demandDeclaredFields(schema, chosen, payload);
+    checkChosenMessage(schema, chosen, payload);
     return decodeMessage(schema, chosen, payload).text;
   }
   const { message, rest } = chooseMessage(schema, payload);
@@ -86,11 +88,33 @@ export function countUnknownFields(schema: LinkedSchema, message: MessageType, b
   return useLibrary(schema, message, (type, registry) => checkWire(type, bytes, registry).unknownFields);
 }
 
-/** Nearly all Protobuf parses as any message, with unknown fields. A reserved number is a field of an earlier version. Throws a SchemaError. */
-export function demandDeclaredFields(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): void {
-  const { undeclared } = useLibrary(schema, message, (type, registry) => checkWire(type, bytes, registry));
-  if (undeclared !== undefined)
-    throw new SchemaError(`The record has field ${undeclared.number}, which ${show(undeclared.owner)} does not declare.`);
+/**
+ * For bytes without message indexes. A newer version of the message has more fields, so unknown fields pass. But much other data also
+ * parses as a message with unknown fields. Throws a SchemaError if the bytes are more likely such data.
+ */
+export function checkChosenMessage(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): void {
+  const { undeclared, hasDeclaredField } = useLibrary(schema, message, (type, registry) => checkWire(type, bytes, registry));
+  if (undeclared === undefined) return;
+  const reject = (reason: string) =>
+    new SchemaError(`The record has field ${undeclared.number}, which ${show(undeclared.owner)} does not declare. ${reason}`);
+  if (!hasDeclaredField) throw reject("It has no declared field.");
+  if (isTextLine(bytes)) throw reject("It is a line of text.");
+  const longer = listLongerMessages(schema, message).find((each) => fitsExactly(schema, each, bytes));
+  if (longer !== undefined) throw reject(`It fits ${show(longer.fullName)}. Choose that message, or a version that has the field.`);
+}
+
+/** The tags of the fields 1 to 3, small numbers and short lengths are control characters. So hardly any message lacks those. */
+function isTextLine(bytes: Uint8Array): boolean {
+  const end = bytes.findLastIndex((byte) => byte !== 0x0a && byte !== 0x0d) + 1;
+  return bytes.subarray(0, end).every((byte) => byte >= 0x20) && isUtf8(bytes);
+}
+
+/** The other messages of the file that repeat all of its fields, as a value repeats those of its key. */
+function listLongerMessages(schema: LinkedSchema, message: MessageType): readonly MessageType[] {
+  const repeats = (other: MessageType) =>
+    other.fields.length > message.fields.length &&
+    message.fields.every(({ proto }) => other.fieldsByNumber.get(proto.number)?.proto.name === proto.name);
+  return longerMessages.getOrInsertComputed(message, () => listMessages(schema.file).filter(repeats));
 }
 
 function fitsExactly(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): boolean {
