@@ -15,6 +15,7 @@ import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
 import { PermissionsTask } from "../../link/permissions/permissions-task.ts";
 import { Resync } from "../../link/resync/resync-command.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
+import { findKeepingObstacle } from "../../metadata/undelete/kept-tables.ts";
 import type { Registry } from "../../registry/registry.ts";
 import { type ServingParts, toCommonOptions } from "../parts.ts";
 import type { Services } from "../services.ts";
@@ -79,8 +80,9 @@ function wireLinkController({ config, world, metadata, peers }: ServingParts, po
 
 async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]): Promise<string | undefined> {
   const describeFailure = (error: unknown) => `The newest records could not be uploaded for an undeletion: ${messageOf(error)}`;
+  const findTableObstacle = () => findKeepingObstacle(inputs.metadata.image, topicIds);
   return (
-    findUndeleteBlocker(inputs) ?? inputs.cluster.admin.uploadTopics(topicIds, PEERS_DEADLINE_MS).then(() => undefined, describeFailure)
+    findUndeleteBlocker(inputs) ?? inputs.cluster.admin.uploadTopics(topicIds, PEERS_DEADLINE_MS).then(findTableObstacle, describeFailure)
   );
 }
 

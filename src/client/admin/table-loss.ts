@@ -10,21 +10,26 @@ import { tryInTime } from "./ask-brokers.ts";
 import { readConfigs, type SettingChanges, topicResource } from "./configs.ts";
 import { listDeleted } from "./deleted-topics.ts";
 import { toKafkaValue } from "./setting-values.ts";
+import { findTableRisk } from "./table-fates.ts";
 import { dropTable, listTables, losesRows } from "./tables.ts";
 
 /** The deletion then fails, or loses no table. */
 const HARMLESS: ReadonlySet<string> = new Set(["no-table", "unknown-topic-or-partition", "topic-authorization-failed"]);
 
-/** A deletion that can be undone loses nothing. A purge also removes the deleted topics of these names. */
+/** A deletion that can be undone loses nothing, if all brokers keep tables. A purge also removes the deleted topics of these names. */
 export async function findDeletionLosses(client: KafkaClient, names: readonly string[], isPurged: boolean): Promise<string[]> {
   const deleted = await (isPurged ? client.retrying(() => listDeleted(client)) : tryInTime(client.options.clock, listDeleted(client)));
-  if (deleted === undefined || (!isPurged && deleted.undeleteMs > 0)) return [];
+  if (deleted === undefined) return [];
+  const isKept = !isPurged && deleted.undeleteMs > 0;
+  const risk = isKept ? await findTableRisk(client) : undefined;
+  if (isKept && !risk?.isPresent) return [];
+  const ending = risk === undefined ? "this deletion cannot be undone." : `an undeletion may not restore it. ${risk.reason}`;
   const losses = isPurged ? deleted.topics.filter(({ name }) => names.includes(name)).flatMap((topic) => findPurgeLoss(topic) ?? []) : [];
   const { tables } = await client.retrying(() => listTables(client, { topics: names }));
   for (const { topic } of tables.filter(({ rows }) => rows !== 0)) {
     const dropped = await client.retrying(() => dropTable(client, topic, { isDryRun: true })).catch(ignoreHarmless);
     if (dropped === undefined || !losesRows(dropped)) continue;
-    losses.push(`Table ${dropped.table} has rows that cannot be rebuilt from topic ${topic}, and this deletion cannot be undone.`);
+    losses.push(`Table ${dropped.table} has rows that cannot be rebuilt from topic ${topic}, and ${ending}`);
   }
   return losses;
 }

@@ -14,7 +14,6 @@ import type { TableProblem } from "../../protocol/tables/table-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
-import { tryInTime } from "./ask-brokers.ts";
 
 const SCHEMA_LOSS =
   "A schema was deleted permanently after the table began. If records use it, they cannot be decoded again, and their columns are lost for good.";
@@ -95,13 +94,4 @@ export function describeDrop(dropped: DroppedTable): string {
     ...(dropped.mayLackSchemas ? [SCHEMA_LOSS] : []),
     isRebuilt ? `${TABLE_SETTING} is on, so a new table is built from the topic.` : `${TABLE_SETTING} is off, so no new table is built.`,
   ].join(" ");
-}
-
-/** By topic: what its deletion does to its table, as a sentence. It is empty if the brokers do not say, because no deletion depends on it. */
-export async function describeTableFates(client: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, string>> {
-  const answer = await tryInTime(client.options.clock, listTables(client, { topics, hasDetail: true }));
-  const fate = answer?.reading?.outside
-    ? "stays in the outside catalog"
-    : "goes with it. It is kept as long as the topic can be undeleted, and an undeletion brings it back";
-  return new Map(answer?.tables.map(({ topic, namespace, name }) => [topic, `Table ${namespace}.${name} of topic ${topic} ${fate}.`]));
 }

@@ -6,6 +6,7 @@
  * An undeletion gives pointer and binding to the new topic. Its committer then writes the new id into the table (`table/commit/find-table.ts`).
  */
 import { readTableName } from "../../config/tables/topic-table.ts";
+import { allows } from "../cluster-format.ts";
 import type { ImageView, TopicView } from "../cluster-metadata.ts";
 import type { ResourceSource } from "../maps/metadata-map.ts";
 import { TABLE_BINDINGS } from "../maps/table-bindings.ts";
@@ -28,6 +29,19 @@ export function keepTable(source: ResourceSource, topicId: string): MetadataReco
     const pointer = TABLE_POINTERS.getUncached(source, name);
     return pointer?.topicId === topicId ? move(name, toKeptName(name, topicId), pointer) : [];
   });
+}
+
+/** Why the tables of these topics may not be kept, as a sentence. A release without tenants drops them as soon as it is the controller. */
+export function findKeepingObstacle(
+  image: ResourceSource & Pick<ImageView, "brokers" | "getMember" | "isGone">,
+  topicIds: readonly string[],
+): string | undefined {
+  const early = image.brokers().find(({ nodeId }) => {
+    const member = image.getMember(nodeId);
+    return member !== undefined && !image.isGone(nodeId) && !allows(member, "tenants");
+  });
+  if (early === undefined || !topicIds.some((id) => TABLE_BINDINGS.getText(image, id) !== undefined)) return undefined;
+  return `Broker ${early.nodeId} runs a release before 0.2.0, which drops the tables of deleted topics.`;
 }
 
 /** The name of its pointer. Undefined: the deleted topic has no table in the built-in catalog. */

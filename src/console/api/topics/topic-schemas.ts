@@ -1,6 +1,8 @@
 /** The request and response schemas of the HTTP routes for topics. */
+
 import { z } from "@hono/zod-openapi";
 import { Count, Flag, Int64, Int64OrNull, Order, PageQuery, pageOf, TopicName, TopicPath, wholeNumber } from "../api-router.ts";
+import { GapList } from "../records/gap-schema.ts";
 import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
 const PARTITIONS_MAX = 1_000_000;
@@ -107,6 +109,7 @@ export const PartitionRow = z
     leaderEpoch: Count,
     startOffset: Int64OrNull.describe("The log start offset. Null: the leader does not respond."),
     endOffset: Int64OrNull,
+    gaps: GapList,
   })
   .openapi("PartitionRow");
 export type PartitionRow = z.infer<typeof PartitionRow>;
@@ -286,6 +289,7 @@ export const DeletedTopicList = pageOf(DeletedTopicRow)
   .extend({
     undeleteMs: z.number().describe("How long a topic that is deleted now can be undeleted."),
     obstacle: z.string().nullable().describe("The reason why `undeleteMs` is 0."),
+    tableRisk: z.string().optional().describe("Why an undeletion may not bring an Iceberg table back. Only below cluster format 16."),
   })
   .openapi("DeletedTopicList");
 export type DeletedTopicList = z.infer<typeof DeletedTopicList>;

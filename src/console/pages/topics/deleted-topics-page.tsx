@@ -37,9 +37,9 @@ const REFRESH_MS = 5000;
 
 const pathOf = ({ name, id }: DeletedTopicRow): string => `${PATH}/${encodeURIComponent(name)}/${id}`;
 
-/** How long a deletion can be undone. Undefined: that is not known yet. */
-export function useUndeleteMs(): number | undefined {
-  return useApi<DeletedTopicList>(PATH, { query: { limit: 1 } }).data?.undeleteMs;
+/** What a deletion keeps, and for how long. It is empty while that is not known. */
+export function useUndo(): Partial<Pick<DeletedTopicList, "undeleteMs" | "tableRisk">> {
+  return useApi<DeletedTopicList>(PATH, { query: { limit: 1 } }).data ?? {};
 }
 
 interface DialogProps {

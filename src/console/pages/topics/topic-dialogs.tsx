@@ -1,4 +1,5 @@
 /** The dialogs that change one topic. */
+
 import { useState } from "preact/hooks";
 import type { TopicTable } from "../../api/tables/table-schemas.ts";
 import type { CreatedFork, NewFork, PartitionList, PartitionRow, PartitionStart, TopicDetail } from "../../api/topics/topic-schemas.ts";
@@ -23,7 +24,8 @@ import {
   useLoad,
   useNavigate,
 } from "../kit/kit.ts";
-import { useUndeleteMs } from "./deleted-topics-page.tsx";
+import { countBetween } from "./count-between.ts";
+import { useUndo } from "./deleted-topics-page.tsx";
 import { useFieldErrors } from "./field-errors.ts";
 import { reportDone } from "./notices.tsx";
 
@@ -92,9 +94,9 @@ async function countRecords(topic: string, partitions: number, signal: AbortSign
       query: { skip, limit: PARTITIONS_OF_A_REQUEST },
       signal,
     });
-    for (const { startOffset, endOffset } of items) {
+    for (const { startOffset, endOffset, gaps } of items) {
       if (startOffset === null || endOffset === null) return null;
-      count += BigInt(endOffset) - BigInt(startOffset);
+      count += countBetween(startOffset, endOffset, gaps);
     }
   }
   return count;
@@ -103,7 +105,7 @@ async function countRecords(topic: string, partitions: number, signal: AbortSign
 export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onClose }: Props) {
   const navigate = useNavigate();
   const [isPurged, setPurged] = useState(false);
-  const undeleteMs = useUndeleteMs();
+  const { undeleteMs, tableRisk } = useUndo();
   const isKept = !isInternal && undeleteMs !== 0;
   const undo = isKept && !isPurged ? undeleteMs && `It can be undeleted for ${formatDuration(undeleteMs)}.` : "It cannot be undone.";
   const remove = async () => {
@@ -113,16 +115,18 @@ export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onC
   };
   const { data: records } = useLoad((signal) => countRecords(name, partitions, signal), [name]);
   const { table, detail } = useApi<TopicTable>(`${topicUrl(name)}/table`).data ?? {};
-  const fate = detail?.catalogUri
-    ? "stays in its external catalog"
-    : "goes with it. An undeletion brings it back, and otherwise all of its rows are lost";
+  const keeping =
+    undeleteMs && !isPurged && tableRisk === undefined
+      ? "An undeletion brings it back, and otherwise all of its rows are lost."
+      : `All of its rows can be lost for good. ${tableRisk ?? ""}`;
+  const fate = detail?.catalogUri ? "stays in its external catalog." : `goes with it. ${keeping}`;
   const contents = typeof records === "bigint" ? formatCount(String(records), "record") : "all records";
   return (
     <ConfirmDialog title={`Delete ${name}`} confirmLabel="Delete topic" typeToConfirm={name} onConfirm={remove} onClose={onClose}>
       <p>
         This deletes {formatCount(partitions, "partition")} with {contents}. {undo} Forks of the topic keep their records.
       </p>
-      {table && <Notice tone="warning">{`The table ${table.namespace}.${table.name} ${fate}.`}</Notice>}
+      {table && <Notice tone="warning">{`The table ${table.namespace}.${table.name} ${fate}`}</Notice>}
       {isKept && <Checkbox label="Purge it, and all deleted topics of this name" value={isPurged} onChange={setPurged} />}
       {isInternal && (
         <Notice tone="warning">The brokers keep the state of groups or transactions in this topic. That state is lost too.</Notice>
@@ -156,12 +160,12 @@ export function AddPartitionsDialog({ topic, onClose, onDone }: Props & { onDone
   );
 }
 
-function DeletedCount({ row: { startOffset, endOffset }, offset }: { row: PartitionRow; offset: string }) {
+function DeletedCount({ row: { startOffset, endOffset, gaps }, offset }: { row: PartitionRow; offset: string }) {
   if (startOffset === null || endOffset === null || !/^\d+$/.test(offset) || BigInt(offset) > BigInt(endOffset)) return null;
-  const count = BigInt(offset) - BigInt(startOffset);
+  const count = countBetween(startOffset, offset, gaps);
   return (
     <Notice tone="warning">
-      This deletes {formatInteger(count < 0n ? 0 : count)} of {formatCount(String(BigInt(endOffset) - BigInt(startOffset)), "record")}.
+      This deletes {formatInteger(count)} of {formatCount(String(countBetween(startOffset, endOffset, gaps)), "record")}.
     </Notice>
   );
 }

@@ -34,7 +34,7 @@ import {
   useLoad,
   useQuery,
 } from "../kit/kit.ts";
-import { useUndeleteMs } from "./deleted-topics-page.tsx";
+import { useUndo } from "./deleted-topics-page.tsx";
 import { useFieldErrors } from "./field-errors.ts";
 import { reportDone } from "./notices.tsx";
 import { explainValue, showValue } from "./setting-values.ts";
@@ -201,7 +201,7 @@ function LossDialog(props: DialogProps & { value: string | null; loss: Loss; onB
 function RecordLossDialog(props: DialogProps & { value: string | null; loss: RecordLoss; onBack: () => void }) {
   const { setting, value, save, onBack, onClose } = props;
   const { isCounted, deleted, compacted, total } = props.loss;
-  const undeleteMs = useUndeleteMs();
+  const { undeleteMs } = useUndo();
   const undo = `Under "Deleted topics", they can be restored as a new topic for ${showValue("retention.ms", String(undeleteMs ?? 0))}.`;
   return (
     <FormDialog

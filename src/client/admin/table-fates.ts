@@ -1,0 +1,48 @@
+/**
+ * Says what the deletion of a topic does to its Iceberg table. A controller of a release before 0.2.0 drops the table of every deleted
+ * topic, and any broker can become the controller. Only cluster format 16 rules such brokers out.
+ */
+import { FORMAT_CALL } from "../../protocol/broker-report.ts";
+import type { ClientConnection } from "../client-connection.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { askBroker } from "../own-calls.ts";
+import { tryInTime } from "./ask-brokers.ts";
+import { listTables } from "./tables.ts";
+
+/** Releases before 0.2.0 cannot run in a cluster of this format. They also do not know the call that reports it. */
+const KEEPING_FORMAT = 16;
+const EARLY_RELEASE = "a release before 0.2.0, which drops the tables of deleted topics";
+
+/** Why an undeletion may not bring a table back. */
+export interface TableRisk {
+  /** A sentence. */
+  readonly reason: string;
+  /** False: all running brokers keep tables, and only the start of an older one would drop them. */
+  readonly isPresent: boolean;
+}
+
+/** Undefined: the table of a deleted topic is kept with it. Rejects with a Trouble. */
+export async function findTableRisk(client: KafkaClient): Promise<TableRisk | undefined> {
+  const readLevel = async (connection: Promise<ClientConnection>) => (await askBroker(await connection, FORMAT_CALL, null))?.level ?? 0;
+  if ((await client.retrying(() => readLevel(client.any()))) >= KEEPING_FORMAT) return undefined;
+  const nodeIds = await client.retrying(() => client.listBrokers());
+  const levels = await Promise.all(nodeIds.map((id) => tryInTime(client.options.clock, readLevel(client.broker(id)))));
+  const [early, silent] = [nodeIds[levels.indexOf(0)], nodeIds[levels.indexOf(undefined)]];
+  if (early !== undefined) return { reason: `Broker ${early} runs ${EARLY_RELEASE}. Upgrade all brokers.`, isPresent: true };
+  if (silent !== undefined) return { reason: `Broker ${silent} does not respond, and may run ${EARLY_RELEASE}.`, isPresent: true };
+  return { reason: `Below cluster format ${KEEPING_FORMAT}, a broker can still start with ${EARLY_RELEASE}.`, isPresent: false };
+}
+
+/** By topic, as sentences. It is empty if the brokers do not list their tables, because no deletion depends on it. */
+export async function describeTableFates(client: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, string>> {
+  const answer = await tryInTime(client.options.clock, listTables(client, { topics, hasDetail: true }));
+  if (answer === undefined || answer.tables.length === 0) return new Map();
+  const fate = answer.reading?.outside ? "stays in the outside catalog." : `goes with it. ${describeKeeping(await findTableRisk(client))}`;
+  return new Map(answer.tables.map(({ topic, namespace, name }) => [topic, `Table ${namespace}.${name} of topic ${topic} ${fate}`]));
+}
+
+function describeKeeping(risk: TableRisk | undefined): string {
+  if (risk?.isPresent) return `It can be lost at once, also if the topic is undeleted. ${risk.reason}`;
+  const kept = "It is kept as long as the topic can be undeleted, and an undeletion brings it back";
+  return risk === undefined ? `${kept}.` : `${kept}, unless an older broker starts. ${risk.reason}`;
+}
