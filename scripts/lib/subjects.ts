@@ -14,7 +14,7 @@ export const SETTING_SUBJECTS: Subjects = {
   "Console and HTTP API": "http. console.",
   "Single sign-on": "console.oidc.",
   "Kafka Connect in the console": "console.connect.",
-  "TLS and authorization": "ssl. super. allow. authorizer. audit.",
+  "TLS and authorization": "ssl. scram. super. allow. authorizer. audit.",
   "Schema registry": "schema.",
   "Iceberg tables": "table.",
   "Cluster links": "link.",

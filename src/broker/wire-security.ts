@@ -3,12 +3,15 @@
  * is registered. The authorizer and the quotas follow in step 7, before the first client is served.
  */
 
+import { PeriodicTasks } from "../base/periodic.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
 import { findTenantOfMember, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { AclAuthorizer } from "../security/acl-authorizer.ts";
 import { ALLOW_ALL, type Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, CredentialStore } from "../security/credential-store.ts";
+import { createMissingUsers, type FirstUser, warnIfOtherPassword } from "../security/first-users.ts";
+import { PasswordFiles, READ_EVERY_MS } from "../security/password-files.ts";
 import { Quotas } from "../security/quotas.ts";
 import type { MechanismFactory } from "../security/sasl/exchange.ts";
 import { makeMechanisms } from "../security/sasl/mechanisms.ts";
@@ -22,6 +25,8 @@ import { enableHttpLogins } from "./wire-http.ts";
 export interface Logins {
   readonly credentials: CredentialStore;
   readonly tokens: TokenStore;
+  /** For the users of `--add-scram`. Rejects with a Trouble. */
+  setUpUsers(firstUsers: readonly FirstUser[]): Promise<void>;
   /** Stops the expiry of delegation tokens. */
   close(): void;
 }
@@ -42,7 +47,22 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
   });
   CREDENTIALS.onChange(metadata, () => server.endInvalidLogins());
   TOKENS.onChange(metadata, () => expiry.tokensChanged());
-  return { credentials, tokens, close: () => expiry.close() };
+  const tasks = new PeriodicTasks(world);
+  const setUpUsers = async (firstUsers: readonly FirstUser[]): Promise<void> => {
+    const parts = { credentials, logger: world.logger, deadlineMs: config.getNumber("request.timeout.ms") };
+    await createMissingUsers(firstUsers, parts);
+    const followed = firstUsers.filter(({ file }) => file !== undefined && config.get("scram.password.files.follow") === "true");
+    for (const user of firstUsers) if (!followed.includes(user)) await warnIfOtherPassword(user, parts);
+    if (followed.length === 0) return;
+    const files = new PasswordFiles(parts);
+    await files.follow(followed);
+    tasks.every(READ_EVERY_MS, () => files.follow(followed));
+  };
+  const close = (): void => {
+    tasks.close();
+    expiry.close();
+  };
+  return { credentials, tokens, setUpUsers, close };
 }
 
 function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Authorizer): void {

@@ -30,7 +30,7 @@ import { FetchWaiters } from "../partition/fetch-waiters.ts";
 import { RecoveredOpening } from "../partition/recovered-opening.ts";
 import { NoPeers } from "../peer/no-peers.ts";
 import * as compression from "../protocol/compression.ts";
-import { createMissingUsers, type FirstUser } from "../security/first-users.ts";
+import type { FirstUser } from "../security/first-users.ts";
 import { tryOpenKerberos } from "../security/sasl/mechanisms.ts";
 import { HangWatch } from "../storage/wal/hang-watch.ts";
 import { LiveLogLevel } from "../telemetry/log-level.ts";
@@ -180,7 +180,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
 
     // 7. Serving.
     const deadlineMs = config.getNumber("request.timeout.ms");
-    await createMissingUsers(firstUsers, { credentials: logins.credentials, logger, deadlineMs });
+    await logins.setUpUsers(firstUsers);
     const owned = ownPartitions({ ...parts, nodeId, wasKnown, opened });
     const fencing = wireFencing(parts, lease, wal, device);
     const early = { http, replicas, membership, logins, lease, sides, mirror, log: cluster.log };
@@ -298,6 +298,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   services.add("begun", lag?.sampler);
   const stats = wireStats(parts, cluster, status, coordinators.groups, lag);
   services.add("handed-over", stats?.sampler);
+  services.add("begun", stats?.faults);
   const links = wireLinks({ ...parts, cluster, security, coordinators, registry, tables }, services);
   const handlers = wireHandlers(
     { ...parts, cluster, security, coordinators, registry, waiters, relay, stats, lag, links, tables },

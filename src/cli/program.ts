@@ -92,7 +92,7 @@ function addStart(program: Command, finish: Finish): void {
     .option("--memory", "keep the write-ahead log and the objects in memory; all data is lost when the process ends", false)
     .option(
       "--add-scram <user>",
-      "create a user if it is missing: SCRAM-SHA-512=[name=USER,password-file=FILE]; can be repeated. An existing user is never changed",
+      "create a user if it is missing: SCRAM-SHA-512=[name=USER,password-file=FILE]; can be repeated. An existing user is changed only with scram.password.files.follow=true",
       collect,
       [],
     )

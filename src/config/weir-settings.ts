@@ -113,6 +113,12 @@ export const WEIR_SETTINGS = [
     "Whether users can log in with a password to the console, the HTTP API, the schema registry and /metrics. This does not depend on Kafka's listeners, so a stored SCRAM password works over HTTP also where they take only certificates or tokens. If false, this broker rejects passwords and their login cookies over HTTP. Single sign-on still works.",
   ),
   ours(
+    "scram.password.files.follow",
+    "boolean",
+    "false",
+    "Whether a user of `--add-scram` gets a new password when its password-file changes. The files are read at the start and every 10 s. The Helm chart sets it.",
+  ),
+  ours(
     "console.session.ms",
     "long",
     "43200000",

@@ -4,6 +4,7 @@
  *   resource name   setting         value
  *   user            SCRAM-SHA-512   ITERATIONS,SALT,STORED-KEY,SERVER-KEY   (the last three in base64)
  *   "" (nobody)     decoy-key       key of the salts that unknown users are shown, in base64
+ *   "" (nobody)     MECHANISM:user  a credential of the user's password-file as it was last seen (`password-files.ts`). Nobody logs in with it
  *
  * A user without any credential does not exist. Other brokers see a change with the next image.
  */
@@ -29,6 +30,13 @@ const DECOY_KEYS = new MetadataMap<typeof NOBODY, Uint8Array>({
   resource: String,
   name: () => "decoy-key",
   codec: { format: (key) => Buffer.from(key).toString("base64"), parse: (text) => Buffer.from(text, "base64") },
+});
+
+const FILE_CREDENTIALS = new MetadataMap<readonly [user: string, mechanism: ScramMechanism], ScramCredential>({
+  type: OwnResourceType.USER,
+  resource: () => NOBODY,
+  name: ([user, mechanism]) => `${mechanism}:${user}`,
+  codec: CREDENTIALS.layout.codec,
 });
 
 /** `credential` undefined: it is removed. */
@@ -90,6 +98,17 @@ export class CredentialStore {
     const alterations = [CREDENTIALS.change(image, user, edits)];
     if (DECOY_KEYS.get(image, NOBODY) === undefined) alterations.push(DECOY_KEYS.change(image, NOBODY, [[NOBODY, this.#getOwnDecoyKey()]]));
     const [outcome] = await this.#metadata.alterConfigs(alterations, deadlineMs);
+    return outcome === "done" ? "done" : "conflict";
+  }
+
+  findOfFile(user: string, mechanism: ScramMechanism): ScramCredential | undefined {
+    return FILE_CREDENTIALS.get(this.#metadata.image, [user, mechanism]);
+  }
+
+  /** "conflict": somebody else was quicker. Rejects with a Trouble. */
+  async setOfFile({ user, mechanism, credential }: CredentialChange, deadlineMs: number): Promise<"done" | "conflict"> {
+    const change = FILE_CREDENTIALS.change(this.#metadata.image, NOBODY, [[[user, mechanism], credential]]);
+    const [outcome] = await this.#metadata.alterConfigs([change], deadlineMs);
     return outcome === "done" ? "done" : "conflict";
   }
 

@@ -1,7 +1,7 @@
 /**
  * Creates the first SCRAM users of a cluster, from `weir start --add-scram 'SCRAM-SHA-512=[name=alice,password-file=/path]'`. Also Kafka's
- * form, with a salted password instead of the file. A user that exists is never changed, so that the same command line can start a broker
- * for years.
+ * form, with a salted password instead of the file. A user that exists is not changed here, so that the same command line can start a broker
+ * for years. `password-files.ts` changes it on request.
  */
 import { readFileSync } from "node:fs";
 import { assert } from "../base/assert.ts";
@@ -12,6 +12,7 @@ import { decodeSecret, describeFileError } from "../config/sources/config-files.
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { CredentialStore } from "./credential-store.ts";
 import {
+  isPasswordOf,
   MAX_ITERATIONS,
   MIN_ITERATIONS,
   makeCredential,
@@ -26,6 +27,16 @@ export interface FirstUser {
   readonly user: string;
   readonly mechanism: ScramMechanism;
   readonly credential: ScramCredential;
+  /** Undefined: only the salted password was given. */
+  readonly password?: string | undefined;
+  /** The path of password-file. */
+  readonly file?: string | undefined;
+}
+
+export interface UserParts {
+  readonly credentials: CredentialStore;
+  readonly logger: Logger;
+  readonly deadlineMs: number;
 }
 
 const FORM = "write SCRAM-SHA-512=[name=USER,password-file=FILE], or salt= and saltedpassword= in base64 instead of the file";
@@ -59,18 +70,23 @@ export async function readFirstUser(text: string, random: Random): Promise<First
     throw refuse("salt and saltedpassword go together, in base64", FORM);
   }
   const salt = saltText === undefined ? Buffer.from(randomText(random)) : Buffer.from(saltText, "base64");
+  const password = file === undefined ? undefined : readPassword(file, user);
   const saltedPassword =
-    file === undefined ? Buffer.from(salted ?? "", "base64") : await saltPassword(mechanism, readPassword(file, user), salt, iterations);
-  return { user, mechanism, credential: makeCredential(mechanism, { saltedPassword, salt, iterations }) };
+    password === undefined ? Buffer.from(salted ?? "", "base64") : await saltPassword(mechanism, password, salt, iterations);
+  return { user, mechanism, password, file, credential: makeCredential(mechanism, { saltedPassword, salt, iterations }) };
 }
 
 /** A user whose password is known. */
-export async function makeFirstUser({ user, password, mechanism: name }: ImageUser, random: Random): Promise<FirstUser> {
+export async function makeFirstUser(
+  { user, password, mechanism: name }: ImageUser,
+  random: Random,
+  iterations = MIN_ITERATIONS,
+): Promise<FirstUser> {
   const mechanism = SCRAM_MECHANISMS.find((each) => each === name);
   assert(mechanism !== undefined, "a listener offers a mechanism of SCRAM that is not served");
-  const [salt, iterations] = [Buffer.from(randomText(random)), MIN_ITERATIONS];
+  const salt = Buffer.from(randomText(random));
   const saltedPassword = await saltPassword(mechanism, password, salt, iterations);
-  return { user, mechanism, credential: makeCredential(mechanism, { saltedPassword, salt, iterations }) };
+  return { user, mechanism, password, credential: makeCredential(mechanism, { saltedPassword, salt, iterations }) };
 }
 
 /** "a=b,c="d,e"" */
@@ -87,7 +103,7 @@ function readOptions(text: string): ReadonlyMap<string, string> {
 }
 
 /** The path is not shown unless the file exists, because people write the password itself there. */
-function readPassword(file: string, user: string): string {
+export function readPassword(file: string, user: string): string {
   let password: string;
   try {
     password = decodeSecret(readFileSync(file));
@@ -104,10 +120,7 @@ function refuse(reason: string, remedy: string): Trouble {
 }
 
 /** Rejects with a Trouble when the cluster's metadata cannot be changed. */
-export async function createMissingUsers(
-  firstUsers: readonly FirstUser[],
-  { credentials, logger, deadlineMs }: { readonly credentials: CredentialStore; readonly logger: Logger; readonly deadlineMs: number },
-): Promise<void> {
+export async function createMissingUsers(firstUsers: readonly FirstUser[], { credentials, logger, deadlineMs }: UserParts): Promise<void> {
   for (const [user, ofUser] of Map.groupBy(firstUsers, ({ user }) => user)) {
     // "conflict": another broker has created the user just now.
     const isNew = !credentials.has(user) && (await credentials.change(user, ofUser, deadlineMs)) === "done";
@@ -116,4 +129,14 @@ export async function createMissingUsers(
       : "the SCRAM user of --add-scram already exists and was not changed";
     logger.info(isNew ? "user.created" : "user.exists", message, { user });
   }
+}
+
+/** Somebody who has replaced a leaked password in a file or a variable must learn that it still works. */
+export async function warnIfOtherPassword({ user, mechanism, password }: FirstUser, { credentials, logger }: UserParts): Promise<void> {
+  const stored = credentials.find(user, mechanism);
+  if (password === undefined || stored === undefined || (await isPasswordOf(mechanism, password, stored))) return;
+  const message =
+    "the SCRAM user keeps its password in the cluster, which is not the one that this broker was given: " +
+    "to replace it, run `weir user set-password`";
+  logger.warn("user.password-differs", message, { user });
 }

@@ -47,6 +47,11 @@ export function makeCredential(
   return { ...rest, storedKey, serverKey: sign(mechanism, saltedPassword, "Server Key") };
 }
 
+export async function isPasswordOf(mechanism: ScramMechanism, password: string, credential: ScramCredential): Promise<boolean> {
+  const saltedPassword = await saltPassword(mechanism, password, credential.salt, credential.iterations);
+  return isSameSecret(hash(mechanism, clientKeyOf(mechanism, saltedPassword)), credential.storedKey);
+}
+
 export const clientKeyOf = (mechanism: ScramMechanism, saltedPassword: Uint8Array): Uint8Array =>
   sign(mechanism, saltedPassword, "Client Key");
 

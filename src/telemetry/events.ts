@@ -204,6 +204,9 @@ export const EVENTS = {
     "`delegation.token.secret.key` could not be compared with that of the other brokers, because the metadata log could not be written in time.",
   "user.created": "`--add-scram` or `KAFKA_CLIENT_USERS` has created a user.",
   "user.exists": "The user of `--add-scram` or `KAFKA_CLIENT_USERS` exists already, and was not changed.",
+  "user.password-changed": "A password-file has changed, and its user has the new password (`scram.password.files.follow`).",
+  "user.password-differs": "The user of `--add-scram` or `KAFKA_CLIENT_USERS` has another password in the cluster, which stays valid.",
+  "user.password-file-failed": "A password-file cannot be read, or its change cannot be stored. The broker tries again every 10 s.",
   "user.altered": "A client has set or deleted a credential of a user.",
   "user.alter-failed":
     "A credential could not be changed, because the metadata log could not be written in time. The client receives a retriable error.",
