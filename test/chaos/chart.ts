@@ -1,27 +1,31 @@
 /**
  * The Helm chart on a real control plane, with its pods as processes of the image. `deployment/kubelet.ts` stands in for the nodes.
- * Under the load of `hosts.ts`, an upgrade replaces every pod, and then two of three pods are removed at once.
+ * The chart of the last release is installed. Under the load of `hosts.ts`, upgrades with wrong settings fail, a container is killed, an upgrade
+ * replaces every pod, a pod is evicted, and two of three pods are removed at once.
  * Needs root, Go, buildah and build/kubernetes.
  *
  *   bun test/chaos/chart.ts deployments|statefulsets [--rate 500] (records a second) [--ready-seconds 20] (minReadySeconds)
+ *                           [--earlier EXECUTABLE] (of the last release. Without it, that release's chart runs the present executable)
  *
  * `deployments` has `wal=s3:`, and ends with an outage of the bucket. `statefulsets` has `peer:` on loop devices, and an external listener with
- * TLS and a login. The exit code is 1 if a record is lost, doubled or reordered, a step fails, or a client sees an error.
+ * TLS and a login, whose password changes. The exit code is 1 if a record is lost, doubled or reordered, a step fails, or a client sees an error.
  */
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LoopDevice, noLoopDevices } from "../support/loop-device.ts";
 import { LoadClients, largestRecordBytes, valueBytes } from "./cluster/load-clients.ts";
 import { waitUntil } from "./cluster/stage.ts";
 import { whyNoChartRun } from "./deployment/chart-needs.ts";
 import { ControlPlane } from "./deployment/control-plane.ts";
-import { REQUIRED_VALUES, type Values } from "./deployment/helm.ts";
+import { EARLIER, REQUIRED_VALUES, type Values } from "./deployment/helm.ts";
 import { buildImage } from "./deployment/image.ts";
-import { Kubelet } from "./deployment/kubelet.ts";
+import { Kubelet, type RunningPod } from "./deployment/kubelet.ts";
 import { EXTERNAL_DOMAIN, NAMESPACE, Release } from "./deployment/release.ts";
 import { CLUSTER_PREFIX, Hosts, ZONES } from "./hosts/hosts.ts";
 
 const PARTITIONS = 18;
 const PROBE_LIMIT_MS = 45_000;
+const DNS_CACHE_MS = 5_000;
 const DEVICE_MIB = 512;
 /** As docs/kubernetes.md asks of franz-go. */
 const METADATA_MAX_AGE_MS = 5_000;
@@ -31,6 +35,7 @@ const { values: flags, positionals } = parseArgs({
   options: {
     rate: { type: "string", default: "500" },
     "ready-seconds": { type: "string", default: "20" },
+    earlier: { type: "string" },
   },
 });
 const [variant = ""] = positionals;
@@ -68,20 +73,68 @@ const OTHER_VALUES: readonly Values[] = [
   { zones: ZONES, autoscaling: { kind: "hpa" }, ...STATEFUL_VALUES, external: { enabled: true, type: "NodePort", host: "{nodeIP}" } },
 ];
 
-async function updatePods({ plane, kubelet, release, values }: Cluster, clients: LoadClients): Promise<void> {
+const upgrade = ({ release, values }: Cluster, settings: Values): Promise<string> =>
+  release.apply({ ...values, settings: { ...(values.settings as Values), ...settings } }, ["--wait", "--timeout=9m"]);
+
+const evict = ({ plane }: Cluster, { manifest: { metadata } }: RunningPod) =>
+  plane.ask("POST", `/api/v1/namespaces/${NAMESPACE}/pods/${metadata.name}/eviction`, {
+    ...{ apiVersion: "policy/v1", kind: "Eviction" },
+    metadata: { name: metadata.name },
+  });
+
+/** Resolves with the number of pods that were replaced. `cause` must be in the log of the last Job. */
+async function failUpgrade(cluster: Cluster, settings: Values, cause: string): Promise<number> {
+  const { kubelet } = cluster;
   const before = kubelet.pods;
+  const error = await upgrade(cluster, settings).then(() => "", String);
+  check(error.includes("UPGRADE FAILED"), `the upgrade with ${JSON.stringify(settings)} did not fail: ${error}`);
+  check(kubelet.jobLogs.at(-1)?.includes(cause) === true, `no Job says "${cause}": ${error}\n${kubelet.jobLogs.at(-1)}`);
+  return before.filter((pod) => !kubelet.pods.includes(pod)).length;
+}
+
+async function upgradeWithTypo(cluster: Cluster): Promise<void> {
+  check((await failUpgrade(cluster, { "log.retention.hour": 24 }, "did you mean log.retention.hours")) === 0, "a pod was replaced");
+}
+
+/** Each of these settings is valid by itself, so only a broker notices that their secret is missing. Its pod keeps failing. */
+async function upgradeInVain(cluster: Cluster): Promise<void> {
+  const settings = { "console.url": "https://weir.test", "console.oidc.issuer": "https://login.test", "console.oidc.client.id": "weir" };
+  cluster.kubelet.expectedExitCodes.add(2);
+  check((await failUpgrade(cluster, settings, "console.oidc.client.secret")) === 1, "the upgrade did not stop at its first pod");
+  const refusal = await evict(cluster, findReadyPod(cluster)).then(() => "", String);
+  check(refusal.includes("disruption budget"), `a second pod could be evicted: ${refusal}`);
+}
+
+const findReadyPod = ({ kubelet }: Cluster): RunningPod => kubelet.pods.find((pod) => pod.isReady)!;
+const killContainer = (cluster: Cluster): Promise<void> => cluster.kubelet.killContainer(findReadyPod(cluster));
+
+async function updatePods(cluster: Cluster): Promise<void> {
+  const { kubelet } = cluster;
+  const before = kubelet.pods;
+  let fewestReady: number = ZONES.length;
+  const watch = setInterval(() => {
+    fewestReady = Math.min(fewestReady, kubelet.pods.filter((pod) => pod.isReady).length);
+  }, 100);
+  await upgrade(cluster, { "log.retention.hours": 24 }).finally(() => clearInterval(watch));
+  check(fewestReady >= ZONES.length - 1, `only ${fewestReady} pods were ready at one time`);
+  check(!kubelet.pods.some((pod) => pod.isReady && before.includes(pod)) || !isStateful, "Helm has ended before the rollout");
+  kubelet.expectedExitCodes.clear();
+  await kubelet.waitForPods(ZONES.length);
+  check(!kubelet.pods.some((pod) => before.includes(pod)), "a pod was not replaced");
+}
+
+/** As the drain of a node does it. */
+async function evictPod(cluster: Cluster, clients: LoadClients): Promise<void> {
+  const { kubelet } = cluster;
   const listAddresses = async (): Promise<string> =>
     Object.values((await clients.describe()).addresses)
       .sort()
       .join();
-  const addresses = await listAddresses();
-  const notes = await release.apply({ ...values, settings: { ...(values.settings as Values), "log.retention.hours": 24 } }, "--wait");
-  const loop = /^ {2}for pod in .*^ {2}done$/ms.exec(notes)?.[0];
-  check((loop !== undefined) === isStateful, `only the notes of StatefulSets should have a loop that restarts pods:\n${notes}`);
-  if (loop !== undefined) await plane.run(["bash", "-c", loop]);
+  const [pod, addresses] = [findReadyPod(cluster), await listAddresses()];
+  await waitUntil("the disruption budget allows the eviction", () => evict(cluster, pod).then(() => true));
+  await waitUntil("the evicted pod has ended", async () => !kubelet.pods.includes(pod));
   await kubelet.waitForPods(ZONES.length);
-  check(!kubelet.pods.some((pod) => before.includes(pod)), "a pod was not replaced");
-  if (isStateful) check((await listAddresses()) === addresses, "the brokers' names have changed");
+  if (isStateful) await waitUntil("the brokers have their former names", async () => (await listAddresses()) === addresses);
 }
 
 /** As autoscalers do it, which ignore the disruption budget. */
@@ -100,7 +153,14 @@ async function runUnderLoad(cluster: Cluster): Promise<string[]> {
   });
   try {
     await waitUntil("the groups read every partition", async () => (await clients.figures()).following === PARTITIONS);
-    const steps = { "every pod was replaced": updatePods, "two pods were removed at once": removeTwoPods };
+    const steps = {
+      "a mistyped setting was refused": upgradeWithTypo,
+      ...(isStateful ? { "an upgrade stopped at its first pod": upgradeInVain } : {}),
+      "a killed container started with its former settings": killContainer,
+      "every pod was replaced": updatePods,
+      "a pod was evicted": evictPod,
+      "two pods were removed at once": removeTwoPods,
+    };
     for (const [title, step] of Object.entries(steps)) {
       await clients.begin();
       await step(cluster, clients);
@@ -126,6 +186,15 @@ async function useExternalListener({ hosts }: Cluster, settingsPath: string): Pr
   say("a client with TLS and a login used the external names");
 }
 
+async function changePassword({ hosts, release }: Cluster, formerPath: string): Promise<void> {
+  const logIn = (path: string) =>
+    hosts.weir(["topic", "list", "--bootstrap-server", `weir-${ZONES[0]}-0.${EXTERNAL_DOMAIN}:9094`, "--command-config", path]);
+  const newPath = await release.changePassword(formerPath);
+  await waitUntil("the new password works", () => logIn(newPath).then(() => true), { everyMs: 3_000 });
+  check(/authentication/i.test(await logIn(formerPath).then(() => "", String)), "the former password is not rejected");
+  say("a changed Secret replaced the password without a restart");
+}
+
 async function refuseBucket({ hosts, kubelet }: Cluster): Promise<void> {
   const pod = kubelet.pods[0]!;
   await hosts.bucket.refuse("");
@@ -138,22 +207,24 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
   const image = await buildImage();
   await using plane = await ControlPlane.start();
   const release = await Release.prepare(plane);
-  using kubelet = await Kubelet.start({ plane, hosts, image, namespace: NAMESPACE, zones: ZONES, externalDomain: EXTERNAL_DOMAIN });
+  using kubelet = await Kubelet.start({
+    ...{ plane, hosts, image, namespace: NAMESPACE, zones: ZONES, externalDomain: EXTERNAL_DOMAIN, dnsCacheMs: DNS_CACHE_MS },
+    executables: { [EARLIER.version]: flags.earlier && resolve(flags.earlier) },
+  });
   const values = {
     ...REQUIRED_VALUES,
     ...(isStateful ? STATEFUL_VALUES : {}),
     objectStore: { url: hosts.bucket.urlOf(CLUSTER_PREFIX), credentialsSecret: "bucket" },
     zones: ZONES,
     minReadySeconds: Number(flags["ready-seconds"]),
-    // The stand-in for DNS has no cache.
-    settings: { "group.initial.rebalance.delay.ms": 0, "advertised.dns.ttl.ms": 1_000 },
+    settings: { "group.initial.rebalance.delay.ms": 0, "advertised.dns.ttl.ms": DNS_CACHE_MS },
   };
   const cluster = { hosts, plane, kubelet, release, values };
   const login = await release.addLogin(hosts.clients.diskPath);
   await release.addVolumes(devices, `${DEVICE_MIB}Mi`);
   for (const others of OTHER_VALUES) await release.validate({ ...REQUIRED_VALUES, ...others });
 
-  await release.apply(values);
+  await release.apply(values, [], EARLIER.chart);
   await kubelet.waitForPods(ZONES.length);
   const brokers = await hosts.weir(["cluster", "brokers", "--bootstrap-server", hosts.bootstrap]);
   say(`installed\n${brokers.trimEnd()}`);
@@ -170,7 +241,7 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
     await useExternalListener(cluster, login);
   }
   const findings = await runUnderLoad(cluster);
-  if (!isStateful) await refuseBucket(cluster);
+  await (isStateful ? changePassword(cluster, login) : refuseBucket(cluster));
   return [...kubelet.findings, ...findings];
 }
 

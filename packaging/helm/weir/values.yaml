@@ -5,6 +5,8 @@ image:
   repository: ""
   # Default: the chart's appVersion.
   tag: ""
+  # Such as sha256:0123... It then decides, and not the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
   pullSecrets: []
@@ -39,22 +41,37 @@ wal:
   # For those four: the URL of another bucket than objectStore.url.
   bucket: ""
   # For the kinds with a volume. The class must offer volumeMode: Block. Empty: the default class.
+  # Kubernetes refuses an upgrade that changes either value. docs/kubernetes.md says how to get a larger volume.
   size: 16Gi
   storageClassName: ""
 
 # Brokers advertise DNS names instead of their pods' addresses. Volumes, TLS and external access imply it. It needs StatefulSets.
 stableNames: false
 clusterDomain: cluster.local
-# Of StatefulSets: RollingUpdate or OnDelete. The default is OnDelete with several zones, because they would all restart at once.
+# Of StatefulSets. Empty: an upgrade replaces one pod at a time. With several zones, a Job does that.
+# RollingUpdate: one pod of each zone at a time. OnDelete: you delete the pods.
 updateStrategy: ""
+# The Jobs of an upgrade. Their image, security contexts, nodeSelector and tolerations are those of the brokers.
+rollout:
+  # Whether a Job refuses mistyped settings before the upgrade changes anything.
+  checkSettings: true
+  # The rollout fails if the replacement of one pod takes longer.
+  podSeconds: 600
+  # Default: requests of 50m and 128Mi, and limits of 1 core and 512Mi.
+  resources: {}
+  podLabels: {}
+  podAnnotations: {}
 
 # Of the listener inside Kubernetes, on port 9092: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
 protocol: PLAINTEXT
 tls:
   # A Secret with tls.crt and tls.key, for SSL and SASL_SSL. It is mounted at /etc/weir/tls.
   secretName: ""
+  # Whether port 8080 uses that certificate too. It has the console, the HTTP API, the probes and the metrics.
+  http: false
 users:
   # SCRAM users that a start creates if they are missing. The Secret has a key with the password for each name.
+  # A changed password applies without a restart. A name that you remove stays a user until `weir user delete`.
   secretName: ""
   names: []
 

@@ -17,6 +17,8 @@ export interface ContainerOptions {
   /** UID:GID. The default is the image's. */
   readonly user?: string;
   readonly isReadOnly?: boolean;
+  /** It replaces the image's /weir. */
+  readonly executable?: string | undefined;
   /** Path in the container -> folder outside. */
   readonly mounts?: Readonly<Record<string, string>>;
   /** Path in the container -> block device outside. */
@@ -31,7 +33,7 @@ const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
  * Writes a program that runs the container, for `machine.run` or as the executable of `host.start`. It ignores its own arguments, passes on
  * SIGTERM, and ends with the container's exit code. The image's volumes outlive a run.
  */
-export function createContainer(machine: Machine, image: Image, options: ContainerOptions = {}): string {
+export function createContainer(machine: Pick<Machine, "diskPath">, image: Image, options: ContainerOptions = {}): string {
   const { config } = image;
   const { args = config.Cmd, user = config.User, mounts = {}, devices = {}, deviceOwner = user } = options;
   const folder = mkdtempSync(join(machine.diskPath, "container-"));
@@ -46,6 +48,7 @@ export function createContainer(machine: Machine, image: Image, options: Contain
     "mount --bind {,root}/proc/sys/kernel/random/boot_id",
     "cp -a /dev/{null,zero,random,urandom,fd,stdin,stdout,stderr} root/dev",
     "touch root/etc/hosts && mount --bind /etc/hosts root/etc/hosts",
+    ...(options.executable === undefined ? [] : [`mount --bind ${quote(options.executable)} root/weir`]),
     ...volumes.map(
       (path, index) => `[ -e volumes/${index} ] || cp -a root${path} volumes/${index}; mount --bind volumes/${index} root${path}`,
     ),

@@ -1,10 +1,10 @@
 /** Kubernetes without nodes: etcd, the API server, the controllers and the scheduler, in namespaces of their own. */
 import { generateKeyPairSync } from "node:crypto";
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LineProgram } from "../../support/line-program.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
-import { mustRunTool } from "../../support/tools.ts";
+import { mustRunTool, runTool, type ToolResult } from "../../support/tools.ts";
 import { waitUntil } from "../cluster/stage.ts";
 import { Namespaces } from "../hosts/namespaces.ts";
 import { KUBERNETES_BIN, type Manifest } from "./helm.ts";
@@ -29,7 +29,9 @@ const API_SERVER = [
   "--disable-admission-plugins=TaintNodesByCondition,StorageObjectInUseProtection",
 ];
 const CLIENT = ["--kubeconfig=config", "--leader-elect=false", "--secure-port=0"];
-const CONTROLLERS = "--controllers=statefulset,deployment,replicaset,disruption,serviceaccount,persistentvolume-binder";
+const CONTROLLERS = "--controllers=statefulset,deployment,replicaset,job,disruption,serviceaccount,persistentvolume-binder";
+
+export const API_VARIABLES = { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: "6443" };
 
 export class ControlPlane {
   readonly #folder: TemporaryFolder;
@@ -60,6 +62,15 @@ export class ControlPlane {
   /** Runs `helm`, `kubectl` or a shell as the administrator, and resolves with the output. */
   run(command: readonly string[], stdin = ""): Promise<string> {
     return mustRunTool(this.#wrap(command), { stdin, timeoutMs: TOOL_TIMEOUT_MS });
+  }
+
+  /** Runs a program that reaches the API server at `API_VARIABLES`. */
+  runBeside(program: string): Promise<ToolResult> {
+    return runTool(this.#wrap([program]), { timeoutMs: TOOL_TIMEOUT_MS });
+  }
+
+  readCertificate(): string {
+    return readFileSync(join(this.#folder.path, "apiserver.crt"), "utf8");
   }
 
   /** One request to the API server. A PATCH is a merge patch. */

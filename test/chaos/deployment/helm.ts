@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 
 export const CHART = join(repositoryRoot, "packaging", "helm", "weir");
+/** The chart of the last release, from `git archive`. */
+export const EARLIER = { version: "0.2.0", chart: join(repositoryRoot, "test", "fixtures", "chart-0.2.0.tgz") };
 export const KUBERNETES_BIN = join(repositoryRoot, "build", "kubernetes", "bin");
 export const hasKubernetes = existsSync(join(KUBERNETES_BIN, "helm"));
 export const noKubernetes = "needs build/kubernetes (see .ci/install)";
@@ -15,8 +17,11 @@ export type Values = Readonly<Record<string, unknown>>;
 export const REQUIRED_VALUES = { image: { repository: "localhost/weir" }, objectStore: { url: "s3://bucket/weir?region=eu-central-1" } };
 
 /** Of the release `weir` in the namespace `streams`. Rejects with Helm's error. */
-export async function renderChart(values: Values, release = "weir"): Promise<Manifest[]> {
-  const command = [join(KUBERNETES_BIN, "helm"), "template", release, CHART, "--namespace=streams", "--values=-"];
+export async function renderChart(values: Values, release = "weir", chart = CHART): Promise<Manifest[]> {
+  const command = [join(KUBERNETES_BIN, "helm"), "template", release, chart, "--namespace=streams", "--values=-"];
   const text = await mustRunTool(command, { stdin: JSON.stringify({ ...REQUIRED_VALUES, ...values }) });
   return (Bun.YAML.parse(text) as (Manifest | null)[]).filter((manifest) => manifest !== null);
 }
+
+/** The properties file of a pod. */
+export const getProperties = (pod: Manifest): string => pod.metadata.annotations["weir/settings"];

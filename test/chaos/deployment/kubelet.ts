@@ -1,20 +1,24 @@
 /**
  * Stands in for the kubelets, the network and the DNS of a cluster. Each scheduled pod of one namespace becomes a host with a new address, and its
- * containers run from the image. The address vanishes with the pod. A container that ends by itself is a finding, and is not restarted.
+ * containers run from the image. The address vanishes with the pod. A container that ends is restarted. The pods of Jobs run beside the API server.
  */
-import { chmodSync, chownSync, mkdirSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitUntil } from "../cluster/stage.ts";
 import type { Host } from "../hosts/host.ts";
 import type { Hosts } from "../hosts/hosts.ts";
+import { readChildren } from "../hosts/namespaces.ts";
 import { createContainer } from "./container.ts";
-import type { ControlPlane } from "./control-plane.ts";
+import { API_VARIABLES, type ControlPlane } from "./control-plane.ts";
 import type { Manifest } from "./helm.ts";
 import type { Image } from "./image.ts";
 import { publishNames } from "./names.ts";
 import { expandVariables, resolveEnvironment } from "./pod-environment.ts";
+import { readSecret, syncVolumes } from "./pod-volumes.ts";
 
 const POLL_MS = 400;
+const SYNC_MS = 5_000;
+const BACK_OFF_MS = 5_000;
 const ZONE_LABEL = "topology.kubernetes.io/zone";
 
 export interface KubeletOptions {
@@ -26,16 +30,25 @@ export interface KubeletOptions {
   readonly zones: readonly string[];
   /** POD.DOMAIN leads to a pod too, in place of its load balancer. */
   readonly externalDomain: string;
+  /** A name leads to its former address for so long after its pod has got another one. */
+  readonly dnsCacheMs: number;
+  /** Tag -> the executable in the image of that tag. Other tags have that of `image`. */
+  readonly executables: Readonly<Record<string, string | undefined>>;
 }
 
 export interface RunningPod {
   readonly manifest: Manifest;
   readonly host: Host;
   isReady: boolean;
+  restartCount: number;
 }
 
 export class Kubelet {
   readonly findings: string[] = [];
+  /** A container that ends by itself with another exit code is a finding. */
+  readonly expectedExitCodes = new Set<number>();
+  /** What the containers of Jobs have written, oldest first. */
+  readonly jobLogs: string[] = [];
   readonly #options: KubeletOptions;
   readonly #path: string;
   /** Node -> its zone and boot id. Pods of one node share a kernel. */
@@ -44,6 +57,8 @@ export class Kubelet {
   readonly #running = new Map<string, RunningPod>();
   readonly #seen = new Set<string>();
   readonly #deleted = new Set<string>();
+  /** Name -> the address that the caches have. */
+  readonly #names = new Map<string, string>();
   #isStopped = false;
 
   private constructor(options: KubeletOptions) {
@@ -84,9 +99,18 @@ export class Kubelet {
     const [container] = manifest.spec.containers;
     const { httpGet, timeoutSeconds } = container[kind];
     const { containerPort } = container.ports.find(({ name }: Manifest) => name === httpGet.port);
-    const url = `http://127.0.0.1:${await host.forward(containerPort)}${httpGet.path}`;
-    const answer = await fetch(url, { signal: AbortSignal.timeout(timeoutSeconds * 1000), keepalive: false }).catch(() => undefined);
-    return answer?.ok === true;
+    const url = `${httpGet.scheme.toLowerCase()}://127.0.0.1:${await host.forward(containerPort)}${httpGet.path}`;
+    const options = { signal: AbortSignal.timeout(timeoutSeconds * 1000), keepalive: false, tls: { rejectUnauthorized: false } };
+    return (await fetch(url, options).catch(() => undefined))?.ok === true;
+  }
+
+  /** As when it runs out of memory. Resolves when the next container of the pod is ready. */
+  async killContainer(pod: RunningPod): Promise<void> {
+    const { restartCount } = pod;
+    this.expectedExitCodes.add(137);
+    process.kill(readChildren(pod.host.pid!)[0]!, "SIGKILL");
+    await waitUntil("the container is ready again", async () => pod.restartCount > restartCount && pod.isReady);
+    this.expectedExitCodes.delete(137);
   }
 
   async #watch(): Promise<void> {
@@ -96,7 +120,7 @@ export class Kubelet {
         if (deletionTimestamp !== undefined) this.#deleted.add(uid);
         if (pod.spec.nodeName === undefined || this.#seen.has(uid)) continue;
         this.#seen.add(uid);
-        this.#noteFailure(`pod ${name}`, this.#runPod(pod));
+        this.#noteFailure(`pod ${name}`, pod.spec.restartPolicy === "Never" ? this.#runJobPod(pod) : this.#runPod(pod));
       }
       await Bun.sleep(POLL_MS);
     }
@@ -113,109 +137,115 @@ export class Kubelet {
     const host = await hosts.add(zone);
     writeFileSync(join(host.diskPath, "..", "boot_id"), `${bootId}\n`);
     const manifest = { ...scheduled, status: { podIP: host.address, hostIP: host.address } };
-    const pod = { manifest, host, isReady: false };
+    const pod = { manifest, host, isReady: false, restartCount: 0 };
     this.#running.set(uid, pod);
-    this.#publishNames();
+    this.#addNames(pod);
 
-    const volumes = await this.#prepareVolumes(pod);
-    await this.#initialize(pod, volumes);
-    host.launch({ executable: await this.#createContainer(pod, scheduled.spec.containers[0], volumes), restarts: false });
-    await this.#reportReadiness(pod);
+    await this.#initialize(pod);
+    while (this.#isWanted(pod)) await this.#runContainer(pod);
     if (this.#isStopped) return;
 
     pod.isReady = false;
     const graceSeconds = scheduled.spec.terminationGracePeriodSeconds;
     const timer = setTimeout(() => this.findings.push(`pod ${name} has not ended in its grace period`), graceSeconds * 1000);
-    const exitCode = await host.stop();
+    const exitCode = host.pid === undefined ? 0 : await host.stop();
     clearTimeout(timer);
-    if (exitCode !== 0) this.findings.push(`the container of ${name} ended with ${exitCode} after SIGTERM`);
+    if (exitCode !== 0 && !this.expectedExitCodes.has(exitCode))
+      this.findings.push(`the container of ${name} ended with ${exitCode} after SIGTERM`);
     await host.lose();
     this.#running.delete(uid);
-    this.#publishNames();
     await plane.ask("DELETE", `${this.#path}/pods/${name}`, { gracePeriodSeconds: 0, preconditions: { uid } });
   }
 
-  async #initialize(pod: RunningPod, volumes: ReadonlyMap<string, string>): Promise<void> {
-    for (const container of pod.manifest.spec.initContainers ?? []) {
-      const { exitCode, stderr } = await pod.host.run([await this.#createContainer(pod, container, volumes)]);
+  async #runJobPod(pod: Manifest): Promise<void> {
+    const { plane, hosts } = this.#options;
+    const [container] = pod.spec.containers;
+    const folder = mkdtempSync(join(hosts.clients.diskPath, "job-"));
+    const { exitCode, stdout, stderr } = await plane.runBeside(await this.#createContainer(pod, container, folder));
+    this.jobLogs.push(stdout + stderr);
+    const containerStatuses = [{ name: container.name, state: { terminated: { exitCode } } }];
+    await this.#report(pod, { phase: exitCode === 0 ? "Succeeded" : "Failed", containerStatuses });
+  }
+
+  async #initialize({ manifest, host }: RunningPod): Promise<void> {
+    for (const container of manifest.spec.initContainers ?? []) {
+      const { exitCode, stderr } = await host.run([await this.#createContainer(manifest, container, host.diskPath)]);
       if (exitCode !== 0) throw new Error(`${container.name} ended with ${exitCode}: ${stderr}`);
     }
   }
 
-  /** Until the pod is deleted. */
-  async #reportReadiness(pod: RunningPod): Promise<void> {
-    const { uid, name } = pod.manifest.metadata;
-    let failures = 0;
-    while (!this.#deleted.has(uid) && !this.#isStopped) {
-      if (pod.host.exitCodes.length > 0) throw new Error(`it ended with ${pod.host.exitCodes[0]}:\n${pod.host.log().slice(-2000)}`);
+  #isWanted({ manifest }: RunningPod): boolean {
+    return !this.#deleted.has(manifest.metadata.uid) && !this.#isStopped;
+  }
+
+  /** Until the pod is deleted, or the container has ended and its back-off is over. */
+  async #runContainer(pod: RunningPod): Promise<void> {
+    const { manifest, host } = pod;
+    const [container] = manifest.spec.containers;
+    host.launch({ executable: await this.#createContainer(manifest, container, host.diskPath), restarts: false });
+    await this.#reportContainer(pod, false, { state: { running: {} } });
+    let [failures, syncedMs] = [0, performance.now()];
+    while (host.exitCodes.length === pod.restartCount) {
+      if (!this.#isWanted(pod)) return;
       failures = (await this.probe(pod, "readinessProbe")) ? 0 : failures + 1;
-      const isReady = failures === 0 || (pod.isReady && failures < pod.manifest.spec.containers[0].readinessProbe.failureThreshold);
-      if (isReady !== pod.isReady) {
-        const conditions = [{ type: "Ready", status: isReady ? "True" : "False", lastTransitionTime: new Date().toISOString() }];
-        const status = { phase: "Running", podIP: pod.host.address, conditions };
-        await this.#options.plane.ask("PATCH", `${this.#path}/pods/${name}/status`, { status });
-        pod.isReady = isReady;
+      const isReady = failures === 0 || (pod.isReady && failures < container.readinessProbe.failureThreshold);
+      if (isReady !== pod.isReady) await this.#reportContainer(pod, isReady, { state: { running: {} } });
+      if (performance.now() > syncedMs + SYNC_MS) {
+        await syncVolumes(this.#options.plane, manifest, host.diskPath);
+        syncedMs = performance.now();
       }
       await Bun.sleep(POLL_MS);
     }
+    const terminated = { exitCode: host.exitCodes.at(-1)!, message: host.log().slice(-2000) };
+    if (!this.expectedExitCodes.has(terminated.exitCode)) throw new Error(`it ended with ${terminated.exitCode}:\n${terminated.message}`);
+    await this.#reportContainer(pod, false, { state: { waiting: { reason: "CrashLoopBackOff" } }, lastState: { terminated } });
+    // The kubelet restarts a container at once the first time.
+    if (pod.restartCount++ > 0) await Bun.sleep(BACK_OFF_MS);
   }
 
-  #publishNames(): void {
-    const { hosts, namespace, externalDomain } = this.#options;
-    const names = new Map<string, string>();
-    for (const { manifest, host } of this.pods) {
-      const { hostname, subdomain } = manifest.spec;
-      if (subdomain === undefined) continue;
-      names.set(`${hostname}.${subdomain}.${namespace}.svc.cluster.local`, host.address).set(`${hostname}.${externalDomain}`, host.address);
-    }
-    publishNames([hosts.clients, ...hosts.present.filter((host) => host.state === "running")], names);
+  async #reportContainer(pod: RunningPod, isReady: boolean, states: Manifest): Promise<void> {
+    const conditions = [{ type: "Ready", status: isReady ? "True" : "False", lastTransitionTime: new Date().toISOString() }];
+    const containerStatuses = [{ name: pod.manifest.spec.containers[0].name, ready: isReady, restartCount: pod.restartCount, ...states }];
+    await this.#report(pod.manifest, { phase: "Running", podIP: pod.host.address, conditions, containerStatuses });
+    pod.isReady = isReady;
   }
 
-  /** Name -> its folder, or the device of a claim. */
-  async #prepareVolumes({ manifest, host }: RunningPod): Promise<ReadonlyMap<string, string>> {
-    const { plane } = this.#options;
-    const places = new Map<string, string>();
-    for (const { name, configMap, secret, persistentVolumeClaim } of manifest.spec.volumes) {
-      if (persistentVolumeClaim !== undefined) {
-        const claim = await plane.ask("GET", `${this.#path}/persistentvolumeclaims/${persistentVolumeClaim.claimName}`);
-        places.set(name, (await plane.ask("GET", `/api/v1/persistentvolumes/${claim.spec.volumeName}`)).spec.local.path);
-        continue;
-      }
-      const folder = join(host.diskPath, `volume-${name}`);
-      mkdirSync(folder);
-      places.set(name, folder);
-      if (configMap === undefined && secret === undefined) {
-        chmodSync(folder, 0o777);
-        continue;
-      }
-      const files = secret
-        ? await this.#readSecret(secret.secretName)
-        : (await plane.ask("GET", `${this.#path}/configmaps/${configMap.name}`)).data;
-      for (const [key, text] of Object.entries<string>(files)) {
-        writeFileSync(join(folder, key), text, { mode: (secret ?? configMap).defaultMode });
-        chownSync(join(folder, key), 0, manifest.spec.securityContext.fsGroup ?? 0);
-      }
-    }
-    return places;
+  async #report({ metadata }: Manifest, status: Manifest): Promise<void> {
+    await this.#options.plane.ask("PATCH", `${this.#path}/pods/${metadata.name}/status`, { status });
   }
 
-  async #createContainer({ manifest, host }: RunningPod, container: Manifest, volumes: ReadonlyMap<string, string>): Promise<string> {
-    const environment = await resolveEnvironment(manifest, container, (name) => this.#readSecret(name));
-    const { runAsUser, runAsGroup } = manifest.spec.securityContext;
+  #addNames({ manifest, host }: RunningPod): void {
+    const { hosts, namespace, externalDomain, dnsCacheMs } = this.#options;
+    const { hostname, subdomain } = manifest.spec;
+    const names =
+      subdomain === undefined ? [] : [`${hostname}.${subdomain}.${namespace}.svc.cluster.local`, `${hostname}.${externalDomain}`];
+    const publish = (): void => publishNames([hosts.clients, ...hosts.present.filter(({ state }) => state === "running")], this.#names);
+    const learn = (): void => {
+      for (const name of names) this.#names.set(name, host.address);
+      if (!this.#isStopped) publish();
+    };
+    if (names.some((name) => this.#names.has(name))) {
+      publish();
+      setTimeout(learn, dnsCacheMs);
+    } else learn();
+  }
+
+  /** Its volumes have what their sources hold now. */
+  async #createContainer(pod: Manifest, container: Manifest, diskPath: string): Promise<string> {
+    const { plane, image, executables } = this.#options;
+    const volumes = await syncVolumes(plane, pod, diskPath);
+    const environment = { ...API_VARIABLES, ...(await resolveEnvironment(pod, container, (name) => readSecret(plane, pod, name))) };
+    const { runAsUser, runAsGroup } = pod.spec.securityContext;
     const place = (uses: readonly Manifest[] = []) =>
       Object.fromEntries(uses.map(({ name, mountPath, devicePath }) => [mountPath ?? devicePath, volumes.get(name)!]));
-    return createContainer(host, this.#options.image, {
+    return createContainer({ diskPath }, image, {
       args: container.args.map((text: string) => expandVariables(text, environment)),
       environment,
+      executable: executables[container.image.split(":").at(-1)],
       user: `${runAsUser}:${runAsGroup}`,
       isReadOnly: container.securityContext.readOnlyRootFilesystem,
       mounts: place(container.volumeMounts),
       devices: place(container.volumeDevices),
     });
-  }
-
-  async #readSecret(name: string): Promise<Record<string, string>> {
-    const { data } = await this.#options.plane.ask("GET", `${this.#path}/secrets/${name}`);
-    return Object.fromEntries(Object.entries<string>(data).map(([key, text]) => [key, Buffer.from(text, "base64").toString()]));
   }
 }

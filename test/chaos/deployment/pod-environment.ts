@@ -23,8 +23,8 @@ export async function resolveEnvironment(pod: Manifest, container: Manifest, rea
   return environment;
 }
 
-function readField(pod: Manifest, path: string): string | undefined {
-  const label = /^metadata\.labels\['(.+)'\]$/.exec(path)?.[1];
+export function readField(pod: Manifest, path: string): string | undefined {
+  const [, map = "", key] = /^metadata\.(labels|annotations)\['(.+)'\]$/.exec(path) ?? [];
   const [part = "", field = ""] = path.split(".");
-  return label === undefined ? pod[part]?.[field] : pod.metadata.labels[label];
+  return key === undefined ? pod[part]?.[field] : pod.metadata[map][key];
 }

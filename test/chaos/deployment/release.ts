@@ -11,6 +11,7 @@ export const EXTERNAL_DOMAIN = "kafka.test";
 
 export class Release {
   readonly #plane: ControlPlane;
+  #password: string = crypto.randomUUID();
 
   private constructor(plane: ControlPlane) {
     this.#plane = plane;
@@ -26,9 +27,9 @@ export class Release {
   }
 
   /** Installs or upgrades it, and resolves with what Helm prints. */
-  apply(values: Values, ...flags: readonly string[]): Promise<string> {
+  apply(values: Values, flags: readonly string[] = [], chart = CHART): Promise<string> {
     return this.#plane.run(
-      ["helm", "upgrade", "--install", "weir", CHART, `--namespace=${NAMESPACE}`, "--values=-", ...flags],
+      ["helm", "upgrade", "--install", "weir", chart, `--namespace=${NAMESPACE}`, "--values=-", ...flags],
       JSON.stringify(values),
     );
   }
@@ -71,10 +72,9 @@ export class Release {
       ...["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=weir"],
       ...["-addext", `subjectAltName=DNS:*.${EXTERNAL_DOMAIN}`, "-keyout", key, "-out", certificate],
     ]);
-    const password = crypto.randomUUID();
     await this.#addSecret("tls", { "tls.key": readFileSync(key, "utf8"), "tls.crt": readFileSync(certificate, "utf8") });
-    await this.#addSecret("users", { alice: password });
-    const login = `org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="${password}";`;
+    await this.#addSecret("users", { alice: this.#password });
+    const login = `org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="${this.#password}";`;
     const lines = [
       "security.protocol=SASL_SSL",
       "sasl.mechanism=SCRAM-SHA-512",
@@ -83,6 +83,15 @@ export class Release {
     ];
     writeFileSync(settings, lines.join("\n"));
     return settings;
+  }
+
+  /** Changes alice's password in the Secret. Resolves with the path of a copy of her `--command-config` that has the new one. */
+  async changePassword(settingsPath: string): Promise<string> {
+    const former = this.#password;
+    this.#password = crypto.randomUUID();
+    await this.#plane.ask("PATCH", `/api/v1/namespaces/${NAMESPACE}/secrets/users`, { stringData: { alice: this.#password } });
+    writeFileSync(`${settingsPath}.new`, readFileSync(settingsPath, "utf8").replace(former, this.#password));
+    return `${settingsPath}.new`;
   }
 
   async #addSecret(name: string, stringData: Readonly<Record<string, string>>): Promise<void> {

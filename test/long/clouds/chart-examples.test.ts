@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { loadConfig } from "../../../src/config/load-config.ts";
-import { CHART, hasKubernetes, type Manifest, noKubernetes, renderChart, type Values } from "../../chaos/deployment/helm.ts";
+import { CHART, getProperties, hasKubernetes, type Manifest, noKubernetes, renderChart, type Values } from "../../chaos/deployment/helm.ts";
 import { resolveEnvironment } from "../../chaos/deployment/pod-environment.ts";
 import { testIf } from "../../support/tools.ts";
 
@@ -20,7 +20,7 @@ async function render(values: Values) {
   const pod: Manifest = workloads[0]!.spec.template;
   const running = { metadata: { name: "weir-0" }, status: { podIP: "10.1.0.7" } };
   const environment = await resolveEnvironment(running, pod.spec.containers[0], async () => ({}));
-  const file = { path: "weir.properties", text: find("ConfigMap").data["weir.properties"] };
+  const file = { path: "weir.properties", text: getProperties(pod) };
   const loaded = loadConfig({ file, environment, overrides: [], inMemory: false, memoryLimitBytes: 2 * 1024 ** 3, hostName: "weir-0" });
   return { ...loaded, workloads, pod, environment, account: find("ServiceAccount") };
 }

@@ -1,6 +1,7 @@
 {{/* Refuses values that do not fit together. values.schema.json checks each value by itself. */}}
 {{- define "weir.check" -}}
 {{- $values := .Values -}}
+{{- $settings := $values.settings | default dict -}}
 {{- if not $values.image.repository -}}
 {{- fail "image.repository is required. Weir has no public image: build packaging/docker/Dockerfile, and push it to your registry." -}}
 {{- end -}}
@@ -8,8 +9,14 @@
 {{- fail "objectStore.url is required, such as s3://BUCKET/PREFIX?region=eu-central-1." -}}
 {{- end -}}
 
+{{- $names := list -}}
 {{- range include "weir.workloads" . | fromJsonArray -}}
-{{- if gt (len .name) 52 -}}
+{{- if has .name $names -}}
+{{- fail (printf "Two zones would both have the workload %s. Remove one from zones." .name) -}}
+{{- end -}}
+{{- $names = append $names .name -}}
+{{- /* Kubernetes accepts a StatefulSet with a longer name, and then cannot create its pods. */ -}}
+{{- if and (include "weir.isStateful" $) (gt (len .name) 52) -}}
 {{- fail (printf "The name %s has more than 52 characters. Choose a shorter name for the release." .name) -}}
 {{- end -}}
 {{- end -}}
@@ -30,7 +37,7 @@
 {{- if not $values.wal.storageClassName -}}
 {{- fail "wal.kind=regional needs wal.storageClassName, a class of regional disks. A default class may keep each disk in one zone." -}}
 {{- end -}}
-{{- if eq (get $values.settings "cloud" | toString) "none" -}}
+{{- if eq (get $settings "cloud" | toString) "none" -}}
 {{- fail "wal.kind=regional reads each broker's zone from the cloud. Remove cloud=none from settings." -}}
 {{- end -}}
 {{- end -}}
@@ -57,8 +64,15 @@
 {{- if and (include "weir.hasTls" .) (not $values.tls.secretName) -}}
 {{- fail "tls.secretName is required, because protocol or external.protocol is SSL or SASL_SSL." -}}
 {{- end -}}
-{{- if and $values.tls.secretName (not (include "weir.hasTls" .)) -}}
-{{- fail "tls.secretName is set, and no listener would use it. Set protocol to SSL or SASL_SSL." -}}
+{{- if and $values.tls.http (not $values.tls.secretName) -}}
+{{- fail "tls.secretName is required, because tls.http is true." -}}
+{{- end -}}
+{{- $httpAuth := get $settings "listener.name.http.ssl.client.auth" | default (get $settings "ssl.client.auth") -}}
+{{- if and $values.tls.http (eq (toString $httpAuth) "required") -}}
+{{- fail "The probes of Kubernetes have no client certificate. With tls.http, add listener.name.http.ssl.client.auth: requested to settings." -}}
+{{- end -}}
+{{- if and $values.tls.secretName (not (include "weir.hasTls" .)) (not $values.tls.http) -}}
+{{- fail "tls.secretName is set, and no listener would use it. Set protocol to SSL or SASL_SSL, or tls.http to true." -}}
 {{- end -}}
 {{- if ne (empty $values.users.names) (empty $values.users.secretName) -}}
 {{- fail "users.names and users.secretName need each other." -}}
@@ -96,12 +110,12 @@
   "advertised.host" $listeners
   "listener.security.protocol.map" $listeners
   "peer.listener" "It has port 9192."
-  "http.listener" "The probes need it on port 8080."
+  "http.listener" "The probes need it on port 8080. For https, use tls.http."
   "node.id" "Each broker chooses its own id."
   "broker.id" "Each broker chooses its own id."
   "brokers" "A pod is one broker. Use replicas."
 -}}
-{{- range keys $values.settings $values.secretSettings -}}
+{{- range keys $settings ($values.secretSettings | default dict) -}}
 {{- if hasKey $owned . -}}
 {{- fail (printf "The setting %s belongs to the chart. %s" . (get $owned .)) -}}
 {{- end -}}

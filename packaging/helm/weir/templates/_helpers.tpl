@@ -27,7 +27,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "weir.workloads" -}}
 {{- $workloads := list -}}
 {{- range .Values.zones | default (list "") -}}
-{{- $workloads = append $workloads (dict "zone" . "name" (list (include "weir.name" $) . | compact | join "-")) -}}
+{{- $workloads = append $workloads (dict "zone" . "name" (list (include "weir.name" $) (regexReplaceAll "[._]" (lower .) "-") | compact | join "-")) -}}
 {{- end -}}
 {{- toJson $workloads -}}
 {{- end -}}
@@ -61,6 +61,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- .Values.updateStrategy | default (gt (len .Values.zones) 1 | ternary "OnDelete" "RollingUpdate") -}}
 {{- end -}}
 
+{{/* Whether a Job replaces the pods. */}}
+{{- define "weir.hasRollout" -}}
+{{- if and (include "weir.isStateful" .) (gt (len .Values.zones) 1) (not .Values.updateStrategy) }}true{{ end -}}
+{{- end -}}
+
 {{/* The most pods that a zone can have. */}}
 {{- define "weir.mostReplicas" -}}
 {{- eq .Values.autoscaling.kind "none" | ternary .Values.replicas .Values.autoscaling.maxReplicas | int -}}
@@ -72,7 +77,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{/* Empty without the setting schema.registry.listener. */}}
 {{- define "weir.registryPort" -}}
-{{- get .Values.settings "schema.registry.listener" | toString | regexFind "[0-9]+$" -}}
+{{- get (.Values.settings | default dict) "schema.registry.listener" | toString | regexFind "[0-9]+$" -}}
 {{- end -}}
 
 {{/* The setting wal. */}}
@@ -103,7 +108,13 @@ mirror:block:/dev/weir-wal,{{ $remote }}
 {{- $_ = set $all "listeners" "INTERNAL://:9092,EXTERNAL://:9094" -}}
 {{- $_ = set $all "listener.security.protocol.map" (printf "INTERNAL:%s,EXTERNAL:%s" .Values.protocol .Values.external.protocol) -}}
 {{- end -}}
-{{- if include "weir.hasTls" . -}}
+{{- if .Values.tls.http -}}
+{{- $_ = set $all "http.listener" "https://:8080" -}}
+{{- end -}}
+{{- if .Values.users.names -}}
+{{- $_ = set $all "scram.password.files.follow" true -}}
+{{- end -}}
+{{- if .Values.tls.secretName -}}
 {{- $_ = set $all "ssl.keystore.location" "/etc/weir/tls/tls.crt" -}}
 {{- $_ = set $all "ssl.keystore.key.location" "/etc/weir/tls/tls.key" -}}
 {{- end -}}
@@ -121,7 +132,9 @@ mirror:block:/dev/weir-wal,{{ $remote }}
 {{- $_ = set $all "sasl.enabled.mechanisms" "SCRAM-SHA-512" -}}
 {{- end -}}
 {{- range $key, $value := .Values.settings -}}
-{{- $_ = set $all $key $value -}}
+{{- if not (kindIs "invalid" $value) -}}
+{{- $_ = set $all $key (kindIs "slice" $value | ternary (join "," $value) $value) -}}
+{{- end -}}
 {{- end -}}
 {{- range $key, $value := $all -}}
 {{- /* toJson writes a large number without an exponent. */ -}}

@@ -2,11 +2,12 @@
 {{- define "weir.pod" -}}
 {{- $ := .root -}}
 {{- $values := $.Values -}}
+{{- $security := $values.podSecurityContext | default dict -}}
 metadata:
   labels:
-    {{- merge (include "weir.podSelector" . | fromYaml) (include "weir.labels" $ | fromYaml) $values.podLabels | toYaml | nindent 4 }}
+    {{- merge (include "weir.podSelector" . | fromYaml) (include "weir.labels" $ | fromYaml) ($values.podLabels | default dict) | toYaml | nindent 4 }}
   annotations:
-    {{- merge (dict "kubectl.kubernetes.io/default-container" "weir" "checksum/settings" (include "weir.properties" $ | sha256sum)) $values.podAnnotations | toYaml | nindent 4 }}
+    {{- merge (dict "kubectl.kubernetes.io/default-container" "weir" "weir/settings" (include "weir.properties" $)) ($values.podAnnotations | default dict) | toYaml | nindent 4 }}
 spec:
   serviceAccountName: {{ include "weir.serviceAccountName" $ | quote }}
   automountServiceAccountToken: false
@@ -14,15 +15,10 @@ spec:
   enableServiceLinks: false
   terminationGracePeriodSeconds: {{ int $values.terminationGracePeriodSeconds }}
   {{- /* fsGroup does not apply to a block device. It keeps the node's owner and mode, which are root:disk and 0660. */}}
-  {{- $groups := or (empty (include "weir.hasVolume" $)) (hasKey $values.podSecurityContext "supplementalGroups") | ternary dict (dict "supplementalGroups" (list 6)) }}
-  securityContext: {{- merge dict $values.podSecurityContext $groups | toYaml | nindent 4 }}
-  {{- with $values.image.pullSecrets }}
-  imagePullSecrets:
-    {{- range . }}
-    - name: {{ quote . }}
-    {{- end }}
-  {{- end }}
-  {{- with merge (empty .zone | ternary dict (dict $values.zoneLabel .zone)) $values.nodeSelector }}
+  {{- $groups := or (empty (include "weir.hasVolume" $)) (hasKey $security "supplementalGroups") | ternary dict (dict "supplementalGroups" (list 6)) }}
+  securityContext: {{- merge dict $security $groups | toYaml | nindent 4 }}
+  {{- include "weir.pullSecrets" $ | nindent 2 }}
+  {{- with merge (empty .zone | ternary dict (dict $values.zoneLabel .zone)) ($values.nodeSelector | default dict) }}
   nodeSelector: {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- range $field := list "tolerations" "affinity" "priorityClassName" }}
@@ -76,12 +72,12 @@ spec:
         - { name: http, containerPort: 8080 }
       # /healthz never asks the bucket, so an outage of the bucket restarts no broker. It also answers during a long recovery.
       livenessProbe:
-        httpGet: { path: /healthz, port: http }
+        httpGet: { path: /healthz, port: http{{ if $values.tls.http }}, scheme: HTTPS{{ end }} }
         periodSeconds: 10
         timeoutSeconds: 5
         failureThreshold: 6
       readinessProbe:
-        httpGet: { path: /readyz, port: http }
+        httpGet: { path: /readyz, port: http{{ if $values.tls.http }}, scheme: HTTPS{{ end }} }
         periodSeconds: 2
         timeoutSeconds: 2
         failureThreshold: 2
@@ -102,8 +98,7 @@ spec:
   volumes:
     - { name: tmp, emptyDir: {} }
     - { name: state, emptyDir: {} }
-    - name: settings
-      configMap: { name: {{ include "weir.name" $ }} }
+    - {{ include "weir.settingsVolume" $ | fromYaml | toJson }}
     {{- range $name := list "tls" "users" }}
     {{- with (get $values $name).secretName }}
     - name: {{ $name }}
@@ -122,8 +117,40 @@ spec:
 weir/zone: {{ quote .zone }}
 {{- end -}}
 
+{{/* The settings are a part of the pod. With a ConfigMap, an upgrade would also change them for the next restart of the old pods. */}}
+{{- define "weir.settingsVolume" -}}
+name: settings
+downwardAPI:
+  items:
+    - { path: weir.properties, fieldRef: { fieldPath: "metadata.annotations['weir/settings']" } }
+{{- end -}}
+
+{{- define "weir.pullSecrets" -}}
+{{- with .Values.image.pullSecrets -}}
+imagePullSecrets:
+  {{- range . }}
+  - {{ kindIs "string" . | ternary (dict "name" .) . | toJson }}
+  {{- end }}
+{{- end -}}
+{{- end -}}
+
+{{/* The fields that the pod of every Job has. */}}
+{{- define "weir.jobPod" -}}
+restartPolicy: Never
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{ include "weir.pullSecrets" . }}
+{{- range $field := list "nodeSelector" "tolerations" }}
+{{- with get $.Values $field }}
+{{ $field }}: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{- define "weir.image" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
+{{- $digest := .Values.image.digest | default "" | printf "@%s" | trimSuffix "@" -}}
+image: {{ printf "%s:%s%s" .Values.image.repository (kindIs "string" $tag | ternary $tag (toJson $tag)) $digest | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 terminationMessagePolicy: FallbackToLogsOnError

@@ -42,22 +42,9 @@ spec:
         metadata:
           labels: {{- merge dict $labels $backup.podLabels | toYaml | nindent 12 }}
         spec:
-          restartPolicy: Never
+          {{- include "weir.jobPod" . | nindent 10 }}
           serviceAccountName: {{ quote $account }}
           automountServiceAccountToken: false
-          enableServiceLinks: false
-          securityContext: {{- toYaml .Values.podSecurityContext | nindent 12 }}
-          {{- with .Values.image.pullSecrets }}
-          imagePullSecrets:
-            {{- range . }}
-            - name: {{ quote . }}
-            {{- end }}
-          {{- end }}
-          {{- range $field := list "nodeSelector" "tolerations" }}
-          {{- with get $.Values $field }}
-          {{ $field }}: {{- toYaml . | nindent 12 }}
-          {{- end }}
-          {{- end }}
           containers:
             - name: backup
               args:
@@ -65,7 +52,7 @@ spec:
                 - create
                 - {{ quote $backup.url }}
                 - {{ printf "--override=object.store=%s" .Values.objectStore.url | quote }}
-                {{- with get .Values.settings "upload.interval.ms" }}
+                {{- with get (.Values.settings | default dict) "upload.interval.ms" }}
                 - {{ printf "--override=upload.interval.ms=%s" (kindIs "string" . | ternary . (toJson .)) | quote }}
                 {{- end }}
                 {{- range $option := list "keep" "profile" }}

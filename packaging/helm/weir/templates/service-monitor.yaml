@@ -12,5 +12,5 @@ spec:
     matchLabels:
       {{- include "weir.selector" . | nindent 6 }}
       app.kubernetes.io/component: brokers
-  endpoints: {{- list (merge (dict "port" "http" "path" "/metrics") .Values.serviceMonitor.endpoint) | toYaml | nindent 4 }}
+  endpoints: {{- list (merge (dict "port" "http" "path" "/metrics") .Values.serviceMonitor.endpoint (empty .Values.tls.http | ternary dict (dict "scheme" "https"))) | toYaml | nindent 4 }}
 {{- end }}

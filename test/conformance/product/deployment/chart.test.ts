@@ -1,12 +1,23 @@
 /** What the Helm chart renders, and what it refuses. `test/chaos/chart.ts` installs it and runs its pods. */
 import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readEnvironment } from "../../../../src/config/sources/environment.ts";
 import { parseProperties } from "../../../../src/config/sources/properties.ts";
-import { CHART, hasKubernetes, type Manifest, noKubernetes, renderChart, type Values } from "../../../chaos/deployment/helm.ts";
+import {
+  CHART,
+  EARLIER,
+  getProperties,
+  hasKubernetes,
+  type Manifest,
+  noKubernetes,
+  renderChart,
+  type Values,
+} from "../../../chaos/deployment/helm.ts";
 import { resolveEnvironment } from "../../../chaos/deployment/pod-environment.ts";
-import { repositoryRoot, testIf } from "../../../support/tools.ts";
+import { TemporaryFolder } from "../../../support/temporary.ts";
+import { repositoryRoot, runTool, testIf } from "../../../support/tools.ts";
+import { hasWeir, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
 
 const helmTest = testIf(hasKubernetes, noKubernetes);
 const zones = ["a", "b"];
@@ -30,7 +41,7 @@ async function readSettings(manifests: readonly Manifest[], workload = 0, index 
     status: { podIP: "10.1.0.7", hostIP: "10.0.0.2" },
   };
   const environment = await resolveEnvironment(pod, spec.template.spec.containers[0], async (name) => ({ word: `${name}/word` }));
-  const file = parseProperties(ofKind(manifests, "ConfigMap")[0]!.data["weir.properties"], "the ConfigMap");
+  const file = parseProperties(getProperties(spec.template), "the pod");
   return Object.fromEntries([...file, ...readEnvironment(environment)].map(({ key, value }) => [key, value]));
 }
 
@@ -174,6 +185,102 @@ describe("workloads", () => {
   });
 });
 
+describe("upgrades", () => {
+  const stateful = { zones, wal: { kind: "peer" } };
+  const findJob = (manifests: readonly Manifest[], name: string) => ofKind(manifests, "Job").find(({ metadata }) => metadata.name === name);
+
+  helmTest("a pod reads its settings from itself, so an upgrade cannot change them", async () => {
+    const { volumes, containers } = (await renderWorkloads(stateful))[0]!.spec.template.spec;
+    const { name } = containers[0].volumeMounts.find(({ mountPath }: Manifest) => mountPath === "/etc/weir/settings");
+    expect(volumes.find((volume: Manifest) => volume.name === name).downwardAPI.items).toEqual([
+      { path: "weir.properties", fieldRef: { fieldPath: "metadata.annotations['weir/settings']" } },
+    ]);
+  });
+
+  helmTest("a Job replaces the pods of several StatefulSets, unless the values name a strategy", async () => {
+    const manifests = await renderChart({ ...stateful, replicas: 2 });
+    // Argo CD runs a PostSync hook only when all pods are healthy, so that could not replace a broken one.
+    const hooks = { "helm.sh/hook": "post-upgrade,post-rollback", "argocd.argoproj.io/hook": "Sync" };
+    expect(findJob(manifests, "weir-rollout")?.metadata.annotations).toMatchObject(hooks);
+    expect(ofKind(manifests, "Role")[0]?.rules.at(-1).resourceNames).toEqual(["weir-a-0", "weir-a-1", "weir-b-0", "weir-b-1"]);
+    const budget = ofKind(manifests, "PodDisruptionBudget")[0]!.spec.selector.matchLabels;
+    for (const { spec } of ofKind(manifests, "Job")) expect(spec.template.metadata.labels).not.toMatchObject(budget);
+    for (const values of [{ zones }, { stableNames: true }, { ...stateful, updateStrategy: "OnDelete" }]) {
+      const others = await renderChart(values);
+      expect([findJob(others, "weir-rollout"), ...ofKind(others, "Role")]).toEqual([undefined]);
+    }
+  });
+
+  testIf(hasKubernetes && hasWeir, hasWeir ? noKubernetes : weirMissing)(
+    "the Job before an upgrade refuses a mistyped key or value, and no setting that needs a Secret",
+    async () => {
+      using folder = new TemporaryFolder("chart");
+      const check = async (settings: Values) => {
+        const { template } = findJob(await renderChart({ ...stateful, settings }), "weir-check")!.spec;
+        const file = join(folder.path, "weir.properties");
+        writeFileSync(file, getProperties(template));
+        return runTool([...template.spec.containers[0].args.slice(0, -2), weirExecutable, file]);
+      };
+      expect(await check({ "log.retention.hour": 24 })).toMatchObject({ exitCode: 2, stderr: expect.stringContaining("did you mean") });
+      expect(await check({ "log.retention.hours": "a day" })).toMatchObject({ exitCode: 2 });
+      expect(await check({ "console.url": "https://a.test", "console.oidc.issuer": "https://b.test" })).toMatchObject({ exitCode: 0 });
+    },
+  );
+
+  helmTest("the fields that Kubernetes cannot change are as in the last release, also with its values alone", async () => {
+    const values = { ...stateful, external, tls };
+    const listFixed = (manifests: readonly Manifest[]) =>
+      listWorkloads(manifests).map(({ kind, metadata, spec: { template, ...rest } }) => [kind, metadata.name, rest]);
+    // `helm upgrade --reuse-values` leaves out the defaults that the last release did not have.
+    const reused = await renderChart({ ...values, rollout: null, tls: { ...tls, http: null }, image: { repository: "r", digest: null } });
+    expect(listFixed(reused)).toEqual(listFixed(await renderChart(values, "weir", EARLIER.chart)));
+    expect(ofKind(reused, "Job")).toHaveLength(2);
+  });
+
+  helmTest("the passwords of users follow their Secret", async () => {
+    const settings = await readSettings(await renderChart({ users: { secretName: "users", names: ["alice"] } }));
+    expect(settings["scram.password.files.follow"]).toBe("true");
+  });
+
+  helmTest("tls.http encrypts the listener, the probes and the scrape, and keeps the kind of workload", async () => {
+    const manifests = await renderChart({ tls: { ...tls, http: true }, serviceMonitor: { enabled: true } });
+    const { kind, spec } = listWorkloads(manifests)[0]!;
+    const probe = { httpGet: { scheme: "HTTPS" } };
+    expect([kind, spec.template.spec.containers[0]]).toMatchObject(["Deployment", { livenessProbe: probe, readinessProbe: probe }]);
+    expect(await readSettings(manifests)).toMatchObject({
+      "http.listener": "https://:8080",
+      "ssl.keystore.location": "/etc/weir/tls/tls.crt",
+    });
+    expect(ofKind(manifests, "ServiceMonitor")[0]?.spec.endpoints[0].scheme).toBe("https");
+  });
+});
+
+describe("what Kubernetes accepts", () => {
+  helmTest("a zone may be any value of a label, and the other values may have Kubernetes' own forms", async () => {
+    const manifests = await renderChart({
+      zones: ["Room_1.a"],
+      image: { repository: "r", tag: 20270101, digest: "sha256:0a", pullSecrets: ["one", { name: "two" }] },
+      wal: { kind: "mirror-s3", size: "1.5T" },
+      settings: { "console.hosts": ["a", "b"], "log.retention.hours": null },
+    });
+    const { metadata, spec } = listWorkloads(manifests)[0]!;
+    expect([metadata.name, spec.volumeClaimTemplates[0].spec.resources.requests.storage]).toEqual(["weir-room-1-a", "1.5T"]);
+    expect(spec.template.spec).toMatchObject({
+      nodeSelector: { "topology.kubernetes.io/zone": "Room_1.a" },
+      imagePullSecrets: [{ name: "one" }, { name: "two" }],
+      containers: [{ image: "r:20270101@sha256:0a" }],
+    });
+    const settings = await readSettings(manifests);
+    expect([settings["console.hosts"], settings["log.retention.hours"]]).toEqual(["a,b", undefined]);
+  });
+
+  helmTest("null removes a default, as OpenShift needs for the security context", async () => {
+    const names = ["podSecurityContext", "securityContext", "resources", "podLabels", "nodeSelector", "settings", "secretSettings"];
+    const [workload] = await renderWorkloads({ ...Object.fromEntries(names.map((name) => [name, null])), backup: { url: "s3://vault" } });
+    expect(workload?.spec.template.spec.securityContext).toEqual({});
+  });
+});
+
 describe("backups", () => {
   const url = "s3://vault/weir?region=eu-west-1";
   const findPod = (manifests: readonly Manifest[]): Manifest => ofKind(manifests, "CronJob")[0]!.spec.jobTemplate.spec.template;
@@ -274,7 +381,10 @@ describe("refusals", () => {
     ["objectStore.url is required", { objectStore: {} }],
     ["/objectStore/url", { objectStore: { url: "file:/data" } }],
     ["'replica' not allowed", { replica: 3 }],
-    ["more than 52 characters", { zones: ["z".repeat(48)] }],
+    ["more than 52 characters", { zones: ["z".repeat(48)], stableNames: true }],
+    ["both have the workload weir-a-1", { zones: ["A.1", "a-1"] }],
+    ["because tls.http is true", { tls: { http: true } }],
+    ["have no client certificate", { tls: { ...tls, http: true }, settings: { "ssl.client.auth": "required" } }],
     ["zones has only one", { zones: ["a"], wal: { kind: "peer" } }],
     ["wal.kind=auto keeps each copy in another zone", { zones: ["a"], wal: { kind: "auto" } }],
     ["wal.bucket has no effect", { wal: { kind: "peer", bucket: "s3://other" } }],

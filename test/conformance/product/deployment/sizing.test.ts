@@ -6,7 +6,15 @@ import { DEFAULT_INPUTS } from "../../../../scripts/lib/monthly-cost.ts";
 import { parseProperties } from "../../../../src/config/sources/properties.ts";
 import { renderUserData, template } from "../../../chaos/deployment/aws-template.ts";
 import { getCarriedWork, getMachine, getSustainedBytesPerSecond } from "../../../chaos/deployment/bandwidth.ts";
-import { CHART, hasKubernetes, type Manifest, noKubernetes, renderChart, type Values } from "../../../chaos/deployment/helm.ts";
+import {
+  CHART,
+  getProperties,
+  hasKubernetes,
+  type Manifest,
+  noKubernetes,
+  renderChart,
+  type Values,
+} from "../../../chaos/deployment/helm.ts";
 import { repositoryRoot, runTool, testIf } from "../../../support/tools.ts";
 
 const readPage = (name: string): string => readFileSync(join(repositoryRoot, "docs", name), "utf8");
@@ -75,7 +83,7 @@ describe("the chart's examples", () => {
   for (const [name, text] of examples) {
     testIf(hasKubernetes, noKubernetes)(`${name} gives each broker a node whose network carries its capacity`, async () => {
       const manifests = await renderChart(Bun.YAML.parse(text) as Values);
-      const properties = manifests.find(({ kind }) => kind === "ConfigMap")?.data["weir.properties"];
+      const properties = getProperties(manifests.find(({ apiVersion }) => apiVersion === "apps/v1")!.spec.template);
       const capacity = parseProperties(properties, name).find(({ key }) => key === "broker.capacity")?.value;
       expect(capacity).toMatch(/^\d+$/);
       const workloads: Manifest[] = manifests.filter(({ apiVersion }) => apiVersion === "apps/v1");
