@@ -16,6 +16,7 @@ import { repositoryRoot } from "../../support/tools.ts";
 import { buildLoadClients, hasLoadClients, loadExecutable, noLoadClients } from "../cluster/load-clients.ts";
 import { waitUntil } from "../cluster/stage.ts";
 import type { Hosts } from "./hosts.ts";
+import type { Machine } from "./machine.ts";
 
 export const PARTITIONS = 12;
 
@@ -91,6 +92,8 @@ export interface ApplicationOptions {
   readonly topic: string;
   readonly intervalMs: number;
   readonly args?: readonly string[];
+  /** The default is the clients' machine. */
+  readonly machine?: Machine;
 }
 
 /** What a role has done with the records that were made since `begin`. */
@@ -124,12 +127,13 @@ export class Application {
     this.#program = new LineProgram(command, (line) => this.#take(line));
   }
 
-  /** The library must be built. The application ends with the clients' machine. */
-  static async start(hosts: Hosts, library: Library, { title, topic, intervalMs, args = [] }: ApplicationOptions): Promise<Application> {
+  /** The library must be built. The application ends with its machine. */
+  static async start(hosts: Hosts, library: Library, options: ApplicationOptions): Promise<Application> {
+    const { title, topic, intervalMs, args = [], machine = hosts.clients } = options;
     for (const name of library.writers.length > 1 ? [topic, `${topic}-out`] : [topic]) {
       await hosts.weir(["topic", "create", name, "--partitions", `${PARTITIONS}`, "--bootstrap-server", hosts.bootstrap]);
     }
-    return new Application(title, library, [...hosts.clients.wrapper, ...library.command(hosts.bootstrap, topic, intervalMs), ...args]);
+    return new Application(title, library, [...machine.wrapper, ...library.command(hosts.bootstrap, topic, intervalMs), ...args]);
   }
 
   /** By role. */
@@ -144,9 +148,10 @@ export class Application {
   }
 
   /** Resolves when every role has done a record of every partition that was made after `madeMs`. */
-  waitWorking(madeMs = 0): Promise<void> {
+  waitWorking(madeMs = 0, limitMs?: number): Promise<void> {
     const isBehind = ({ newestMs }: Progress): boolean => newestMs.size < PARTITIONS || Math.min(...newestMs.values()) < madeMs;
-    return this.#waitFor("uses every partition", () => [...this.#progress].filter(([, each]) => isBehind(each)).map(([role]) => role));
+    const listLate = () => [...this.#progress].filter(([, each]) => isBehind(each)).map(([role]) => role);
+    return this.#waitFor("uses every partition", listLate, limitMs);
   }
 
   /** Resolves when every member has committed its offsets. That proves that it reaches its coordinator, and is still in its group. */
@@ -156,13 +161,14 @@ export class Application {
     return this.#waitFor("commits", () => this.library.members.filter((role) => !this.#committed.has(role)));
   }
 
-  async #waitFor(what: string, listLate: () => readonly string[]): Promise<void> {
-    await waitUntil(`${this.title} ${what}`, async () => {
+  async #waitFor(what: string, listLate: () => readonly string[], limitMs?: number): Promise<void> {
+    const isDone = async (): Promise<boolean> => {
       if (this.#program.hasExited) throw new Error(`it has ended: ${this.#program.errors}`);
       const late = listLate().filter((role) => !this.#ended.has(role));
       if (late.length > 0) throw new Error(`it waits for ${late.join(", ")}`);
       return true;
-    });
+    };
+    await waitUntil(`${this.title} ${what}`, isDone, limitMs === undefined ? {} : { limitMs });
   }
 
   #take(line: string): void {
