@@ -17,6 +17,10 @@ export class ImageCommittedRanges implements CommittedRangesPort {
     this.#pages = pages;
   }
 
+  get slot(): number {
+    return this.#log.image.slot;
+  }
+
   findRange(stream: StreamId, offset: number): CommittedRange | undefined {
     const range = this.#partition(stream)?.ranges.find(offset);
     return range === undefined ? undefined : toCommittedRange(range, findStoredAs(this.#topic(stream), stream, range.object));

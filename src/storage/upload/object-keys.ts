@@ -19,6 +19,7 @@ const MERGED_SUFFIX = "-merged";
 const YIELDED_SUFFIX = "-raw";
 const PAGE_SUFFIX = "-page";
 const COUNT_DIGITS = 12;
+const DIGIT_LETTERS = "abcdefghij";
 
 /**
  * The name of an object with blocks that were left uncompressed for lack of processor time. The name is all that records it, so releases
@@ -30,6 +31,26 @@ export function yieldedKey(key: string): string {
 
 export function isYieldedKey(key: string): boolean {
   return key.endsWith(YIELDED_SUFFIX) || key.endsWith(YIELDED_SUFFIX + MERGED_SUFFIX);
+}
+
+/** What the commit of an uploaded object proves. A backup reads it (decision 0052). */
+export interface UploadProof {
+  /** All that the WAL had acknowledged when this slot of the metadata log was created is committed. */
+  readonly slot: number;
+  /** No part of the object's own cut is left. */
+  readonly endsCut: boolean;
+}
+
+/** Release 0.2.0 accepts only letters in a suffix, so slot 120 is `-cutbca` or `-partbca`. `yieldedKey` comes after it. */
+export function uploadKey(key: string, { slot, endsCut }: UploadProof): string {
+  return `${key}-${endsCut ? "cut" : "part"}${String(slot).replace(/\d/g, (digit) => DIGIT_LETTERS[Number(digit)]!)}`;
+}
+
+/** Undefined: the object is no upload, or one of release 0.2.0 or earlier. */
+export function tryReadUploadProof(key: string): UploadProof | undefined {
+  const [, kind, letters] = /-(cut|part)([a-j]+)(?:-raw)?$/.exec(key) ?? [];
+  if (letters === undefined) return undefined;
+  return { slot: Number(letters.replace(/./g, (letter) => `${DIGIT_LETTERS.indexOf(letter)}`)), endsCut: kind === "cut" };
 }
 
 /** The name of an object that is made of others. */

@@ -2,6 +2,7 @@
 import type { ObjectCommit, RangeOutcome } from "../ports.ts";
 import type { StreamLog } from "../stream/stream-log.ts";
 import type { WalPosition } from "../types.ts";
+import type { UploadProof } from "./object-keys.ts";
 import type { CutRun, PlannedPart } from "./upload-plan.ts";
 
 export interface UploadedObject {
@@ -21,6 +22,7 @@ export interface Part {
   /** What it counts among the parallel uploads. */
   readonly weight: number;
   readonly cutNumber: number;
+  readonly proof: UploadProof;
   /** Runs once, in the turn in which the part is given to the metadata log. */
   readonly onCommitting: (() => void) | undefined;
   uploaded: Promise<UploadedObject> | undefined;

@@ -31,7 +31,7 @@ import type { Wal } from "../wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
 import { type CutRoom, shouldDelayCut } from "./cut-delay.ts";
 import { findLargeBytes } from "./large-ranges.ts";
-import { yieldedKey } from "./object-keys.ts";
+import { uploadKey, yieldedKey } from "./object-keys.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 import { PartBuilder } from "./part-builder.ts";
 import { type Part, takeRun, toCommit, type UploadedObject, type UploadedPart } from "./upload-parts.ts";
@@ -46,7 +46,7 @@ export interface UploaderOptions {
   readonly clock: Clock;
   readonly store: ObjectStore;
   readonly commits: ObjectCommitPort;
-  readonly ranges: Pick<CommittedRangesPort, "getOwner" | "getCommittedEnd">;
+  readonly ranges: Pick<CommittedRangesPort, "getOwner" | "getCommittedEnd" | "slot">;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly storeUsage?: StoreUsage;
@@ -129,6 +129,8 @@ export class Uploader {
   #committedCuts = 0;
   #lastCutLsn: number;
   #lastCutMs: number;
+  /** The slot that the broker knew at its last cut of all streams. */
+  #lastCutSlot = 0;
   readonly #queue: Part[] = [];
   /** Parts whose upload has begun, in commit order. */
   readonly #started: Part[] = [];
@@ -302,6 +304,8 @@ export class Uploader {
     const groupedCount = isDivided ? plans.length - (isSmall ? 0 : 1) : 0;
     this.#isPositionOwed = advances && plans.length > 1 && groupedCount === plans.length;
     if (this.#isPositionOwed) this.#startTimer();
+    const earlierSlot = this.#lastCutSlot;
+    if (advances) this.#lastCutSlot = options.ranges.slot ?? 0;
     let groupBytes = 0;
     plans.forEach((plan, i) => {
       const isLastOfCut = i === plans.length - 1;
@@ -312,6 +316,8 @@ export class Uploader {
         groupBytes = 0;
         this.#groupCount += 1;
       }
+      // As with the WAL's position, a part that shares its group does not speak for the others.
+      const endsCut = advances && isLastOfCut && (i === 0 || i >= groupedCount);
       const isLight = isDivided && plans.length > 1 && plan.payloadBytes < DIVIDED_WEIGHT * options.uploadSizeBytes;
       this.#queue.push({
         plan,
@@ -321,6 +327,7 @@ export class Uploader {
         isLastOfGroup,
         weight: isLight ? DIVIDED_WEIGHT : 1,
         cutNumber: this.#cutCount,
+        proof: { slot: endsCut ? this.#lastCutSlot : earlierSlot, endsCut },
         onCommitting: isLastOfCut ? partial?.onCommitting : undefined,
         uploaded: undefined,
       });
@@ -372,10 +379,8 @@ export class Uploader {
       const { bytes, hasYielded, reuse } = await walRetry.run("reading the WAL for an upload", signal, mayRepeat, () =>
         builder.build(part.plan, () => this.awaitedCount > 0),
       );
-      const object = {
-        key: await this.#options.writer.write(bytes, "uploads", signal, hasYielded ? yieldedKey : undefined),
-        sizeBytes: bytes.length,
-      };
+      const name = (key: string): string => (hasYielded ? yieldedKey(uploadKey(key, part.proof)) : uploadKey(key, part.proof));
+      const object = { key: await this.#options.writer.write(bytes, "uploads", signal, name), sizeBytes: bytes.length };
       this.#unsentBytes -= payloadBytes;
       if (payloadBytes > 0) this.#storedShare = Math.min(1, bytes.length / payloadBytes);
       reuse();
