@@ -3,9 +3,10 @@
  *
  *   weir.backup                   the id of the cluster, as JSON. Created once
  *   points/<number>               the manifest of a point. Created once, and last
+ *   set-back/<number>             the cluster's bucket was set back to a state before that point (`set-back.ts`)
  *   images/<number>-<hash>        a chunk of an image (`metadata/log/snapshot-format.ts`), first written for that point
  *   data/...                      segment objects and pages, under their keys in the cluster
- *   data/0-p<number>-...          segment objects that were made for that point (`transactions/complete-commits.ts`)
+ *   data/0-p<number>-...          segment objects that were made for that point (`extend-partitions.ts`)
  *
  * | offset | bytes | field of a manifest                                             |
  * |--------|-------|-----------------------------------------------------------------|
@@ -37,11 +38,23 @@ export interface PartialTransactions {
   readonly partitions: readonly string[];
 }
 
+/** A broker that may have had acknowledged records which the point lacks, although it has offsets that were committed after them. */
+export interface UnconfirmedBroker {
+  readonly nodeId: number;
+  /** The first of the topics that may lack records. */
+  readonly topics: readonly string[];
+  readonly topicCount: number;
+}
+
 export interface PointFacts {
   readonly number: number;
-  /** The number of the oldest point that is kept. Older ones may have lost objects. */
+  /** Points below this number may have lost objects. */
   readonly floor: number;
-  /** When the image was read. */
+  /** The time of the point before. Release 0.2.0 does not write it, and a first point has none. */
+  readonly previousMs?: number | undefined;
+  /** The `--keep` of its command. null: it had none. Release 0.2.0 does not write it. */
+  readonly keepMs?: number | null;
+  /** When the metadata log was last read for it. The point has nothing newer. */
   readonly timeMs: number;
   readonly topics: number;
   /** Counts all objects that the point needs. Points share most of them. */
@@ -56,6 +69,8 @@ export interface PointFacts {
     readonly incarnations: readonly string[];
   };
   readonly partialTransactions: readonly PartialTransactions[];
+  /** Undefined: release 0.2.0 has made the point, and did not wait for the output of applications. */
+  readonly unconfirmedBrokers?: readonly UnconfirmedBroker[];
 }
 
 export interface Point extends PointFacts {
@@ -64,6 +79,10 @@ export interface Point extends PointFacts {
 
 export function pointKey(number: number): string {
   return POINT_PREFIX + padNumber(number);
+}
+
+export function setBackKey(number: number): string {
+  return `set-back/${padNumber(number)}`;
 }
 
 export function imageKey(number: number, hash: bigint): string {

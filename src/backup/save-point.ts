@@ -9,12 +9,11 @@ import type { ClusterImage } from "../metadata/image.ts";
 import type { SegmentObject } from "../metadata/range-run.ts";
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
+import { completePoint } from "./complete-point.ts";
 import { type CopyResult, describeFaults, measureImage, ObjectCopier } from "./object-copier.ts";
 import { type Point, pointWriter } from "./point-format.ts";
 import { makePointImage, writePointImage } from "./point-image.ts";
 import { SegmentBuilder } from "./segment-builder.ts";
-import { findCommits } from "./transactions/commit-search.ts";
-import { completeCommits } from "./transactions/complete-commits.ts";
 import { OBJECT_GONE } from "./transactions/range-batches.ts";
 
 const PASSES_WITHOUT_GAIN = 3;
@@ -51,8 +50,7 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
   const pace = new PassPace(world);
   for (;;) {
     const { image: source } = cluster.log;
-    const timeMs = readBackupTime(backup, world);
-    const { result, completion } = await runPass(source, timeMs, copier, step, world);
+    const { result, completion } = await runPass(source, copier, step, world);
     copied.copiedObjects += result.objects;
     copied.copiedBytes += result.bytes;
     if (result.faultCount === 0 && completion !== undefined) {
@@ -61,8 +59,8 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
       const { slot, hashText: hash, nextObjectNumber } = source;
       const facts = { slot, hash, nextObjectNumber, incarnations: source.brokers().map(({ incarnation }) => incarnation) };
       const topics = [...image.topics()].filter(({ isInternal }) => !isInternal).length;
-      const { partialTransactions } = completion;
-      return { timeMs, topics, ...measureImage(image), source: facts, partialTransactions, snapshot };
+      const { timeMs, partialTransactions, unconfirmedBrokers } = completion;
+      return { timeMs, topics, ...measureImage(image), source: facts, partialTransactions, unconfirmedBrokers, snapshot };
     }
     await cluster.log.readToEnd();
     refuseLosses(cluster.log.image, result);
@@ -70,19 +68,17 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
   }
 }
 
-/** `completion` is undefined if an object has vanished. */
-async function runPass(image: ClusterImage, pointMs: number, copier: ObjectCopier, step: SaveStep, world: BackupWorld) {
+/** `image` is the log's present one. `completion` is undefined if an object has vanished. */
+async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep, world: BackupWorld) {
   const { cluster, backup, number, trusted, uploadIntervalMs } = step;
   // The point before has found each transaction whole, and nothing was uploaded since.
-  const isProven = trusted?.partialTransactions.length === 0 && trusted.source.nextObjectNumber === image.nextObjectNumber;
+  const hasWholeTransactions = trusted?.partialTransactions.length === 0 && trusted.source.nextObjectNumber === image.nextObjectNumber;
   const stop = new AbortController();
   const complete = async () => {
-    const found = isProven ? undefined : await findCommits({ cluster, pointMs, uploadIntervalMs, signal: stop.signal }, world);
-    if (found === undefined) return { records: [], partialTransactions: [] };
     const nonce = Buffer.from(world.random.fillBytes(new Uint8Array(8))).toString("hex");
     const builder = new SegmentBuilder({ store: backup.store, crc32c: world.crc32c, writer: pointWriter(number), nonce });
-    const records = await completeCommits({ ...found, image, store: cluster.store, builder }, world);
-    return { records, partialTransactions: found.ledger.listPartial() };
+    const readTimeMs = (): number => readBackupTime(backup, world);
+    return completePoint({ cluster, uploadIntervalMs, signal: stop.signal, builder, hasWholeTransactions, readTimeMs }, world);
   };
   // It begins at once, because the uploads that it needs may be deleted before a long copy ends.
   const completing = Promise.allSettled([complete()]);

@@ -18,34 +18,28 @@ import { TRANSACTIONS_TOPIC } from "../../transaction/transaction-coordinator.ts
 import { partitionKey } from "../../transaction/transaction-entry.ts";
 import { replayTransactions } from "../../transaction/transaction-records.ts";
 import type { BackupWorld } from "../backup-world.ts";
+import { findLongestWaitMs, POLL_MS, UPLOAD_MS } from "../progress/upload-wait.ts";
 import { CommitLedger } from "./commit-ledger.ts";
-import { hasOwnTransactions, LaterRanges } from "./later-ranges.ts";
+import { hasOwnTransactions, type LaterRanges } from "./later-ranges.ts";
 import { groupByObject, OBJECT_GONE, objectGone, type PartitionRange, readBatches, type WantedRange } from "./range-batches.ts";
 import { WalUploads } from "./wal-uploads.ts";
 
 export interface SearchOptions {
   readonly cluster: AuditedCluster;
+  /** It follows the log. The transactions of the ranges that it has by now belong to the point, like those of its base. */
+  readonly later: LaterRanges;
+  /** When its base was read. */
+  readonly baseMs: number;
   /** When the log's present image was read. */
   readonly pointMs: number;
   readonly uploadIntervalMs: number;
   readonly signal: AbortSignal;
 }
 
-export interface FoundCommits {
-  readonly ledger: CommitLedger;
-  /** As `LaterRanges.ranges`. The ledger has seen them all. */
-  readonly laterRanges: readonly PartitionRange[];
-}
-
-/** Markers are searched so far back, and awaited for so long. */
-const LEAST_WINDOW_MS = 60_000;
-const WINDOW_INTERVALS = 3;
 /** The coordinators' logs are read so far back. */
 const HISTORY_MS = 86_400_000;
 /** An object may be committed some time after it was stored, and the store has a clock of its own. */
 const STORED_SLACK_MS = 300_000;
-const UPLOAD_MS = 2_000;
-const POLL_MS = 500;
 const MAX_REMOVED_OBJECTS = 10_000;
 
 /** The header of a commit marker, with its content. Undefined: the batch is something else. */
@@ -56,15 +50,15 @@ export function tryReadCommit(bytes: Uint8Array): (StoredBatch & StoredMarker) |
   return marker?.isCommit === true ? { ...batch, ...marker } : undefined;
 }
 
-/** For the log's present image. Undefined: the cluster has never had a transaction. Rejects as `readBatches`, or with the signal's reason. */
-export async function findCommits(options: SearchOptions, world: BackupWorld): Promise<FoundCommits | undefined> {
-  const { cluster, pointMs, uploadIntervalMs, signal } = options;
-  const { image } = cluster.log;
+/** Undefined: the cluster had never had a transaction. Rejects as `readBatches`, or with the signal's reason. */
+export async function findCommits(options: SearchOptions, world: BackupWorld): Promise<CommitLedger | undefined> {
+  const { cluster, later, baseMs, pointMs, uploadIntervalMs, signal } = options;
+  const image = later.base;
   if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return undefined;
   const { clock } = world;
   const startMs = clock.monotonicMs();
-  const windowMs = Math.max(LEAST_WINDOW_MS, WINDOW_INTERVALS * uploadIntervalMs);
-  const sinceMs = pointMs - windowMs;
+  const windowMs = findLongestWaitMs(uploadIntervalMs);
+  const sinceMs = baseMs - windowMs;
   const uploads = new WalUploads(image);
   const ledger = new CommitLedger({
     pointMs,
@@ -72,20 +66,22 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
     findNewestMs: makeNewestFinder(image, cluster),
     getUploadedMs: () => uploads.leastMs,
   });
-  const later = new LaterRanges(image);
-  using _ = cluster.log.onImage((next, changedTopicIds) => later.follow(next, changedTopicIds));
-
   const scanner = { ...options, ledger, world };
-  for (const [object, ranges] of await listRecent(image, sinceMs, options)) await scan(object, ranges, true, scanner);
-  if (ledger.lacksPartitions) await scanRemoved(image, sinceMs, scanner);
   let scannedCount = 0;
+  const scanAdded = async (isInImage: boolean): Promise<void> => {
+    const added = later.ranges.slice(scannedCount);
+    scannedCount += added.length;
+    for (const [object, ranges] of groupByObject(added)) await scan(object, ranges, isInImage, scanner);
+    for (const { range } of added) uploads.note(range);
+  };
+
+  for (const [object, ranges] of await listRecent(image, sinceMs, options)) await scan(object, ranges, true, scanner);
+  await scanAdded(true);
+  if (ledger.lacksPartitions) await scanRemoved(image, sinceMs, scanner);
   while (ledger.hasRecentCommits) {
     const waitedMs = clock.monotonicMs() - startMs;
     await cluster.log.readToEnd();
-    const added = later.ranges.slice(scannedCount);
-    scannedCount += added.length;
-    for (const [object, ranges] of groupByObject(added)) await scan(object, ranges, false, scanner);
-    for (const { range } of added) uploads.note(range);
+    await scanAdded(false);
     if (waitedMs >= uploadIntervalMs + UPLOAD_MS) {
       ledger.closeLimits();
       if (waitedMs >= windowMs || ledger.listPartial().every(({ toMs }) => toMs < sinceMs)) break;
@@ -93,7 +89,7 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
     world.onProgress(() => "waiting for the brokers to upload the rest of committed transactions");
     await clock.sleep(POLL_MS, signal);
   }
-  return { ledger, laterRanges: later.ranges.slice(0, scannedCount) };
+  return ledger;
 }
 
 /** The ranges of the image that may have recent markers, and the logs of the coordinators. */

@@ -11,6 +11,7 @@ export const BackupTally = {
   SOURCE_DAMAGED: "backup-source-damaged",
   PRUNED: "pruning frees objects",
   RESTORED: "restore checked",
+  PIPELINE: "restored pipeline checked",
   RESTORE_KILLED: "restore killed",
   RESTORED_TWICE: "restore twice at once",
   LATER_ABORTED: "later commit aborted",

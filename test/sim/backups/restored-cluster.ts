@@ -29,6 +29,7 @@ import { SimNetwork } from "../world/sim-network.ts";
 import type { Sizes } from "../world/sim-world.ts";
 import { BackupTally } from "./backup-tallies.ts";
 import type { Original } from "./original.ts";
+import { PIPELINE_INPUT, RestoredPipeline } from "./sim-pipeline.ts";
 
 export const RESTORED_NODE_ID = 7;
 
@@ -56,6 +57,7 @@ export class RestoredCluster {
   readonly #options: RestoredOptions;
   readonly #network = new SimNetwork(new Faults({ ...CALM }));
   readonly #channel: TxnChannel;
+  readonly #pipeline = new RestoredPipeline();
   /** By `keyOf`: the producer ids of the records that a read_committed reader has got. */
   readonly #visible = new Map<number, number>();
 
@@ -83,6 +85,7 @@ export class RestoredCluster {
     for (const topic of topics.filter(({ isInternal }) => !isInternal))
       for (const partition of topic.partitions.keys()) await this.#checkLog({ topic, partition });
     await this.#checkTransactions();
+    this.#pipeline.check(point, (await readOffset(this.#channel, { input: PIPELINE_INPUT }, false)).offset, history);
     this.#channel.close();
     broker.kill("checked");
     const report = (finding: Finding): void => {
@@ -107,6 +110,7 @@ export class RestoredCluster {
     // A broker removes the deleted records from the batch that contains the log start.
     const isCompared = (batch: Buffer): boolean => batch.readInt32BE(57) > 0 && readHead(batch, 0).baseOffset >= logStartOffset;
     const read = (await this.#readCommitted(log)).filter(isCompared);
+    this.#pipeline.noteLog({ topic: log.topic.name, partition: log.partition }, read);
     const kept = new Set((await original.readKept(log)).filter(isCompared).map(nameBatch));
     const readNames = new Set(read.map(nameBatch));
     const [lost] = kept.difference(readNames);

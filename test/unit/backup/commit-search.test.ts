@@ -1,6 +1,7 @@
 /** The search for the records that a rewrite has removed reads objects that nothing refers to. */
 import { expect, test } from "bun:test";
 import { findCommits } from "../../../src/backup/transactions/commit-search.ts";
+import { LaterRanges } from "../../../src/backup/transactions/later-ranges.ts";
 import { makeMarker } from "../../../src/partition/batch/control-batch.ts";
 import { pageKey } from "../../../src/storage/upload/object-keys.ts";
 import { TRANSACTIONS_TOPIC } from "../../../src/transaction/transaction-coordinator.ts";
@@ -39,10 +40,16 @@ test("a former page is not read as a segment", async () => {
   const store = new WatchedStore(base.store);
   const log = Object.create(cluster.log, {
     image: { value: image },
-    onImage: { value: () => new DisposableStack() },
     readToEnd: { value: async () => {} },
   });
-  const options = { cluster: { ...cluster, store, log }, pointMs, uploadIntervalMs: 1_000, signal: new AbortController().signal };
+  const options = {
+    cluster: { ...cluster, store, log },
+    later: new LaterRanges(image),
+    baseMs: pointMs,
+    pointMs,
+    uploadIntervalMs: 1_000,
+    signal: new AbortController().signal,
+  };
   await base.drive(findCommits(options, world));
   expect(store.calls.map(({ key }) => key).filter((key) => key.startsWith("data/1-wal-"))).toEqual([segmentKey]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
+import { extendPartitions } from "../../../src/backup/extend-partitions.ts";
 import { CommitLedger } from "../../../src/backup/transactions/commit-ledger.ts";
-import { completeCommits } from "../../../src/backup/transactions/complete-commits.ts";
 import { LaterRanges } from "../../../src/backup/transactions/later-ranges.ts";
 import { groupByObject, readBatches } from "../../../src/backup/transactions/range-batches.ts";
 import { GROUPS_TOPIC } from "../../../src/group/group-coordinator.ts";
@@ -20,11 +20,11 @@ function describeBatch(bytes: Uint8Array): string {
   return batch.recordCount === 0 ? "empty" : "record";
 }
 
-// A rewrite of the groups' log repeats the offsets of a committed transaction in ordinary batches.
+// Ordinary batches of the groups' log have later offsets. After a rewrite, they also repeat those of the aborted transaction.
 test.each([
   ["events", "record"],
   [GROUPS_TOPIC, "empty"],
-])("in %s, an ordinary batch behind a commit that became an abort is: %s", async (topic, wanted) => {
+])("in %s, a later commit becomes an abort, and an ordinary batch on the way is: %s", async (topic, wanted) => {
   const base = await AuditedWorld.open(0);
   const { store, world } = { store: base.store, world: new Vault(base.clock).world };
   await base.drive(createTopic(base.broker, topic, 1));
@@ -41,12 +41,15 @@ test.each([
   ledger.noteMarker({ topic, partition: 0 }, 8, 101, 2, false);
   ledger.noteMarker({ topic, partition: 0 }, 7, 99, 5, false);
 
-  const records = await completeCommits({ image, store, ledger, laterRanges: later.ranges, builder: makeBuilder(store, "p1") }, world);
+  const records = await extendPartitions(
+    { store, ledger, later, changelogRanges: [], takesOutput: false, builder: makeBuilder(store, "p1") },
+    world,
+  );
   const completed = new LaterRanges(image);
   completed.follow(applyAll(image, records), new Set(["*"]));
   const blocks = await Array.fromAsync(readBatches(store, ...groupByObject(completed.ranges)[0]!, world));
   const found = blocks.flatMap(([, block]) => block.map(({ bytes }) => describeBatch(bytes)));
-  expect(found).toEqual(["record", "record", "abort", wanted, "record", "commit"]);
+  expect(found).toEqual([wanted, "record", "abort", wanted, "record", "commit"]);
 });
 
 test("a bit that flips in transit is read again, and lasting damage is reported", async () => {

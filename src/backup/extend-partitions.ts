@@ -1,0 +1,81 @@
+/**
+ * Continues the partitions of a backup point with batches that were uploaded after its image (`complete-point.ts`). All batches keep their
+ * offsets. What the point must not have is neutralized on the way: the commit marker of a later transaction becomes an abort marker, and
+ * later progress becomes an empty batch.
+ */
+import type { TopicState } from "../metadata/entities.ts";
+import type { MetadataRecord } from "../metadata/records.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import { readStoredBatch, viewOf } from "../partition/batch/batch-layout.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
+import { makeMarker } from "../partition/batch/control-batch.ts";
+import { makeEmptyBatch } from "../partition/batch/empty-batch.ts";
+import { decompress } from "../protocol/compression.ts";
+import { LOG_APPEND_TIME_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
+import type { RepackedBatch } from "../storage/segment/repack-block.ts";
+import { TRANSACTIONS_TOPIC } from "../transaction/transaction-coordinator.ts";
+import { partitionKey } from "../transaction/transaction-entry.ts";
+import type { BackupWorld } from "./backup-world.ts";
+import { hasConnectOffsets, isChangelog, isCompacted, isGroupLog } from "./progress/progress-records.ts";
+import type { SegmentBuilder } from "./segment-builder.ts";
+import type { CommitLedger } from "./transactions/commit-ledger.ts";
+import { tryReadCommit } from "./transactions/commit-search.ts";
+import type { LaterRanges } from "./transactions/later-ranges.ts";
+import { groupByObject, type PartitionRange, readBatches } from "./transactions/range-batches.ts";
+
+export interface ExtensionStep {
+  /** The cluster's folder. */
+  readonly store: ObjectStore;
+  readonly builder: SegmentBuilder;
+  readonly later: LaterRanges;
+  /** Undefined: no later transaction belongs to the point. */
+  readonly ledger: CommitLedger | undefined;
+  /** The later ranges of changelogs that belong to the point. */
+  readonly changelogRanges: readonly PartitionRange[];
+  /** False: partitions are continued only up to the last marker of a transaction that belongs to the point. */
+  readonly takesOutput: boolean;
+}
+
+/** Resolves with the records that add the batches to the image. Rejects as `readBatches`. */
+export async function extendPartitions(step: ExtensionStep, world: BackupWorld): Promise<readonly MetadataRecord[]> {
+  const { store, builder, later, ledger, takesOutput } = step;
+  const { base } = later;
+  const { crc32c } = world;
+  const unpack: Decompress = (codec, bytes, start, end, maxBytes) =>
+    decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
+  const markerEnds = ledger?.listEnds();
+  const changelogEnds = new Map(step.changelogRanges.map((each) => [partitionKey(each), each.range.endOffset]));
+  const findEnd = (topic: TopicState, key: string): number => {
+    if (takesOutput && !isGroupLog(topic) && !isChangelog(topic) && topic.name !== TRANSACTIONS_TOPIC) return Number.POSITIVE_INFINITY;
+    return Math.max(markerEnds?.get(key) ?? 0, changelogEnds.get(key) ?? 0);
+  };
+  const isLeftOut = (topic: TopicState, key: string, { bytes, baseOffset }: RepackedBatch): boolean => {
+    // Without a ledger, the point may have no coordinator that would end the transaction.
+    if ((readStoredBatch(viewOf(bytes), 0).attributes & TRANSACTIONAL_BIT) !== 0) return ledger === undefined;
+    if (isChangelog(topic)) return baseOffset >= (changelogEnds.get(key) ?? 0);
+    return isGroupLog(topic) || (isCompacted(topic) && hasConnectOffsets(bytes, unpack));
+  };
+
+  const needed = later.ranges.filter((each) => each.range.baseOffset < findEnd(base.getTopicById(each.topicId)!, partitionKey(each)));
+  for (const [object, ranges] of groupByObject(needed)) {
+    for await (const [place, batches] of readBatches(store, object, ranges, world)) {
+      const [topic, key] = [base.getTopicById(place.topicId)!, partitionKey(place)];
+      const { leaderEpoch } = topic.partitions[place.partition]!;
+      const endOffset = findEnd(topic, key);
+      for (const batch of batches) {
+        const { baseOffset, lastOffset } = batch;
+        if (baseOffset >= endOffset) break;
+        const marker = tryReadCommit(batch.bytes);
+        let bytes: Uint8Array = batch.bytes.slice();
+        if (isLeftOut(topic, key, batch)) {
+          bytes = makeEmptyBatch({ baseOffset, offsets: lastOffset - baseOffset + 1, leaderEpoch }, crc32c);
+        } else if (marker !== undefined && ledger?.belongs(marker.producerId, marker.maxTimestampMs) !== true) {
+          const isLogAppendTime = (marker.attributes & LOG_APPEND_TIME_BIT) !== 0;
+          bytes = makeMarker({ ...marker, isCommit: false, transactionVersion: 0 }, marker.maxTimestampMs, isLogAppendTime, crc32c);
+        }
+        await builder.add(place, leaderEpoch, { ...batch, bytes });
+      }
+    }
+  }
+  return builder.finish();
+}

@@ -1,0 +1,144 @@
+/**
+ * Waits until the brokers have uploaded all that they had acknowledged when a slot of the metadata log was created. The proof needs no
+ * clock: the key of an upload names the slot that its broker knew at the cut (`storage/upload/object-keys.ts`).
+ *
+ * An idle broker uploads nothing, and neither does one that is down or cannot reach the bucket. They are reported alike.
+ */
+import type { AuditedCluster } from "../../audit/audited-cluster.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
+import type { SegmentObject } from "../../metadata/range-run.ts";
+import type { StreamId } from "../../storage/types.ts";
+import { tryReadUploadProof } from "../../storage/upload/object-keys.ts";
+import type { BackupWorld } from "../backup-world.ts";
+import { hasOwnTransactions, isUpload, type LaterRanges } from "../transactions/later-ranges.ts";
+import { isChangelog, isCompacted, isGroupLog, isPurged } from "./progress-records.ts";
+
+/** What an upload takes after its interval, if nothing is wrong. */
+export const UPLOAD_MS = 2_000;
+export const POLL_MS = 500;
+const LEAST_WAIT_MS = 60_000;
+const WAIT_INTERVALS = 3;
+
+export function findLongestWaitMs(uploadIntervalMs: number): number {
+  return Math.max(LEAST_WAIT_MS, WAIT_INTERVALS * uploadIntervalMs);
+}
+
+export interface WaitOptions {
+  readonly cluster: AuditedCluster;
+  /** It follows the log. */
+  readonly later: LaterRanges;
+  readonly uploadIntervalMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** With its owner at the slot. */
+export interface OwnedPartition extends StreamId {
+  readonly topic: string;
+  readonly nodeId: number;
+  readonly walId: string;
+}
+
+export class UploadWait {
+  readonly #options: WaitOptions;
+  readonly #world: BackupWorld;
+  /** The image of the slot. */
+  readonly #image: ClusterImage;
+  readonly #startMs: number;
+  readonly #provenWalIds = new Set<string>();
+  /** By WAL id: when an upload was seen last. Another one may follow it. */
+  readonly #heardMs = new Map<string, number>();
+  #seenCount: number;
+
+  /** For the log's present slot. */
+  constructor(options: WaitOptions, world: BackupWorld) {
+    this.#options = options;
+    this.#world = world;
+    this.#image = options.cluster.log.image;
+    this.#startMs = world.clock.monotonicMs();
+    this.#seenCount = options.later.ranges.length;
+  }
+
+  /** Resolves with the partitions that may still lack such records. Rejects with the store's Trouble, or the signal's reason. */
+  async run(): Promise<readonly OwnedPartition[]> {
+    const { cluster, later, uploadIntervalMs, signal } = this.#options;
+    const { clock, onProgress } = this.#world;
+    const partitions = this.#listPartitions();
+    let open = partitions;
+    for (let readMs = this.#startMs; ; ) {
+      this.#noteUploads();
+      open = open.filter((partition) => !this.#isUploaded(partition));
+      const mayUpload = ({ walId }: OwnedPartition): boolean =>
+        readMs < (this.#heardMs.get(walId) ?? this.#startMs) + uploadIntervalMs + UPLOAD_MS;
+      if (!open.some(mayUpload) || readMs >= this.#startMs + findLongestWaitMs(uploadIntervalMs)) break;
+      onProgress(() => "waiting for the brokers to upload the output of applications");
+      await clock.sleep(POLL_MS, signal);
+      readMs = clock.monotonicMs();
+      await cluster.log.readToEnd();
+    }
+    // The topic was deleted meanwhile, or the uploads could not be followed.
+    const isCutOff = (stream: StreamId): boolean =>
+      later.getEnd(stream) !== cluster.log.image.getPartitionState(stream.topicId, stream.partition)?.committedEndOffset;
+    return [...open, ...partitions.filter(isCutOff)];
+  }
+
+  /** Those that can hold output. */
+  #listPartitions(): readonly OwnedPartition[] {
+    const { base } = this.#options.later;
+    const topics = [...base.topics()].filter((topic) => !isGroupLog(topic) && hasOwnTransactions(base, topic));
+    const exemptWalIds = listSelfContained(this.#image);
+    return topics
+      .flatMap(({ topicId, name: topic, partitions }) =>
+        partitions.map((before, partition) => {
+          const { ownerNodeId: nodeId, ownerWalId: walId } = this.#image.getPartitionState(topicId, partition) ?? before;
+          return { topicId, topic, partition, nodeId, walId };
+        }),
+      )
+      .filter(({ walId }) => !exemptWalIds.has(walId));
+  }
+
+  #noteUploads(): void {
+    const { ranges } = this.#options.later;
+    for (const { range } of ranges.slice(this.#seenCount)) {
+      const { key, walId } = range.object;
+      const proof = tryReadUploadProof(key);
+      if (proof === undefined) continue;
+      this.#heardMs.set(walId, this.#world.clock.monotonicMs());
+      if (proof.slot >= this.#image.slot) this.#provenWalIds.add(walId);
+    }
+    this.#seenCount = ranges.length;
+  }
+
+  #isUploaded({ topicId, partition, nodeId, walId }: OwnedPartition): boolean {
+    const { image } = this.#options.cluster.log;
+    // A partition gets another owner only when all of it is committed.
+    if (this.#provenWalIds.has(walId) || image.getPartitionState(topicId, partition)?.ownerWalId !== walId) return true;
+    const broker = image.getBroker(nodeId);
+    return broker?.walId === walId && isEmptyWalNoted(image, broker);
+  }
+}
+
+/**
+ * The WALs that need not upload more. A cut has all that its WAL had acknowledged. So a WAL is one of them if all progress in the image came
+ * with whole cuts of its own, as with a single broker.
+ */
+function listSelfContained(image: ClusterImage): ReadonlySet<string> {
+  const writers = new Set<string>();
+  /** The uploads that may have come without the rest of their cut. */
+  const uploads: SegmentObject[] = [];
+  /** By WAL id: the number of the newest object that ends a cut. */
+  const cutEnds = new Map<string, number>();
+  for (const topic of image.topics()) {
+    if (isPurged(topic)) return new Set();
+    const isProgress = isGroupLog(topic) || isChangelog(topic) || isCompacted(topic);
+    for (const { ranges, committedEndOffset, compactedEndOffset = 0 } of topic.partitions) {
+      const object = ranges.find(committedEndOffset - 1)?.object;
+      if (object === undefined) continue;
+      if (isProgress) writers.add(object.walId);
+      if (isProgress && isUpload(object.key) && compactedEndOffset < committedEndOffset) uploads.push(object);
+      if (tryReadUploadProof(object.key)?.endsCut) cutEnds.set(object.walId, Math.max(cutEnds.get(object.walId) ?? 0, object.number));
+    }
+  }
+  if (writers.size > 1 || uploads.some(({ number, walId }) => number > (cutEnds.get(walId) ?? -1))) return new Set();
+  return writers.size === 1 ? writers : new Set(Array.from(image.wals(), ({ walId }) => walId));
+}
