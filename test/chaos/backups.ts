@@ -6,35 +6,22 @@
  * Each point is restored beside the running original (`backups/checks.ts`). The kills hit a broker during a backup, and the backup command,
  * in turns. At the end the original loses its bucket and its WALs, and the applications continue on a restore. The stores are folders.
  */
-import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { openAuditedCluster } from "../../src/audit/audited-cluster.ts";
-import { withStores } from "../../src/cli/offline/bucket-session.ts";
-import { parseObjectStore } from "../../src/config/storage-urls.ts";
 import { seededRandom } from "../support/corpus.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { LineProgram } from "../support/line-program.ts";
 import { askUntil } from "../support/local-brokers.ts";
-import { getFreePorts } from "../support/ports.ts";
 import { createTopicRaw } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { mustRunTool } from "../support/tools.ts";
-import { WeirProcess, weirExecutable } from "../support/weir-process.ts";
+import { weirExecutable } from "../support/weir-process.ts";
 import * as checks from "./backups/checks.ts";
 import { Applications, compileClients, PARTITIONS, Readers, TOPICS } from "./backups/clients.ts";
+import { PATIENCE_MS, Site } from "./backups/site.ts";
 
-const PATIENCE_MS = 180_000;
 /** Java and librdkafka read two topics, and Streams reads one. */
 const GROUP_OFFSETS = 5 * PARTITIONS;
-const SETTINGS = {
-  "cluster.brokers": "many",
-  "upload.interval.ms": "1000",
-  "merge.interval.ms": "10000",
-  "offsets.topic.num.partitions": "3",
-  "transaction.state.log.num.partitions": "3",
-  "group.initial.rebalance.delay.ms": "0",
-};
 
 export interface BackupRun {
   readonly points: number;
@@ -46,64 +33,6 @@ export interface BackupRun {
 interface ShownPoint {
   readonly time: string;
   readonly partialTransactions: readonly { readonly transactionalId: string | null }[];
-}
-
-/** Brokers with one folder for their bucket and their WALs. */
-class Site {
-  readonly brokers: WeirProcess[] = [];
-  readonly store: string;
-  readonly #folder: string;
-  readonly #ports: readonly number[];
-
-  constructor(folder: string, brokerCount: number) {
-    mkdirSync(folder);
-    this.#folder = folder;
-    this.#ports = getFreePorts(2 * brokerCount);
-    this.store = `file:${join(folder, "store")}`;
-  }
-
-  get bootstrap(): string {
-    return this.brokers.map(({ bootstrap }) => bootstrap).join();
-  }
-
-  /** For the commands of `weir`. */
-  get options(): readonly string[] {
-    const settings = [`object.store=${this.store}`, `upload.interval.ms=${SETTINGS["upload.interval.ms"]}`, "node.id=1"];
-    return [...settings.flatMap((setting) => ["--override", setting]), "--output", "json"];
-  }
-
-  async startAll(): Promise<void> {
-    for (let index = 0; index < this.#ports.length / 2; index++) await this.start(index);
-  }
-
-  async start(index: number): Promise<void> {
-    const wal = `file:${join(this.#folder, `wal-${index}`)}?size=64MiB`;
-    const settings = { ...SETTINGS, "node.id": `${index + 1}`, "object.store": this.store, wal };
-    const ports = { kafkaPort: this.#ports[2 * index]!, httpPort: this.#ports[2 * index + 1]! };
-    this.brokers[index] = await WeirProcess.start({ folder: this.#folder, settings, ...ports, readyTimeoutMs: PATIENCE_MS });
-  }
-
-  /** Waits until the bucket has `ends`, and gives the ends that it has then. */
-  awaitUploads(ends: checks.Offsets): Promise<checks.Offsets> {
-    return withStores(async ({ world, open }) => {
-      const { log } = await openAuditedCluster(await open(parseObjectStore(this.store, "the test"), { isReadOnly: true }), world);
-      const uploaded = new Map<string, number>();
-      const listBehind = async () => {
-        await log.readToEnd();
-        for (const { name, partitions } of log.image.topics())
-          for (const [partition, { committedEndOffset }] of partitions.entries()) uploaded.set(`${name}-${partition}`, committedEndOffset);
-        return [...ends].filter(([partition, end]) => (uploaded.get(partition) ?? 0) < end);
-      };
-      await askUntil(listBehind, (behind) => behind.length === 0, PATIENCE_MS);
-      return uploaded;
-    });
-  }
-
-  /** Nothing is left of it. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.brokers.map((broker) => broker.kill()));
-    rmSync(this.#folder, { recursive: true, force: true });
-  }
 }
 
 class Stage {

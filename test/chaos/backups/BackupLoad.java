@@ -110,7 +110,7 @@ public class BackupLoad {
   }
 
   /** Writes "PARTITION:COUNT:VALUE". COUNT is the number of records that the input's partition has had. */
-  private static class Counter extends ContextualProcessor<String, String, String, String> {
+  static class Counter extends ContextualProcessor<String, String, String, String> {
     public void process(Record<String, String> record) {
       KeyValueStore<String, Long> store = context().getStateStore("count");
       String key = "" + context().recordMetadata().get().partition();
