@@ -3,6 +3,7 @@ import { abandonWal, type Loss } from "../../recovery/abandonment.ts";
 import { lossNotAccepted, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import { describeRecoverable, describeTransactions, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
+import { AFTER_LOST_WAL } from "./skipped-input.ts";
 
 /** Gives the exit code. Rejects with a Trouble. */
 export async function runAbandon(walId: string, { isLossAccepted, isForced, output, ...options }: RecoveryOptions): Promise<number> {
@@ -30,5 +31,5 @@ function describe(walId: string, { nodeId, partitions, transactions, recoverable
     committedEndOffset + skippedOffsets + countMarkers(topic, partition),
   ]);
   const table = renderTable(["topic", "partition", "lost from", "continues at"], rows);
-  return `WAL ${walId} of broker ${nodeId}: records that were not uploaded are lost\n${table}${describeTransactions(transactions)}`.trimEnd();
+  return `WAL ${walId} of broker ${nodeId}: records that were not uploaded are lost\n${table}${describeTransactions(transactions)}${AFTER_LOST_WAL}`;
 }

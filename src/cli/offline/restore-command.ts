@@ -3,6 +3,7 @@ import { type ClusterLoss, restoreCluster } from "../../recovery/restoration.ts"
 import { lossNotAccepted, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import { describeRecoverable, describeTransactions, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
+import { AFTER_LOST_WAL } from "./skipped-input.ts";
 
 /** Gives the exit code. Rejects with a Trouble. */
 export async function runRestore({ isLossAccepted, isForced, output, ...options }: RecoveryOptions): Promise<number> {
@@ -30,5 +31,5 @@ function describeLost({ clusterId, wals, recoverable, transactions }: ClusterLos
   );
   rows.sort(([leftTopic, left], [rightTopic, right]) => leftTopic.localeCompare(rightTopic) || left - right);
   const title = `cluster ${clusterId}: records that were not uploaded are lost with ${wals.length === 1 ? "a write-ahead log" : `${wals.length} write-ahead logs`}`;
-  return `${title}\n${renderTable(["topic", "partition", "lost from", "broker", "wal"], rows)}${describeTransactions(transactions)}`.trimEnd();
+  return `${title}\n${renderTable(["topic", "partition", "lost from", "broker", "wal"], rows)}${describeTransactions(transactions)}${AFTER_LOST_WAL}`;
 }
