@@ -53,7 +53,8 @@ export function decodeRecord(schema: LinkedSchema, payload: Uint8Array, messageN
 /** `rest` is what follows the message indexes. */
 export function chooseMessage(schema: LinkedSchema, payload: Uint8Array): { message: MessageType; rest: Uint8Array } {
   const { messages, rest } = readMessageIndexes(schema, payload);
-  const message = (messages.length > 1 ? messages.find((each) => fitsExactly(schema, each, rest)) : undefined) ?? messages[0]!;
+  const fitsExactly = (each: MessageType) => holds(() => countUnknownFields(schema, each, rest) === 0);
+  const message = (messages.length > 1 ? messages.find(fitsExactly) : undefined) ?? messages[0]!;
   return { message, rest };
 }
 
@@ -93,13 +94,14 @@ export function countUnknownFields(schema: LinkedSchema, message: MessageType, b
  * parses as a message with unknown fields. Throws a SchemaError if the bytes are more likely such data.
  */
 export function checkChosenMessage(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): void {
-  const { undeclared, hasDeclaredField } = useLibrary(schema, message, (type, registry) => checkWire(type, bytes, registry));
+  const walk = (each: MessageType) => useLibrary(schema, each, (type, registry) => checkWire(type, bytes, registry));
+  const { undeclared, hasDeclaredField } = walk(message);
   if (undeclared === undefined) return;
   const reject = (reason: string) =>
     new SchemaError(`The record has field ${undeclared.number}, which ${show(undeclared.owner)} does not declare. ${reason}`);
   if (!hasDeclaredField) throw reject("It has no declared field.");
   if (isTextLine(bytes)) throw reject("It is a line of text.");
-  const longer = listLongerMessages(schema, message).find((each) => fitsExactly(schema, each, bytes));
+  const longer = listLongerMessages(schema, message).find((each) => holds(() => walk(each).undeclared === undefined));
   if (longer !== undefined) throw reject(`It fits ${show(longer.fullName)}. Choose that message, or a version that has the field.`);
 }
 
@@ -117,9 +119,10 @@ function listLongerMessages(schema: LinkedSchema, message: MessageType): readonl
   return longerMessages.getOrInsertComputed(message, () => listMessages(schema.file).filter(repeats));
 }
 
-function fitsExactly(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): boolean {
+/** False also if the bytes are no such message. */
+function holds(check: () => boolean): boolean {
   try {
-    return countUnknownFields(schema, message, bytes) === 0;
+    return check();
   } catch (error) {
     if (error instanceof SchemaError) return false;
     throw error;

@@ -7,7 +7,7 @@ import { askDecoder } from "../columns/support.ts";
 
 const TEXT = `syntax = "proto3";
   message Key { int64 id = 1; }
-  message Order { int64 id = 1; string city = 2; Key parent = 3; int32 count = 13; }
+  message Order { int64 id = 1; string city = 2; Key parent = 3; int32 count = 13; reserved 9; }
   message User { int64 id = 1; string name = 2; int32 age = 4; int32 a = 5; int32 b = 6; }`;
 const SCHEMA = protobufFormat.parse(TEXT, []);
 const decode = (bytes: string | Uint8Array, message = "Order") =>
@@ -24,7 +24,7 @@ test("unknown fields pass, at any place and with any wire type", () => {
 test.each([
   ["\x20\x01", "Order", "no declared field"],
   ["hi 5", "Order", "a line of text"],
-  ["\x08\x07\x12\x01x", "Key", 'It fits "Order"'],
+  ["\x08\x07\x12\x01x\x48\x01", "Key", 'It fits "Order"'],
   ["\x08\x07\x22\x05hi", "Order", "ends within a field"],
   ["\x0a\x01x\x20\x01", "Order", "wire type 2"],
 ])("%j is no newer %s", (bytes, message, reason) => {
