@@ -8,6 +8,7 @@
 import { readTableName } from "../../config/tables/topic-table.ts";
 import { allows } from "../cluster-format.ts";
 import type { ImageView, TopicView } from "../cluster-metadata.ts";
+import type { ClusterImage } from "../image.ts";
 import type { ResourceSource } from "../maps/metadata-map.ts";
 import { TABLE_BINDINGS } from "../maps/table-bindings.ts";
 import { TABLE_POINTERS, type TablePointer } from "../maps/table-pointers.ts";
@@ -33,7 +34,7 @@ export function keepTable(source: ResourceSource, topicId: string): MetadataReco
 
 /** Why the tables of these topics may not be kept, as a sentence. A release without tenants drops them as soon as it is the controller. */
 export function findKeepingObstacle(
-  image: ResourceSource & Pick<ImageView, "brokers" | "getMember" | "isGone">,
+  image: ResourceSource & Pick<ClusterImage, "brokers" | "getMember" | "isGone">,
   topicIds: readonly string[],
 ): string | undefined {
   const early = image.brokers().find(({ nodeId }) => {

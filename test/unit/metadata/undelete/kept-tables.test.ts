@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import type { ImageView } from "../../../../src/metadata/cluster-metadata.ts";
+import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import { findKeepingObstacle } from "../../../../src/metadata/undelete/kept-tables.ts";
 
 /** `levels`: the newest format that each broker reads. Only the topic "with" has a table. */
@@ -10,7 +10,7 @@ function find(levels: readonly number[], topicId: string, goneId?: number) {
     isGone: (nodeId: number) => nodeId === goneId,
     getConfigs: (_: number, resource: string) => ({ get: () => (resource === "with" ? "{}" : undefined) }),
   };
-  return findKeepingObstacle(image as unknown as ImageView, [topicId]);
+  return findKeepingObstacle(image as unknown as ClusterImage, [topicId]);
 }
 
 test("a member of a release before 0.2.0 endangers the table of a deleted topic, until it has left", () => {
