@@ -50,6 +50,9 @@ type ErrorName = ConstructorParameters<typeof RegistryError>[0];
 /** Shorter names differ by one letter without being related. */
 const MIN_MISTYPED_LENGTH = 5;
 
+/** Zod makes an issue for each wrong value, in one step on the event loop. A schema is one value. */
+const MAX_BODY_VALUES = 100_000;
+
 /** Client libraries write these for a parameter that was not set. */
 const ABSENT = /^(?:|null|undefined|none)$/i;
 
@@ -88,6 +91,15 @@ export function refuseMistyped(what: string, names: Iterable<string>, known: rea
   }
 }
 
+function hasTooManyValues(body: unknown): boolean {
+  const values = [body];
+  for (const value of values) {
+    if (typeof value !== "object" || value === null) continue;
+    for (const inner of Array.isArray(value) ? value : Object.values(value)) if (values.push(inner) > MAX_BODY_VALUES) return true;
+  }
+  return false;
+}
+
 /** `code`: for a body that is JSON of another shape. */
 export function parseBody<Shape extends z.ZodObject>({ body }: RouteRequest, shape: Shape, code: ErrorName): z.output<Shape> {
   let value: unknown;
@@ -98,6 +110,7 @@ export function parseBody<Shape extends z.ZodObject>({ body }: RouteRequest, sha
     throw new RegistryError("BAD_REQUEST", `The body of the request is not JSON in UTF-8: ${reason}.`);
   }
   if (isTooDeep(value)) throw new RegistryError("BAD_REQUEST", "The body of the request is nested too deeply.");
+  if (hasTooManyValues(value)) throw new RegistryError(code, `The body of the request has more than ${MAX_BODY_VALUES} values.`);
   if (isObject(value)) refuseMistyped("field", Object.keys(value), Object.keys(shape.shape), code);
   const result = shape.safeParse(value);
   if (result.success) return result.data;

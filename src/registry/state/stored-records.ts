@@ -133,7 +133,8 @@ function parseObject(text: string, what: string): JsonObject {
 /** `JSON.parse` takes any depth, but `JSON.stringify` does not. */
 export function isTooDeep(value: unknown, levels = MAX_DEPTH): boolean {
   if (typeof value !== "object" || value === null) return false;
-  return levels === 0 || Object.values(value).some((inner) => isTooDeep(inner, levels - 1));
+  // Object.values takes a second for an array of a million items.
+  return levels === 0 || (Array.isArray(value) ? value : Object.values(value)).some((inner) => isTooDeep(inner, levels - 1));
 }
 
 function expectText(value: unknown, what: string): string {
