@@ -8,6 +8,7 @@ import { hostOf } from "../base/ip-address.ts";
 import { MAX_REGISTRY_REQUEST_BYTES } from "../protocol/registry-request.ts";
 import { ForeignPages } from "./access/foreign-pages.ts";
 import { type LoginParts, Logins } from "./access/logins.ts";
+import { waitBeforeStep } from "./access/long-steps.ts";
 import { answerRegistryRefusal, toRegistryResponse } from "./access/refusal.ts";
 import { readBody } from "./access/request-body.ts";
 import { UserLimiter } from "./access/user-limiter.ts";
@@ -49,6 +50,7 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
     const charge = (bytes: number): void => taken.defer(bodies.take(who, bytes));
     const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
     taken.defer(await (method === "GET" ? reads : others).wait(who, clock, TURN_WITHIN_MS));
+    await waitBeforeStep(clock, body.length);
     // Only the console's pages have a cookie.
     const asked = { method, target, body, ...(login.by === "cookie" && { hasStoredNames: true }) };
     return toRegistryResponse(await registry.ask(asked, { principal: login.principal, groups: login.groups, host }));

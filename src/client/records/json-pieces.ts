@@ -3,6 +3,8 @@ import { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OB
 
 /** A loop reads so many bytes in about the time that a call of `indexOf` takes. Beyond them, that call is far faster. */
 const NEAR_BYTES = 64;
+/** Searching so many bytes takes a few milliseconds at most. */
+export const STEP_BYTES = 256 * 1024;
 
 const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
 
@@ -13,9 +15,11 @@ export function trimJson(bytes: Buffer): Buffer {
   return end - start === bytes.length ? bytes : bytes.subarray(start, end);
 }
 
+export const looksLikeArray = (json: Buffer): boolean => json[0] === OPEN_ARRAY && json.at(-1) === CLOSE_ARRAY;
+
 /** Undefined: it is no array. The items are not checked. */
 export function trySplitArray(json: Buffer): Iterable<Buffer> | undefined {
-  return json[0] === OPEN_ARRAY && json.at(-1) === CLOSE_ARRAY ? splitInside(json, false) : undefined;
+  return looksLikeArray(json) ? splitInside(json, false) : undefined;
 }
 
 /** `json` must be a valid object. As in JSON.parse, the last member of that name counts. */
@@ -24,10 +28,10 @@ export function findMember(json: Buffer, name: string): Buffer | undefined {
   return parts.findLast((_, index) => index % 2 === 1 && JSON.parse(parts[index - 1]!.toString()) === name);
 }
 
-/** What parsing it costs, in bytes. A string counts as its quotes, because its content is only copied. */
-export function measureStructure(json: Buffer): number {
+/** What parsing it costs, in bytes. A string counts as its quotes, because its content is only copied. Counting stops above `most`. */
+export function measureStructure(json: Buffer, most = json.length): number {
   let bytes = 0;
-  for (let at = 0; at < json.length; at++, bytes++) {
+  for (let at = 0; at < json.length && bytes <= most; at++, bytes++) {
     if (json[at] !== QUOTE) continue;
     at = findStringEnd(json, at + 1);
     bytes++;
@@ -57,18 +61,34 @@ export function findStringEnd(json: Buffer, from: number): number {
 
 /** The items of an array, or in turn the names and values of an object. */
 export function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer> {
+  for (const piece of splitInSteps(json, isObject)) if (piece !== undefined) yield piece;
+}
+
+/** As `splitInside`. It also yields undefined after each STEP_BYTES, so that the caller can let the event loop run. */
+export function* splitInSteps(json: Buffer, isObject: boolean): Generator<Buffer | undefined> {
   const end = json.length - 1;
   let start = 1;
   let depth = 0;
-  for (let at = 1; at < end; at++) {
-    const byte = json[at];
-    if (byte === QUOTE) at = findStringEnd(json, at + 1);
-    else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) depth++;
-    else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth--;
-    else if (depth === 0 && (byte === COMMA || (isObject && byte === COLON))) {
-      yield trimJson(json.subarray(start, at));
-      start = at + 1;
+  let isInString = false;
+  for (let at = 1; at < end; ) {
+    const part = json.subarray(0, Math.min(at + STEP_BYTES, end));
+    while (at < part.length) {
+      if (isInString) {
+        at = findStringEnd(part, at);
+        isInString = at >= part.length;
+        if (!isInString) at++;
+        continue;
+      }
+      const byte = part[at++];
+      if (byte === QUOTE) isInString = true;
+      else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) depth++;
+      else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth--;
+      else if (depth === 0 && (byte === COMMA || (isObject && byte === COLON))) {
+        yield trimJson(json.subarray(start, at - 1));
+        start = at;
+      }
     }
+    if (at < end) yield undefined;
   }
   const last = trimJson(json.subarray(start, end));
   if (start > 1 || last.length > 0) yield last;

@@ -127,9 +127,9 @@ const invalid = (message: string): Trouble => nonRetryable("invalid-record", esc
 
 /** Without space, and without the byte order marks that joined files have in any line. An empty result is no record. */
 export function trimLine(line: Uint8Array): Buffer {
-  let rest = asBuffer(line);
-  while (rest[0] === MARK[0] && rest.subarray(0, MARK.length).equals(MARK)) rest = rest.subarray(MARK.length);
-  return trimJson(rest);
+  let start = 0;
+  while (line[start] === MARK[0] && line[start + 1] === MARK[1] && line[start + 2] === MARK[2]) start += MARK.length;
+  return trimJson(asBuffer(start === 0 ? line : line.subarray(start)));
 }
 
 /**

@@ -5,6 +5,7 @@ import { API_PATH } from "../api/api.ts";
 import type { ApiEnv } from "../api/api-router.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { Logins } from "./logins.ts";
+import { waitBeforeStep } from "./long-steps.ts";
 import { getRecordsBodyBytes, readBody } from "./request-body.ts";
 import { UserLimiter } from "./user-limiter.ts";
 import { watchStream } from "./watched-stream.ts";
@@ -42,6 +43,7 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
       const maxBytes = isSession ? LOGIN_BODY_BYTES : RECORDS_PATH.test(path) ? recordsBytes : BODY_BYTES;
       const charge = (bytes: number): void => void (isSession || taken.push(bodies.take(who, bytes)));
       const body = await readBody(request, { clock, maxBytes, charge });
+      await waitBeforeStep(clock, body?.length ?? 0);
       const { url, method, headers } = request;
       context.req.raw = new Request(url, { method, headers, body, signal: AbortSignal.any([request.signal, ended.signal]) });
       await next();

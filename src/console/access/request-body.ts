@@ -2,10 +2,12 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Config } from "../../config/config.ts";
 import { ApiProblem } from "../api/problems.ts";
+import { GrowingBytes } from "./growing-bytes.ts";
 
 /** A body may take so long, and a further second for each BYTES_PER_SECOND that have arrived. */
 const GRACE_MS = 10_000;
 const BYTES_PER_SECOND = 64 * 1024;
+export const READS_OF_A_TURN = 256;
 
 /** The largest body that has records. In JSON they may be base64. */
 export const getRecordsBodyBytes = ({ sizeLimits }: Config): number => Math.ceil((sizeLimits.largestBatchBytes * 4) / 3) + 1024 ** 2;
@@ -31,7 +33,8 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
 
   const reader = body.getReader();
   const stop = (): void => void reader.cancel().catch(() => {});
-  const chunks: Uint8Array[] = [];
+  const bytes = new GrowingBytes(charged);
+  let reads = 0;
   const startedMs = clock.monotonicMs();
   let size = 0;
   let isLate = false;
@@ -46,7 +49,9 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
     for (let read = await reader.read(); !read.done; read = await reader.read()) {
       size += read.value.length;
       admit(size);
-      chunks.push(read.value);
+      bytes.add(read.value);
+      // While no read is open, the runtime joins the chunks that arrive. Otherwise it delivers a million tiny ones in one turn.
+      if (++reads % READS_OF_A_TURN === 0) await new Promise<void>((resolve) => clock.defer(resolve));
     }
   } catch (error) {
     stop();
@@ -57,5 +62,5 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
     timer.cancel();
   }
   if (isLate) throw new ApiProblem(408, "body-too-slow", `the request body arrived at less than ${BYTES_PER_SECOND} bytes per second`);
-  return Buffer.concat(chunks);
+  return bytes.take();
 }

@@ -1,19 +1,24 @@
 /** Parses the JSON of REST Proxy requests without rounding numbers. A null field counts as absent. An unknown field is rejected. */
 import { isUtf8 } from "node:buffer";
-import { measureStructure, splitInside, trySplitArray } from "../../client/records/json-pieces.ts";
+import type { Clock } from "../../base/clock.ts";
+import { Turns } from "../../base/turns.ts";
+import { looksLikeArray, measureStructure, splitInSteps } from "../../client/records/json-pieces.ts";
 import { trimLine } from "../../client/records/record-lines.ts";
 import { type ExactJson, ExactNumber, parseExactJson } from "../../schema/exact-json.ts";
 import { SchemaError } from "../../schema/schema.ts";
+import { waitBeforeStep } from "../access/long-steps.ts";
 import { MAX_STRUCTURE_BYTES } from "../api/records/parse-records.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 const MAX_INT = 2 ** 31 - 1;
 /** More names and values than any valid body has. */
 const MAX_BODY_PIECES = 32;
+/** Beside its records, a body has at most two schemas. The registry takes 2 MiB for each. */
+const MAX_OTHER_BYTES = 5 * 1024 ** 2;
 
 /** `name` begins the errors: "record 3". */
 export function parseJson(json: Buffer, name: string): ExactJson {
-  if (json.length > MAX_STRUCTURE_BYTES && measureStructure(json) > MAX_STRUCTURE_BYTES)
+  if (json.length > MAX_STRUCTURE_BYTES && measureStructure(json, MAX_STRUCTURE_BYTES) > MAX_STRUCTURE_BYTES)
     throw new ProxyError(ProxyCodes.TOO_LARGE, `${name} has more than 4 MiB of JSON outside its strings`);
   if (!isUtf8(json)) throw new ProxyError(ProxyCodes.MALFORMED, `${name} is not UTF-8`);
   try {
@@ -87,23 +92,38 @@ export class Fields {
   }
 }
 
+/** The first `most` pieces. */
+export async function takePieces(clock: Clock, steps: Iterable<Buffer | undefined>, most: number): Promise<Buffer[]> {
+  const turns = new Turns(clock, "an import");
+  const pieces: Buffer[] = [];
+  for (const piece of steps) {
+    if (piece !== undefined && pieces.push(piece) === most) break;
+    if (turns.isOver) await turns.next();
+  }
+  return pieces;
+}
+
 /** The items of the array `list` stay unparsed, so that the event loop gets turns between them. `others`: the other fields of the body. */
-export function splitBody(
+export async function splitBody(
+  clock: Clock,
   whole: Buffer,
   list: string,
   others: readonly string[],
   maxItems: number,
-): { readonly body: Fields; readonly items: Buffer[] } {
+): Promise<{ readonly body: Fields; readonly items: Buffer[] }> {
   const json = trimLine(whole);
-  const pieces = [...splitInside(json, true).take(MAX_BODY_PIECES)];
+  const pieces = await takePieces(clock, splitInSteps(json, true), MAX_BODY_PIECES);
   const quoted = Buffer.from(`"${list}"`);
-  const array = pieces.find((piece, at) => at % 2 === 1 && quoted.equals(pieces[at - 1]!) && trySplitArray(piece) !== undefined);
+  const array = pieces.find((piece, at) => at % 2 === 1 && quoted.equals(pieces[at - 1]!) && looksLikeArray(piece));
   const start = array === undefined ? 0 : array.byteOffset - json.byteOffset;
+  const otherBytes = json.length - (array?.length ?? 0);
+  if (otherBytes > MAX_OTHER_BYTES) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than 5 MiB outside of an array ${list}`);
+  await waitBeforeStep(clock, otherBytes);
   const rest = array === undefined ? json : Buffer.concat([json.subarray(0, start + 1), json.subarray(start + array.length - 1)]);
   const body = new Fields(parseJson(rest, "the body"), "the body", [list, ...others]);
   const emptied = body.get(list);
   if (array === undefined || !Array.isArray(emptied) || emptied.length > 0) throw body.reject(list, "must be an array, and occur once");
-  const items = [...splitInside(array, false).take(maxItems + 1)];
+  const items = await takePieces(clock, splitInSteps(array, false), maxItems + 1);
   if (items.length === 0) throw body.reject(list, "must not be empty");
   if (items.length > maxItems) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than ${maxItems} records`);
   return { body, items };

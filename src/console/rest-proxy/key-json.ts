@@ -1,12 +1,12 @@
 /**
- * The bytes of a key in the format JSON. They choose the partition, so they must be those of Confluent's REST Proxy.
+ * The bytes of a key in the format JSON, or with a JSON Schema. They choose the partition, so they must be those of Confluent's REST Proxy.
  * It writes 19.90 as 19.9, and an emoji as two escapes in upper case.
  */
-import { type ExactJson, ExactNumber, printExactJson } from "../../schema/exact-json.ts";
+import { type ExactJson, ExactNumber, parseExactJson, printExactJson } from "../../schema/exact-json.ts";
 import { toJavaNumber } from "../../schema/numbers.ts";
 
-/** A longer key stays as it was sent, because rewriting it would block the event loop. */
-const MAX_REWRITTEN_CHARACTERS = 256 * 1024;
+/** A longer key stays as it was sent, because rewriting it would block the event loop. A topic rejects it by default. */
+const MAX_REWRITTEN_CHARACTERS = 1024 ** 2;
 /** An escaped backslash is matched too, so that the text after it is not taken for an escape. */
 const SPECIAL = /\\\\|\\u[\da-f]{4}|[\ud800-\udfff]/g;
 
@@ -17,6 +17,11 @@ export function printKey(key: ExactJson): string {
     if (found === "\\\\") return found;
     return `\\u${(found.length === 1 ? found.charCodeAt(0).toString(16) : found.slice(2)).toUpperCase()}`;
   });
+}
+
+/** For a key that a JSON Schema has accepted. */
+export function rewriteKey(json: Uint8Array): Uint8Array {
+  return json.length > 3 * MAX_REWRITTEN_CHARACTERS ? json : Buffer.from(printKey(parseExactJson(new TextDecoder().decode(json))));
 }
 
 function rewriteNumbers(json: ExactJson): ExactJson {

@@ -1,5 +1,6 @@
 /** Splits a byte stream of concatenated JSON objects, for the REST Proxy. It does not validate the inside of an object. */
-import { findStringEnd } from "../../client/records/json-pieces.ts";
+import { findStringEnd, STEP_BYTES } from "../../client/records/json-pieces.ts";
+import { GrowingBytes } from "../access/growing-bytes.ts";
 import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 const [QUOTE, OPEN, CLOSE] = Buffer.from('"{}');
@@ -7,13 +8,24 @@ const [QUOTE, OPEN, CLOSE] = Buffer.from('"{}');
 const BETWEEN = new Set(Buffer.from(" \t\r\n\uFEFF"));
 
 export class ObjectCutter {
-  /** The size of the object that has begun. */
-  heldBytes = 0;
-  #held: Buffer[] = [];
+  readonly #held = new GrowingBytes();
   #hasObject = false;
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
+
+  /** The size of the object that has begun. */
+  get heldBytes(): number {
+    return this.#held.length;
+  }
+
+  /** As `cut`. It also yields undefined after each STEP_BYTES, so that the caller can let the event loop run. */
+  *cutInSteps(bytes: Buffer): Generator<Buffer | undefined> {
+    for (let at = 0; at < bytes.length; at += STEP_BYTES) {
+      if (at > 0) yield undefined;
+      yield* this.cut(bytes.subarray(at, at + STEP_BYTES));
+    }
+  }
 
   /** Throws a ProxyError where something else follows an object. */
   *cut(bytes: Buffer): Generator<Buffer> {
@@ -32,10 +44,7 @@ export class ObjectCutter {
       } else if (byte === QUOTE) this.#isInString = true;
       else if (byte === CLOSE && --this.#depth === 0) yield this.#finish(bytes.subarray(start, at + 1));
     }
-    if (this.#depth === 0) return;
-    // A copy, so that the rest of the bytes is not kept.
-    this.#held.push(Buffer.from(bytes.subarray(start)));
-    this.heldBytes += bytes.length - start;
+    if (this.#depth > 0) this.#held.add(bytes.subarray(start));
   }
 
   expectEnd(): void {
@@ -44,10 +53,9 @@ export class ObjectCutter {
   }
 
   #finish(last: Buffer): Buffer {
-    const whole = this.#held.length === 0 ? last : Buffer.concat([...this.#held, last]);
-    this.#held = [];
-    this.heldBytes = 0;
     this.#hasObject = true;
-    return whole;
+    if (this.#held.length === 0) return last;
+    this.#held.add(last);
+    return this.#held.take();
   }
 }

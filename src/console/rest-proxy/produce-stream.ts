@@ -2,7 +2,11 @@
  * The streaming mode of the REST Proxy's API v3. Records arrive while the request is open, and their reports leave in the same order.
  * What has arrived during one write becomes the next one. After an error of the whole stream, its report is the last one.
  */
+import type { Clock } from "../../base/clock.ts";
+import { GrowingBytes } from "../access/growing-bytes.ts";
+import { waitBeforeStep } from "../access/long-steps.ts";
 import { STOPPING } from "../access/refusal.ts";
+import { READS_OF_A_TURN } from "../access/request-body.ts";
 import { ApiProblem } from "../api/problems.ts";
 import { ObjectCutter } from "./object-cutter.ts";
 import { printReports, produceObjects, type Target } from "./produce-v3.ts";
@@ -25,21 +29,21 @@ export interface StreamBounds {
 /** Reads on while records are written. */
 class ReadAhead {
   readonly #reader: { read(): Promise<{ readonly value?: Uint8Array | undefined }>; cancel(): Promise<void> };
-  #chunks: Uint8Array[] = [];
-  #bytes = 0;
+  readonly #clock: Clock;
+  readonly #bytes = new GrowingBytes();
+  #reads = 0;
   #isOver = false;
   #reading: Promise<void> | undefined;
 
-  constructor(body: ReadableStream<Uint8Array>) {
+  constructor(body: ReadableStream<Uint8Array>, clock: Clock) {
+    this.#clock = clock;
     this.#reader = body.getReader();
   }
 
   /** Undefined: the body has ended, or has broken off. */
   async take(): Promise<Buffer | undefined> {
-    while (this.#bytes === 0 && !this.#isOver) await this.#read();
-    const taken = this.#bytes === 0 ? undefined : Buffer.concat(this.#chunks);
-    this.#chunks = [];
-    this.#bytes = 0;
+    while (this.#bytes.length === 0 && !this.#isOver) await this.#read();
+    const taken = this.#bytes.length === 0 ? undefined : this.#bytes.take();
     if (!this.#isOver) void this.#read();
     return taken;
   }
@@ -52,20 +56,21 @@ class ReadAhead {
     this.#reading ??= this.#reader
       .read()
       .catch(() => undefined)
-      .then((read) => {
+      .then(async (read) => {
+        // As in `readBody`, the runtime joins tiny chunks meanwhile.
+        if (++this.#reads % READS_OF_A_TURN === 0) await new Promise<void>((resolve) => this.#clock.defer(resolve));
         this.#reading = undefined;
         this.#isOver = read?.value === undefined;
         if (read?.value === undefined) return;
-        this.#chunks.push(read.value);
-        this.#bytes += read.value.length;
-        if (this.#bytes < READ_AHEAD_BYTES) void this.#read();
+        this.#bytes.add(read.value);
+        if (this.#bytes.length < READ_AHEAD_BYTES) void this.#read();
       });
     return this.#reading;
   }
 }
 
 export function produceStream(call: ProxyCall, target: Target, body: ReadableStream<Uint8Array>, bounds: StreamBounds): Response {
-  const input = new ReadAhead(body);
+  const input = new ReadAhead(body, call.services.clock);
   const reports = listReports(call, target, input, bounds);
   const stop = (): void => input.cancel();
   const end = (): void => {
@@ -110,7 +115,11 @@ async function* listReports(call: ProxyCall, target: Target, input: ReadAhead, b
     for (let bytes = await input.take(); bytes !== undefined; bytes = await input.take()) {
       call.charge(bytes.length);
       try {
-        for (const object of cutter.cut(bytes)) if (objects.push(object) === RECORDS_OF_A_WRITE) yield await write(objects.splice(0));
+        await waitBeforeStep(services.clock, bytes.length);
+        for (const object of cutter.cutInSteps(bytes)) {
+          if (object === undefined) await waitBeforeStep(services.clock, bytes.length);
+          else if (objects.push(object) === RECORDS_OF_A_WRITE) yield await write(objects.splice(0));
+        }
       } finally {
         // Also the records before a syntax error get their reports.
         if (objects.length > 0) yield await write(objects.splice(0));

@@ -2,10 +2,12 @@
 import { Turns } from "../../base/turns.ts";
 import { printExactJson } from "../../schema/exact-json.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
+import { waitBeforeStep } from "../access/long-steps.ts";
+import { getMaxJsonBytes, tooMuchJson } from "../api/records/json-size.ts";
 import { Fields, parseJson, splitBody } from "./json-fields.ts";
 import { printKey } from "./key-json.ts";
 import { chargeRecords, findPartitionError, MAX_BODY_RECORDS, openTopic, type ProxyCall, writeRecords } from "./proxy-call.ts";
-import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
+import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
 import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS } from "./proxy-schemas.ts";
 
 const PARTS = ["key", "value"] as const;
@@ -24,13 +26,23 @@ export interface RequestV2 {
 
 export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Response> {
   const format = readFormat(request.contentType);
-  const turns = new Turns(call.services.clock, "an import");
-  const { body, items } = splitBody(request.body, "records", SCHEMA_FIELDS, MAX_BODY_RECORDS);
+  const { clock } = call.services;
+  const { body, items } = await splitBody(clock, request.body, "records", SCHEMA_FIELDS, MAX_BODY_RECORDS);
   chargeRecords(call, items.length);
   const drafts: Draft[] = [];
-  for (const item of items) {
+  const maxJsonBytes = getMaxJsonBytes(call, request.topic, format in SCHEMA_FORMATS);
+  // A record that is too large fails alone.
+  const tooLarge = new Map<number, ProxyError>();
+  const turns = new Turns(clock, "an import");
+  for (const [at, item] of items.entries()) {
     if (turns.isOver) await turns.next();
-    drafts.push(readRecord(item, `record ${drafts.length + 1}`, format, request.partition));
+    const name = `record ${at + 1}`;
+    if (item.length > maxJsonBytes) {
+      tooLarge.set(at, toProxyError(tooMuchJson(name, item), call.services));
+      continue;
+    }
+    await waitBeforeStep(clock, item.length);
+    drafts.push(readRecord(item, name, format, request.partition));
   }
   const named = PARTS.flatMap((part) => readSchema(body, part, format, drafts) ?? []);
   const topic = await openTopic(call, request.topic);
@@ -47,7 +59,8 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
     value: value as Uint8Array | null,
     partition,
   }));
-  const results = await writeRecords(call, topic, records);
+  const written = (await writeRecords(call, topic, records)).values();
+  const results = items.map((_, at) => tooLarge.get(at) ?? written.next().value!);
   const offsets = results.map((result) =>
     result instanceof ProxyError
       ? { partition: null, offset: null, error_code: toRecordCode(result), error: result.message }

@@ -5,8 +5,10 @@ import type { RecordHeader } from "../../protocol/records.ts";
 import { type ExactJson, ExactNumber, printExactJson } from "../../schema/exact-json.ts";
 import { trySplitDecimal } from "../../schema/numbers.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
+import { waitBeforeStep } from "../access/long-steps.ts";
+import { getMaxJsonBytes, tooMuchJson } from "../api/records/json-size.ts";
 import { MAX_RECORD_HEADERS, MAX_RECORDS } from "../api/records/record-schemas.ts";
-import { Fields, parseJson, splitBody } from "./json-fields.ts";
+import { Fields, parseJson, splitBody, takePieces } from "./json-fields.ts";
 import { printKey } from "./key-json.ts";
 import { ObjectCutter } from "./object-cutter.ts";
 import {
@@ -17,6 +19,7 @@ import {
   openTopic,
   type ProxyCall,
   type Stored,
+  waitBeforeRecords,
   writeRecords,
 } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
@@ -59,33 +62,58 @@ export const printReports = (reports: readonly Report[]): string =>
  */
 export async function produceV3(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
   const cutter = new ObjectCutter();
-  const objects = [...cutter.cut(body).take(MAX_BODY_RECORDS + 1)];
+  const objects = await takePieces(call.services.clock, cutter.cutInSteps(body), MAX_BODY_RECORDS + 1);
   if (objects.length > MAX_BODY_RECORDS) throw new ProxyError(ProxyCodes.TOO_LARGE, `the body has more than ${MAX_BODY_RECORDS} records`);
   cutter.expectEnd();
   chargeRecords(call, objects.length, target.clusterId.length + target.topic.length);
   const reports = await produceObjects(call, target, objects);
+  await waitBeforeRecords(call, reports.length);
   const errors = reports.filter((report) => report instanceof ProxyError);
   const failure =
     errors.length < reports.length ? undefined : errors.find(({ isRetriable, status }) => isRetriable || [401, 403, 408].includes(status));
   return new Response(printReports(reports), { status: failure?.status ?? 200, headers: failure?.headers ?? {} });
 }
 
-export function produceObjects(call: ProxyCall, target: Target, objects: readonly Buffer[]): Promise<Report[]> {
-  return produce(call, target, objects, (json) => new Fields(parseJson(json, "the record"), "the record", RECORD_FIELDS));
+export async function produceObjects(call: ProxyCall, target: Target, objects: readonly Buffer[]): Promise<Report[]> {
+  const { clock } = call.services;
+  const maxJsonBytes = getMaxJsonBytes(call, target.topic, true);
+  const turns = new Turns(clock, "an import");
+  const drafts: (Draft | ProxyError)[] = [];
+  for (const json of objects) {
+    if (turns.isOver) await turns.next();
+    await waitBeforeStep(clock, json.length);
+    drafts.push(
+      tryRead(call, () => {
+        if (json.length > maxJsonBytes) throw tooMuchJson("the record", json);
+        return new Fields(parseJson(json, "the record"), "the record", RECORD_FIELDS);
+      }),
+    );
+  }
+  return produce(call, target, drafts);
 }
 
 export async function produceBatch(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
-  const turns = new Turns(call.services.clock, "an import");
-  const entries = new Map<string, Fields>();
-  for (const json of splitBody(body, "entries", [], MAX_RECORDS).items) {
+  const { clock } = call.services;
+  const { items } = await splitBody(clock, body, "entries", [], MAX_RECORDS);
+  const maxJsonBytes = getMaxJsonBytes(call, target.topic, true);
+  const turns = new Turns(clock, "an import");
+  // Parsed JSON takes up to a hundred times its size, so only the drafts are kept.
+  const entries = new Map<string, Draft | ProxyError>();
+  for (const json of items) {
     if (turns.isOver) await turns.next();
     const name = `entry ${entries.size + 1}`;
+    // It cannot fail alone, because its id is not known.
+    if (json.length > maxJsonBytes) throw tooMuchJson(name, json);
+    await waitBeforeStep(clock, json.length);
     const fields = new Fields(parseJson(json, name), name, ["id", ...RECORD_FIELDS]);
     const id = fields.getText("id");
     if (!id || entries.has(id)) throw fields.reject("id", "must be a string that no other entry has");
-    entries.set(id, fields);
+    entries.set(
+      id,
+      tryRead(call, () => fields),
+    );
   }
-  const reports = await produce(call, target, [...entries.values()], (fields) => fields);
+  const reports = await produce(call, target, [...entries.values()]);
   const [successes, failures]: [object[], object[]] = [[], []];
   for (const [at, id] of [...entries.keys()].entries()) {
     const report = reports[at]!;
@@ -95,17 +123,15 @@ export async function produceBatch(call: ProxyCall, target: Target, body: Buffer
   return Response.json({ successes, failures }, { status: 207 });
 }
 
-async function produce<Item>(call: ProxyCall, target: Target, items: readonly Item[], open: (item: Item) => Fields): Promise<Report[]> {
-  const turns = new Turns(call.services.clock, "an import");
-  const all: (Draft | ProxyError)[] = [];
-  for (const item of items) {
-    if (turns.isOver) await turns.next();
-    try {
-      all.push(readRecord(open(item)));
-    } catch (error) {
-      all.push(toProxyError(error, call.services));
-    }
+function tryRead(call: ProxyCall, open: () => Fields): Draft | ProxyError {
+  try {
+    return readRecord(open());
+  } catch (error) {
+    return toProxyError(error, call.services);
   }
+}
+
+async function produce(call: ProxyCall, target: Target, all: readonly (Draft | ProxyError)[]): Promise<Report[]> {
   const drafts = all.filter((draft): draft is Draft => !(draft instanceof ProxyError));
   const listOpen = (): Draft[] => drafts.filter(({ outcome }) => outcome === undefined);
   try {
@@ -121,6 +147,7 @@ async function produce<Item>(call: ProxyCall, target: Target, items: readonly It
     const failure = toProxyError(error, call.services);
     for (const draft of listOpen()) draft.outcome = failure;
   }
+  await waitBeforeRecords(call, all.length);
   return all.map((draft) =>
     draft instanceof ProxyError ? draft : draft.outcome instanceof ProxyError ? draft.outcome : toReport(target, draft, draft.outcome!),
   );

@@ -3,6 +3,7 @@ import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import { partitionOfKey } from "../../client/partitioner.ts";
 import { describeMissingPartition } from "../../client/records/record-lines.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
+import { waitBeforeStep } from "../access/long-steps.ts";
 import type { RecordLimits } from "../api/records/record-limits.ts";
 import { MAX_RECORDS } from "../api/records/record-schemas.ts";
 import { RecordWriter } from "../api/records/write-records.ts";
@@ -44,6 +45,9 @@ export function chargeRecords(call: ProxyCall, count: number, reportBytes = 0): 
   if (count > MAX_RECORDS) call.charge((count - MAX_RECORDS) * (BYTES_OF_A_RECORD + reportBytes));
 }
 
+/** Await it before a step that goes through all records of a request. */
+export const waitBeforeRecords = ({ services }: ProxyCall, count: number) => waitBeforeStep(services.clock, count * BYTES_OF_A_RECORD);
+
 const NOT_SENT = new ProxyError(ProxyCodes.RETRIABLE, "the record was not sent, because an earlier record of its partition has failed");
 
 /** As for a Kafka producer, `auto.create.topics.enable` and the ACLs decide whether a missing topic is created. */
@@ -59,6 +63,7 @@ export function findPartitionError({ name, partitions }: TopicInfo, partition: n
 /** The records' partitions exist. Keys always follow Java's partitioner, because the REST Proxy is a Java producer. */
 export async function writeRecords(call: ProxyCall, topic: TopicInfo, records: readonly NewRecord[]): Promise<(Stored | ProxyError)[]> {
   const { services, limits, kafka, user } = call;
+  await waitBeforeRecords(call, records.length);
   const count = topic.partitions.length;
   const anyPartition = services.random.nextInt(count);
   const nowMs = BigInt(services.clock.latestWallMs());
@@ -80,6 +85,7 @@ export async function writeRecords(call: ProxyCall, topic: TopicInfo, records: r
     skipsRejected: true,
   });
   await writer.write(placed);
+  await waitBeforeRecords(call, records.length);
   const errors = new Map([...new Set(writer.failures.values())].map((failure) => [failure, toProxyError(failure, services)]));
   return placed.map(({ index, partition, timestamp }) => {
     const [{ offset }, failure] = [writer.outcomes[index]!, writer.failures.get(index)];

@@ -5,8 +5,10 @@ import { RegistryClient } from "../../client/registry/registry-client.ts";
 import { SchemaCache } from "../../client/registry/schema-cache.ts";
 import type { SchemaSource, SchemaType } from "../../schema/schema.ts";
 import { prefixSchemaId, type RecordPart } from "../../schema/wire-format.ts";
+import { waitBeforeStep } from "../access/long-steps.ts";
 import { RECORDS_AT_ONCE } from "../api/records/decode-records.ts";
 import { askAsUser } from "../api/schemas/user-registry.ts";
+import { rewriteKey } from "./key-json.ts";
 import type { ProxyCall } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
@@ -30,6 +32,7 @@ export interface NamedSchema {
 }
 
 export interface FoundSchema {
+  readonly part: RecordPart;
   readonly subject: string;
   /** Undefined: the request has named an id. */
   readonly version: number | undefined;
@@ -57,7 +60,7 @@ export class ProxySchemas {
       const subject = named.subject ?? (await this.#nameSubject(named));
       const { id, version } = await this.#findId(named, subject);
       const { source } = await this.#schemas.read(id, subject);
-      if ((named.type ?? source.type) === source.type) return { subject, version, id, source };
+      if ((named.type ?? source.type) === source.type) return { part: named.part, subject, version, id, source };
       throw new ProxyError(ProxyCodes.INVALID_SCHEMA, `schema ${id} is ${toFormat(source.type)}, and not ${toFormat(named.type!)}`);
     } catch (error) {
       const status = error instanceof RegistryRefusal ? error.status : undefined;
@@ -75,8 +78,9 @@ export class ProxySchemas {
   }
 
   /** `name` begins the error of a text that does not fit. */
-  async encode({ id, source }: FoundSchema, inputs: readonly { text: string; name: string }[]): Promise<(Uint8Array | ProxyError)[]> {
+  async encode({ part, id, source }: FoundSchema, inputs: readonly { text: string; name: string }[]): Promise<(Uint8Array | ProxyError)[]> {
     const outputs: (Uint8Array | ProxyError)[] = [];
+    const isJsonKey = part === "key" && source.type === "JSON";
     while (outputs.length < inputs.length) {
       const some: { text: string; name: string }[] = [];
       let characters = 0;
@@ -87,13 +91,14 @@ export class ProxySchemas {
       }
       const texts = some.map(({ text }) => text);
       const results = await this.#call.services.getSchemaDecoder().encode(source, texts, undefined, "rest-proxy");
+      if (isJsonKey) await waitBeforeStep(this.#call.services.clock, characters);
       let growthBytes = 0;
       for (const [at, result] of results.entries()) {
         const { text, name } = some[at]!;
         if ("value" in result) growthBytes += result.value.length - text.length;
         outputs.push(
           "value" in result
-            ? prefixSchemaId(id, result.value)
+            ? prefixSchemaId(id, isJsonKey ? rewriteKey(result.value) : result.value)
             : new ProxyError(ProxyCodes.MALFORMED, `${name} does not fit schema ${id}: ${result.problem}`),
         );
       }

@@ -1,10 +1,13 @@
 /** Turns a body of many records into bytes, within the bounds of a request. `client/records/record-lines.ts` has the format. */
+import type { Clock } from "../../../base/clock.ts";
 import { keepTrouble } from "../../../base/trouble.ts";
-import type { Turns } from "../../../base/turns.ts";
-import { measureStructure, trySplitArray } from "../../../client/records/json-pieces.ts";
+import { Turns } from "../../../base/turns.ts";
+import { looksLikeArray, measureStructure, splitInSteps } from "../../../client/records/json-pieces.ts";
 import { type GivenRecord, parseRecordLine, trimLine } from "../../../client/records/record-lines.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
+import { waitBeforeStep } from "../../access/long-steps.ts";
 import { ApiProblem } from "../problems.ts";
+import { tooMuchJson } from "./json-size.ts";
 import { MAX_RECORD_HEADERS, MAX_RECORDS } from "./record-schemas.ts";
 
 export const LINES_TYPE = "application/x-ndjson";
@@ -24,24 +27,32 @@ export interface NamedRecord extends GivenRecord {
 
 export interface Parsing {
   readonly type: typeof LINES_TYPE | typeof ARRAY_TYPE;
-  readonly turns: Turns;
+  readonly clock: Clock;
+  /** Of one record. */
+  readonly maxJsonBytes: number;
   /** The parts that a schema will encode. */
   readonly encoded: readonly RecordPart[];
   /** The body is a piece of a file, and begins with this line. */
   readonly firstLine: number | undefined;
 }
 
-export async function parseRecords(body: Buffer, { type, turns, encoded, firstLine }: Parsing): Promise<NamedRecord[]> {
-  const pieces = type === LINES_TYPE ? splitLines(body) : trySplitArray(trimLine(body));
-  if (pieces === undefined) throw invalid("the body is not a JSON array");
+export async function parseRecords(body: Buffer, { type, clock, maxJsonBytes, encoded, firstLine }: Parsing): Promise<NamedRecord[]> {
+  const array = type === LINES_TYPE ? undefined : trimLine(body);
+  if (array !== undefined && !looksLikeArray(array)) throw invalid("the body is not a JSON array");
+  const pieces = array === undefined ? splitLines(body) : splitInSteps(array, false);
+  const turns = new Turns(clock, "an import");
   const records: NamedRecord[] = [];
   let line = (firstLine ?? 1) - 1;
   for (const json of pieces) {
-    line++;
     if (turns.isOver) await turns.next();
+    if (json === undefined) continue;
+    line++;
     if (json.length === 0 && type === LINES_TYPE) continue;
     if (records.length === MAX_RECORDS) throw new ApiProblem(413, "too-many-records", `the body has more than ${MAX_RECORDS} records`);
-    records.push(parseRecord(json, firstLine === undefined ? `record ${records.length + 1}` : `line ${line}`, encoded));
+    const name = firstLine === undefined ? `record ${records.length + 1}` : `line ${line}`;
+    if (json.length > maxJsonBytes) throw tooMuchJson(name, json);
+    await waitBeforeStep(clock, json.length);
+    records.push(parseRecord(json, name, encoded));
   }
   if (records.length === 0) throw invalid("the body has no records");
   return records;
@@ -57,7 +68,7 @@ function* splitLines(body: Buffer): Generator<Buffer> {
 }
 
 function parseRecord(json: Buffer, name: string, encoded: readonly RecordPart[]): NamedRecord {
-  if (json.length > MAX_STRUCTURE_BYTES && measureStructure(json) > MAX_STRUCTURE_BYTES)
+  if (json.length > MAX_STRUCTURE_BYTES && measureStructure(json, MAX_STRUCTURE_BYTES) > MAX_STRUCTURE_BYTES)
     throw new ApiProblem(413, "record-too-large", `${name} has more than 4 MiB of JSON`, { remedy: "send its value as a raw body" });
   let record: GivenRecord;
   try {

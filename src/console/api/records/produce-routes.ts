@@ -1,6 +1,5 @@
 /** The HTTP routes that write records. `access/admission.ts` has bounded the body and charged its memory. */
 import { createRoute } from "@hono/zod-openapi";
-import { Turns } from "../../../base/turns.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { estimateBytes, requestProducerId } from "../../../client/producer.ts";
 import { PARTITIONERS, type PartitionerName } from "../../../client/records/key-partitions.ts";
@@ -10,6 +9,7 @@ import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS, TopicPath } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import { encodeRecords } from "./encode-records.ts";
+import { getMaxJsonBytes } from "./json-size.ts";
 import { ARRAY_TYPE, LINES_TYPE, type NamedRecord, parseRecords } from "./parse-records.ts";
 import { addRemedies, checkRawBody, ProduceChecks } from "./produce-checks.ts";
 import { NewProducer, NewRecord, NotProduced, Produced, ProduceHeaders, ProduceQuery } from "./produce-schemas.ts";
@@ -85,8 +85,9 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const isMany = type === LINES_TYPE || type === ARRAY_TYPE;
     const ofBody = isMany ? [] : checkRawBody(body, type);
     const encoded = (["key", "value"] as const).filter((part) => query[`${part}Subject`] !== undefined);
+    const maxJsonBytes = getMaxJsonBytes(context.var, topic.name, encoded.length > 0);
     const given = isMany
-      ? await parseRecords(body, { type, turns: new Turns(clock, "an import"), encoded, firstLine: query.firstLine })
+      ? await parseRecords(body, { type, clock, maxJsonBytes, encoded, firstLine: query.firstLine })
       : [{ value: isTombstone ? null : body }];
     const kept = keepFields(await encodeRecords(context.var, query, given, shared.key), shared);
     const { partitioner, warnings: ofRecords } = await checks.check(context.var, topic, kept, shared);

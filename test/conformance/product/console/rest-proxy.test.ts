@@ -135,6 +135,15 @@ check("v2 stores nothing of a wrong request, and has the REST Proxy's codes", as
   expect((await http.read("wrong")).records).toEqual([]);
 });
 
+check("a key with a JSON Schema is written as a key in the format JSON, and a value stays exact", async () => {
+  await create("priced");
+  const [schema, data] = ['"{\\"type\\": \\"array\\"}"', '[19.90,"😀"]'];
+  await v2("priced", "jsonschema", `{"key_schema": ${schema}, "value_schema": ${schema}, "records": [{"key": ${data}, "value": ${data}}]}`);
+  const { key, value } = (await http.read("priced")).records[0]!;
+  const texts = [key!, value!].map((part) => Buffer.from(part.data, part.encoding === "text" ? "utf8" : "base64").toString("utf8", 5));
+  expect(texts).toEqual(['[19.9,"\\uD83D\\uDE00"]', data]);
+});
+
 check("a record that is too large fails alone, and sets the status only if no other is stored", async () => {
   await create("small", 1, { "max.message.bytes": "1000" });
   const large = { value: "x".repeat(2000) };

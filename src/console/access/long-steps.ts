@@ -1,0 +1,20 @@
+/** Parsing a large body cannot be interrupted. If 24 requests each did that in the same turn of the event loop, their pauses would add up. */
+import type { Clock } from "../../base/clock.ts";
+
+/** Parsing less takes a few milliseconds at most, so it need not wait behind large bodies. */
+const LONG_STEP_BYTES = 32 * 1024;
+/** Steps share a turn up to this size, so that a busy broker still takes many requests a second. */
+const TURN_BYTES = 256 * 1024;
+
+/** For each broker: a promise of the bytes in the turn of the last step. */
+const lastInLine = new WeakMap<Clock, Promise<number>>();
+
+/** Await it before a step that works on `bytes` at once. The long steps of a broker run in order, and the event loop runs between them. */
+export function waitBeforeStep(clock: Clock, bytes: number): Promise<unknown> | undefined {
+  if (bytes < LONG_STEP_BYTES) return undefined;
+  const turn = (lastInLine.get(clock) ?? Promise.resolve(0)).then((used) =>
+    used + bytes <= TURN_BYTES ? used + bytes : new Promise<number>((resolve) => clock.defer(() => resolve(bytes))),
+  );
+  lastInLine.set(clock, turn);
+  return turn;
+}
