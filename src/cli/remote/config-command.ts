@@ -106,11 +106,16 @@ async function alter(session: BrokerSession, request: ChangeRequest, changes: Se
   if (warning !== undefined) writeLine(2, `warning: ${warning}`);
 }
 
-/** A broker logger overrides `logger.level`, so the change may have no effect yet. A broker that does not respond is skipped. */
+/**
+ * The change may have no effect yet, because a broker logger overrides `logger.level`, and release 0.2.0 ignores that setting. A broker that
+ * does not respond is skipped.
+ */
 async function warnOfLoggers({ client, warn }: BrokerSession, { resourceName }: Resource): Promise<void> {
   const nodeIds = resourceName === "" ? ((await client.listBrokers().catch(ignoreTrouble)) ?? []) : [resourceName];
   const warnOfOne = async (nodeId: number | string): Promise<void> => {
     const configs = await tryInTime(client.options.clock, readConfigs(client, findResource("broker", String(nodeId))));
+    if (configs?.some(({ name, isReadOnly }) => name === "logger.level" && isReadOnly))
+      warn(`broker ${nodeId} runs an earlier release, so it keeps the level of its configuration file until it is upgraded`);
     const level = configs?.find(({ name, source }) => name === "logger.level" && source === "broker logger");
     if (level === undefined) return;
     const remedy = `kafka-configs.sh --alter --broker-logger ${nodeId} --delete-config root`;
