@@ -1,26 +1,37 @@
 /**
  * Opens a backup in its bucket: which cluster it belongs to, and which restore points it has (`point-format.ts`).
  *
- * A point exists if its manifest does, and its number is not below the floor of the newest manifest. So one write adds a point and gives up
- * old ones, and a slow command that creates a deleted number again adds nothing.
+ * A point exists if its manifest and its objects do. Pruning deletes no object of a point in the chain, in which each point names the one
+ * before it, up to the newest. Other points are doubted, and their objects are looked up. Release 0.2.0 leaves such manifests below the
+ * floor, and so does a slow command that creates a deleted number again.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { isObject, tryParseJson } from "../base/text/json.ts";
-import { mistake, nonRetryable, Trouble, unlessTrouble } from "../base/trouble.ts";
+import { codeOf, mistake, nonRetryable, Trouble, unlessTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { BACKUP_KEY } from "../metadata/log/keys.ts";
+import { BACKUP_KEY, DATA_PREFIX } from "../metadata/log/keys.ts";
 import { rereadIfDamaged } from "../metadata/log/log-batch.ts";
 import { readSnapshot } from "../metadata/log/snapshot-reader.ts";
+import { PAGE_DAMAGED } from "../metadata/pages/page-reader.ts";
 import { createOrRead } from "../objectstore/create-or-read.ts";
 import { listPages, type ObjectStore } from "../objectstore/object-store.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { decodePoint, encodePoint, POINT_PREFIX, type Point, pointKey, pointNumberOf } from "./point-format.ts";
+import { KeySet, walkObjects } from "./point-objects.ts";
 
 export interface PointList {
   /** The oldest first. */
   readonly points: readonly Point[];
   /** The numbers of the points whose manifests are damaged. */
   readonly damaged: readonly number[];
+  /** Counts the oldest doubted points, which were not looked up because of the limit. */
+  readonly unchecked: number;
+}
+
+/** Each list has the oldest first, and the doubted points are older than the chain. */
+export interface Manifests extends Pick<PointList, "damaged"> {
+  readonly doubted: readonly Point[];
+  readonly chain: readonly Point[];
 }
 
 const PARALLEL_READS = 16;
@@ -72,7 +83,7 @@ export class Backup {
     return decodeOwner(store, await createOrRead(store, BACKUP_KEY, Buffer.from(`${JSON.stringify({ clusterId })}\n`)));
   }
 
-  /** The numbers of all manifests, also those below the floor. Ascending. */
+  /** The numbers of all manifests. Ascending. */
   async listNumbers(): Promise<readonly number[]> {
     const numbers: number[] = [];
     for await (const objects of listPages(this.store, POINT_PREFIX))
@@ -81,11 +92,16 @@ export class Backup {
   }
 
   /** Undefined: its manifest is gone or damaged. */
-  tryRead(number: number): Promise<Point | undefined> {
+  async tryRead(number: number): Promise<Point | undefined> {
+    return (await this.#read(number)) ?? undefined;
+  }
+
+  /** null: it is gone. Undefined: it is damaged. */
+  #read(number: number): Promise<Point | null | undefined> {
     const key = pointKey(number);
-    const read = async (): Promise<Point | undefined> => {
+    const read = async (): Promise<Point | null> => {
       const bytes = await this.store.get(key);
-      return bytes && decodePoint(bytes, key, this.#world.crc32c);
+      return bytes === undefined ? null : decodePoint(bytes, key, this.#world.crc32c);
     };
     return unlessTrouble(rereadIfDamaged(read), "metadata-damaged");
   }
@@ -99,36 +115,74 @@ export class Backup {
     return undefined;
   }
 
-  /** The number of the oldest point that is kept now. */
-  async readFloor(): Promise<number> {
-    return (await this.readNewest(await this.listNumbers()))?.floor ?? 0;
+  async readManifests(): Promise<Manifests> {
+    const numbers = await this.listNumbers();
+    const read = new Map<number, Point | null | undefined>();
+    await forEachAtOnce(numbers, PARALLEL_READS, async (number) => read.set(number, await this.#read(number)));
+    // Pruning deletes the newest of a listing only after another point was added.
+    if (read.get(numbers.at(-1)!) === null && (await this.listNumbers()).at(-1) !== numbers.at(-1)) return this.readManifests();
+    const damaged = numbers.filter((number) => read.get(number) === undefined);
+    const points = numbers.flatMap((number) => read.get(number) ?? []);
+    const floor = points.at(-1)?.floor ?? 0;
+    const isLinked = (point: Point, next: Point | undefined): boolean =>
+      next === undefined || (point.number >= floor && (follows(next, point) || damaged.includes(point.number + 1)));
+    let start = points.findLastIndex((point, at) => !isLinked(point, points[at + 1])) + 1;
+    // A repeated PUT can bring back the very manifest that was pruned. Its image is deleted before any of its objects.
+    while (start < points.length - 1 && !(await this.#hasImage(points[start]!))) start += 1;
+    return { doubted: points.slice(0, start), chain: points.slice(start), damaged };
   }
 
-  async list(): Promise<PointList> {
-    for (;;) {
-      const numbers = await this.listNumbers();
-      const floor = (await this.readNewest(numbers))?.floor ?? 0;
-      const kept = numbers.filter((number) => number >= floor);
-      const read = new Map<number, Point | undefined>();
-      await forEachAtOnce(kept, PARALLEL_READS, async (number) => read.set(number, await this.tryRead(number)));
-      const damaged = kept.filter((number) => read.get(number) === undefined);
-      // They may have been pruned meanwhile.
-      if (damaged.length === 0 || (await this.readFloor()) === floor)
-        return { points: kept.flatMap((number) => read.get(number) ?? []), damaged };
+  /** `checkLimit`: at most so many doubted points are looked up. Each costs the reading of its image. */
+  async list(checkLimit = Number.POSITIVE_INFINITY): Promise<PointList> {
+    const { doubted, chain, damaged } = await this.readManifests();
+    const unchecked = Math.max(0, doubted.length - checkLimit);
+    const whole = await Array.fromAsync(this.#selectWhole(doubted.slice(unchecked)));
+    return { points: [...whole, ...chain], damaged, unchecked };
+  }
+
+  async #hasImage({ snapshot }: Point): Promise<boolean> {
+    return !(await Promise.all(snapshot.chunks.map(({ key }) => this.store.head(key)))).includes(undefined);
+  }
+
+  async *#selectWhole(points: readonly Point[]): AsyncGenerator<Point, undefined> {
+    if (points.length === 0) return;
+    const stored = new KeySet();
+    for await (const objects of listPages(this.store, DATA_PREFIX)) for (const { key } of objects) stored.add(key);
+    const wholePages = new Set<string>();
+    for (const point of points) {
+      this.#world.onProgress(() => `looking for the objects of point ${point.number}`);
+      const opened: string[] = [];
+      let isWhole = true;
+      try {
+        const image = await rereadIfDamaged(() => readSnapshot(this.store, point.snapshot, this.#world.crc32c));
+        const missing = await walkObjects(image, this.store, this.#world, ({ key, page }) => {
+          isWhole &&= stored.has(key);
+          if (!isWhole || page === undefined || wholePages.has(key)) return false;
+          opened.push(key);
+          return true;
+        });
+        if (!isWhole || missing.length > 0) continue;
+      } catch (error) {
+        if (codeOf(error) === "metadata-damaged" || codeOf(error) === PAGE_DAMAGED) continue;
+        throw error;
+      }
+      for (const key of opened) wholePages.add(key);
+      yield point;
     }
   }
 
   /** The newest point at or before `atMs`. Without a time it is the newest, and never an older one in its place. Rejects with a Trouble. */
   async find(atMs: number | undefined): Promise<Point> {
-    const { points, damaged } = await this.list();
-    const point = points.findLast(({ timeMs }) => timeMs <= (atMs ?? Number.POSITIVE_INFINITY));
+    const { doubted, chain, damaged } = await this.readManifests();
+    const isInTime = ({ timeMs }: Point): boolean => timeMs <= (atMs ?? Number.POSITIVE_INFINITY);
+    const point = chain.findLast(isInTime) ?? (await this.#selectWhole(doubted.filter(isInTime).reverse()).next()).value;
     const { description } = this.store;
     if (atMs === undefined && damaged.some((number) => number > (point?.number ?? 0))) {
       const message = `the manifest of the newest point of ${description} is damaged`;
       throw nonRetryable("backup-damaged", message, "choose an older point of `weir backup list` with --at");
     }
     if (point !== undefined) return point;
-    const [oldest] = points;
+    const oldest = (await this.#selectWhole(doubted).next()).value ?? chain[0];
     if (oldest === undefined) throw mistake("backup-point-missing", `${description} has no point`, "let `weir backup create` finish once");
     const message = `${description} has no point at or before ${new Date(atMs!).toISOString()}`;
     throw mistake("backup-point-missing", message, `its oldest point is of ${new Date(oldest.timeMs).toISOString()}`);
@@ -138,7 +192,11 @@ export class Backup {
   async add(point: Point): Promise<boolean> {
     const bytes = encodePoint(point, this.#world.crc32c);
     const stored = await createOrRead(this.store, pointKey(point.number), bytes);
-    return Buffer.compare(stored, bytes) === 0 && (await this.readFloor()) <= point.number;
+    if (Buffer.compare(stored, bytes) !== 0) return false;
+    if ((await this.listNumbers()).at(-1) === point.number) return true;
+    // The number may have been taken and pruned meanwhile.
+    const next = await this.tryRead(point.number + 1);
+    return next !== undefined && next.floor <= point.number && follows(next, point);
   }
 
   /** Rejects with Trouble "backup-point-pruned", "backup-damaged", or the store's. */
@@ -154,14 +212,18 @@ export class Backup {
   }
 
   /** For a reader that has missed an object. */
-  async refusePruned({ number }: Point): Promise<void> {
-    if ((await this.readFloor()) <= number) return;
+  async refusePruned({ number, timeMs }: Point): Promise<void> {
+    if ((await this.tryRead(number))?.timeMs === timeMs) return;
     const message = `point ${number} was pruned while it was read`;
     throw nonRetryable("backup-point-pruned", message, "choose a newer point, or pause `weir backup create --keep`");
   }
 }
 
 export const REPAIR_REMEDY = "choose another point with --at; `weir backup create --repair` makes a new one from the cluster";
+
+function follows({ previousMs }: Point, { timeMs }: Point): boolean {
+  return previousMs === undefined || previousMs === timeMs;
+}
 
 function decodeOwner(store: ObjectStore, bytes: Uint8Array): string {
   const owner = tryParseJson(new TextDecoder().decode(bytes));

@@ -5,8 +5,7 @@
  * An object never regains a reference. So what the image refers to, and the point before had a number for, is in the backup already.
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
-import { mistake, nonRetryable, type Trouble, unlessTrouble } from "../base/trouble.ts";
-import type { ClusterImage } from "../metadata/image.ts";
+import { nonRetryable, type Trouble, unlessTrouble } from "../base/trouble.ts";
 import { BACKUP_KEY } from "../metadata/log/keys.ts";
 import { depthOf } from "../metadata/pages/page-members.ts";
 import { PAGE_DAMAGED, readPage } from "../metadata/pages/page-reader.ts";
@@ -15,15 +14,15 @@ import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { listReferenced } from "./object-copier.ts";
 import type { Point } from "./point-format.ts";
-import { chooseFloor } from "./pruning.ts";
 import { savePoint } from "./save-point.ts";
+import { refuseSetBack } from "./set-back.ts";
 
 export interface CreateOptions {
   readonly cluster: AuditedCluster;
   readonly backup: Backup;
   /** The brokers' `upload.interval.ms`. */
   readonly uploadIntervalMs: number;
-  /** Older points are given up. Undefined: none is. */
+  /** It is only noted in the point, for `pruning.ts`. */
   readonly keepMs: number | undefined;
   /** True: everything that the point needs is read back, and copied again if it is missing or damaged. */
   readonly repairs: boolean;
@@ -47,12 +46,12 @@ export async function createPoint(options: CreateOptions, world: BackupWorld): P
     const number = (numbers.at(-1) ?? 0) + 1;
     // After the listing, so that the image is not older than that of any point.
     await cluster.log.readToEnd();
-    if (previous !== undefined) refuseSetBack(cluster.log.image, previous);
-    const trusted = previous?.number === number - 1 && !repairs && (await isIntact(previous, options, world)) ? previous : undefined;
+    const isAncestor = previous !== undefined && (await refuseSetBack(cluster, backup, previous, world));
+    const trusted =
+      isAncestor && previous.number === number - 1 && !repairs && (await isIntact(previous, options, world)) ? previous : undefined;
     const content = await savePoint({ ...options, number, trusted, isFirst: previous === undefined, copied }, world);
-    const oldFloor = previous?.floor ?? 0;
-    const floor = keepMs === undefined ? oldFloor : await chooseFloor(backup, [...numbers, number], oldFloor, content.timeMs - keepMs);
-    const point = { number, floor, ...content };
+    const floor = Math.max(previous?.floor ?? 0, numbers[0] ?? 0);
+    const point = { number, floor, previousMs: previous?.timeMs, keepMs: keepMs ?? null, ...content };
     if (await backup.add(point)) {
       if (hasLostOwner) await backup.writeOwner();
       return { point, ...copied };
@@ -65,19 +64,6 @@ function expiringBackup({ store }: Backup): Trouble {
   const message = `no point was added, because ${store.description} has lost ${BACKUP_KEY}, its oldest object. Its points may have lost objects too`;
   const remedy = "remove the lifecycle rule that deletes objects there, then run `weir backup create --repair`";
   return nonRetryable("backup-damaged", message, remedy);
-}
-
-/**
- * In a bucket that was set back, garbage has regained references, so pruning would delete objects of later points. Its brokers have
- * registered in slots that the point knows otherwise.
- */
-function refuseSetBack(image: ClusterImage, { source, timeMs }: Point): void {
-  const isStranger = image
-    .brokers()
-    .some((broker) => broker.brokerEpoch <= source.slot && !source.incarnations.includes(broker.incarnation));
-  if (!isStranger && (image.slot > source.slot || image.hashText === source.hash)) return;
-  const message = `no point was added, because the cluster's bucket was set back to a state before the point of ${new Date(timeMs).toISOString()}`;
-  throw mistake("backup-set-back", message, "begin a new backup under another prefix; the points of this one can still be restored");
 }
 
 /** A few requests notice a lifecycle rule for a part of the backup. It removes the oldest objects first, and members before their page. */

@@ -1,24 +1,31 @@
 /**
- * Deletes the objects of a backup that only expired points have needed, those below the backup's floor. It takes no lock, and other
- * commands may add points meanwhile.
+ * Deletes the expired points of a backup, and then the objects that only they have needed. It writes nothing, so it works in a full store.
+ * It takes no lock, and other commands may add points meanwhile.
  *
- * The rule needs one image, that of the oldest point that is kept. An object is deleted if that image does not reach it, and shows that it
- * can no longer be committed. It was garbage by then, and garbage never regains a reference, so no later point needs it.
+ * Manifests go first. A point whose manifest the store protects therefore keeps its objects.
+ *
+ * An object is deleted if the oldest point that is left does not reach it, and either shows that it can no longer be committed, or follows
+ * a point that had it. It was garbage by then, and garbage never regains a reference, so no later point needs it.
  */
-
-import { forEachAtOnce } from "../base/collections/lists.ts";
-import { nonRetryable } from "../base/trouble.ts";
-import type { ClusterImage } from "../metadata/image.ts";
-import { DATA_PREFIX, parseWriterKey } from "../metadata/log/keys.ts";
-import { hasEnded } from "../metadata/maps/ended-epochs.ts";
-import { isBelowSettled } from "../metadata/maps/settled-counts.ts";
-import { readPage } from "../metadata/pages/page-reader.ts";
-import type { SegmentObject } from "../metadata/range-run.ts";
+import { ignoreTrouble, mistake } from "../base/trouble.ts";
+import { showAmount } from "../base/units.ts";
+import { DATA_PREFIX } from "../metadata/log/keys.ts";
 import { listPages } from "../objectstore/object-store.ts";
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { listReferenced } from "./object-copier.ts";
-import { IMAGE_PREFIX, pointKey, pointNumberOf } from "./point-format.ts";
+import { IMAGE_PREFIX, type Point, pointKey, pointNumberOf } from "./point-format.ts";
+import { findReached, isClosedAt } from "./point-objects.ts";
+
+export interface PruneOptions {
+  readonly keepMs: number;
+  /** Points from before `nowMs - keepMs` have expired. The newest never does. */
+  readonly nowMs: number;
+  /** False: it waits until enough has expired. True: it also deletes what an interrupted pruning has left. */
+  readonly isUrgent: boolean;
+  /** The consent to delete most points earlier than was planned. */
+  readonly isLossAccepted: boolean;
+}
 
 export interface Pruned {
   readonly points: number;
@@ -28,58 +35,87 @@ export interface Pruned {
   readonly refused: { readonly objects: number; readonly reason: string } | undefined;
 }
 
+type Remove = (keys: readonly string[]) => Promise<ReadonlySet<string>>;
+
 /** Pruning lists the whole backup, so it waits until a tenth of the kept time, or a day, can go. */
 const DUE_SHARE = 1 / 10;
 const DUE_MS = 86_400_000;
-const PAGES_AT_ONCE = 8;
-const COUNTS_PER_CHUNK = 8_192;
 
-/** The oldest of `numbers` whose point is not older than `fromMs`, and at most the last. */
-export async function chooseFloor(backup: Backup, numbers: readonly number[], floor: number, fromMs: number): Promise<number> {
-  for (const number of numbers.slice(0, -1)) {
-    if (number >= floor && ((await backup.tryRead(number))?.timeMs ?? 0) >= fromMs) return number;
-  }
-  return numbers.at(-1)!;
+/** Undefined: nothing is due. Rejects with Trouble "data-loss-not-accepted" or another one, and then no kept point has lost anything. */
+export async function pruneBackup(backup: Backup, options: PruneOptions, world: BackupWorld): Promise<Pruned | undefined> {
+  const { keepMs, nowMs, isUrgent, isLossAccepted } = options;
+  if (!isUrgent && !(await isDue(backup, options))) return undefined;
+  const { doubted, chain, damaged } = await backup.readManifests();
+  const all = [...doubted, ...chain];
+  const first = all.find(({ timeMs }) => timeMs >= nowMs - keepMs) ?? all.at(-1);
+  if (first === undefined) return undefined;
+  const expired = all.slice(0, all.indexOf(first));
+  if (!isLossAccepted) requireConsent(all, expired, keepMs);
+
+  let refused: Pruned["refused"];
+  const remove: Remove = async (keys) => {
+    const kept = keys.length === 0 ? [] : await backup.store.delete(keys);
+    if (kept[0] !== undefined) refused = { objects: (refused?.objects ?? 0) + kept.length, reason: kept[0].trouble.message };
+    return new Set(kept.map(({ key }) => key));
+  };
+  const keys = [...damaged.filter((number) => number < first.number), ...expired.map(({ number }) => number)].map(pointKey);
+  const protectedKeys = await remove(keys);
+  const points = keys.length - protectedKeys.size;
+  const oldest = expired.find(({ number }) => protectedKeys.has(pointKey(number))) ?? first;
+  // The image of a doubted point may be newer than those of its successors. Objects stay until that point is deleted.
+  const sweeps = chain.includes(oldest) && (points > 0 || isUrgent);
+  const total = sweeps ? await sweep(backup, oldest, chain.slice(0, chain.indexOf(oldest)), remove, world) : { objects: 0, bytes: 0 };
+  return { points, ...total, refused };
 }
 
-/** Undefined: nothing is due. Rejects with a Trouble, and then no kept point has lost anything. */
-export async function pruneBackup(backup: Backup, keepMs: number, world: BackupWorld): Promise<Pruned | undefined> {
-  const { store } = backup;
-  const numbers = await backup.listNumbers();
-  const floor = (await backup.readNewest(numbers))?.floor ?? 0;
-  const givenUp = numbers.filter((number) => number < floor);
-  const oldest = givenUp.length === 0 ? undefined : await backup.tryRead(floor);
-  if (oldest === undefined) return undefined;
-  const firstMs = (await backup.tryRead(givenUp[0]!))?.timeMs ?? 0;
-  if (Math.abs(oldest.timeMs - firstMs) < Math.min(DUE_MS, keepMs * DUE_SHARE)) return undefined;
+async function isDue(backup: Backup, { keepMs, nowMs }: PruneOptions): Promise<boolean> {
+  const [first, second] = await backup.listNumbers();
+  if (first === undefined || second === undefined) return false;
+  return nowMs - keepMs - ((await backup.tryRead(first))?.timeMs ?? 0) >= Math.min(DUE_MS, keepMs * DUE_SHARE);
+}
 
+/**
+ * Consent is needed if more points go early than stay. A point goes early if `keepMs` is shorter than the `--keep` that it was created
+ * with. So a schedule needs no consent after an outage, although all its points have expired.
+ */
+function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs: number): void {
+  // Release 0.2.0 does not store its `--keep`. It was at least the age that a point above the floor had reached.
+  const unstated = all.findLast((point) => point.keepMs === undefined);
+  const getPlannedMs = (point: Point): number => {
+    if (point.keepMs !== undefined) return point.keepMs ?? Number.POSITIVE_INFINITY;
+    return point.number < unstated!.floor ? 0 : unstated!.timeMs - point.timeMs;
+  };
+  if (expired.filter((point) => getPlannedMs(point) > keepMs).length <= all.length - expired.length) return;
+  const message = `nothing was pruned, because a --keep of ${showAmount(BigInt(keepMs), "ms")} would delete ${expired.length} of the ${all.length} points`;
+  throw mistake("data-loss-not-accepted", message, "correct --keep, or run `weir backup prune` once with it and --accept-data-loss");
+}
+
+/** `gone`: the points before `oldest`. */
+async function sweep(
+  backup: Backup,
+  oldest: Point,
+  gone: readonly Point[],
+  remove: Remove,
+  world: BackupWorld,
+): Promise<Pick<Pruned, "objects" | "bytes">> {
   const image = await backup.loadImage(oldest);
-  const reached = await findReached(image, backup, world).catch(async (error: unknown) => {
-    // Another command may have given up this point, and deleted its pages.
+  const reached = await findReached(image, backup.store, world).catch(async (error: unknown) => {
+    // Another command may have deleted this point and its pages.
     await backup.refusePruned(oldest);
     throw error;
   });
+  const committed = await findCommitted(backup, gone, (key) => isClosedAt(oldest, image, key));
   const chunks = new Set(oldest.snapshot.chunks.map(({ key }) => key));
   const isGarbage = (key: string): boolean => {
     // A restored cluster has such keys from the backup of its original. All its images that need one reach it.
     if (key.startsWith(DATA_PREFIX) && reached.has(key)) return false;
     const number = pointNumberOf(key);
-    if (number !== undefined) return number < floor && !chunks.has(key);
-    const writer = parseWriterKey(key);
-    // The point's image is one slot ahead of the cluster's, and a broker may have registered in that slot.
-    if (writer === undefined || writer.brokerEpoch > oldest.source.slot) return false;
-    return hasEnded(writer.brokerEpoch, image) || isBelowSettled(image, key);
+    return number === undefined ? committed.has(key) || isClosedAt(oldest, image, key) : number < oldest.number && !chunks.has(key);
   };
-
   const total = { objects: 0, bytes: 0 };
-  let refused: Pruned["refused"];
-  const remove = async (keys: readonly string[]): Promise<ReadonlySet<string>> => {
-    const kept = keys.length === 0 ? [] : await store.delete(keys);
-    if (kept[0] !== undefined) refused = { objects: (refused?.objects ?? 0) + kept.length, reason: kept[0].trouble.message };
-    return new Set(kept.map(({ key }) => key));
-  };
-  for (const prefix of [DATA_PREFIX, IMAGE_PREFIX]) {
-    for await (const objects of listPages(store, prefix)) {
+  // Images go first, which `Backup.readManifests` relies on.
+  for (const prefix of [IMAGE_PREFIX, DATA_PREFIX]) {
+    for await (const objects of listPages(backup.store, prefix)) {
       const garbage = objects.filter(({ key }) => isGarbage(key));
       const kept = await remove(garbage.map(({ key }) => key));
       for (const { key, sizeBytes } of garbage) {
@@ -90,48 +126,19 @@ export async function pruneBackup(backup: Backup, keepMs: number, world: BackupW
       world.onProgress(() => `pruning: ${total.objects} objects deleted`);
     }
   }
-  // Until they are gone, these manifests make the next command prune again.
-  const points = refused === undefined ? givenUp.length - (await remove(givenUp.map(pointKey))).size : 0;
-  return { points, ...total, refused };
+  return total;
 }
 
-async function findReached(image: ClusterImage, { store }: Backup, { crc32c, onProgress }: BackupWorld): Promise<KeySet> {
-  const reached = new KeySet();
-  let pageCount = 0;
-  const visit = async (objects: readonly SegmentObject[]): Promise<void> => {
-    for (const { key } of objects) reached.add(key);
-    const open = async ({ key, page }: SegmentObject): Promise<void> => {
-      const members = await readPage(store, crc32c, key, page!.hash);
-      if (members === undefined) throw nonRetryable("backup-damaged", `the backup lacks the page ${key}`);
-      pageCount += 1;
-      onProgress(() => `pruning: ${pageCount} pages read`);
-      await visit(members.map(({ object }) => object));
-    };
-    const lowest = objects.filter(({ page }) => page?.depth === 1);
-    if (lowest.length > 0) await forEachAtOnce(lowest, PAGES_AT_ONCE, open);
-    for (const object of objects) if ((object.page?.depth ?? 0) > 1) await open(object);
-  };
-  await visit([...listReferenced(image)]);
-  return reached;
-}
-
-/** One bit for each key, at its writer's count. Two keys with the same count share a bit, which can only keep an object. */
-class KeySet {
-  readonly #chunks = new Map<string, Uint8Array>();
-
-  add(key: string): void {
-    const { name, at, bit } = locate(key);
-    this.#chunks.getOrInsertComputed(name, () => new Uint8Array(COUNTS_PER_CHUNK / 8))[at]! |= bit;
+/** The keys of `points` that are not closed. Brokers settle their keys late, and a full store cannot wait for a point that shows it. */
+async function findCommitted(backup: Backup, points: readonly Point[], isClosed: (key: string) => boolean): Promise<ReadonlySet<string>> {
+  const keys = new Set<string>();
+  for (const point of points.toReversed()) {
+    // What is missed here goes with a later pruning.
+    const image = await backup.loadImage(point).catch(ignoreTrouble);
+    if (image === undefined) break;
+    const open = [...listReferenced(image).filter(({ key }) => pointNumberOf(key) === undefined && !isClosed(key))];
+    if (open.length === 0 && point.objects > 0) break;
+    for (const { key } of open) keys.add(key);
   }
-
-  has(key: string): boolean {
-    const { name, at, bit } = locate(key);
-    return ((this.#chunks.get(name)?.[at] ?? 0) & bit) !== 0;
-  }
-}
-
-function locate(key: string): { readonly name: string; readonly at: number; readonly bit: number } {
-  const { brokerEpoch = -1, walPart = "", count = 0 } = parseWriterKey(key) ?? {};
-  const index = count % COUNTS_PER_CHUNK;
-  return { name: `${brokerEpoch} ${walPart} ${Math.floor(count / COUNTS_PER_CHUNK)}`, at: index >>> 3, bit: 1 << (index & 7) };
+  return keys;
 }

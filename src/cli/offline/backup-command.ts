@@ -1,6 +1,7 @@
-/** `weir backup create`, `list` and `verify` (`backup/`). Each gives the exit code, and rejects with a Trouble. */
+/** `weir backup create`, `list`, `prune` and `verify` (`backup/`). Each gives the exit code, and rejects with a Trouble. */
 import { openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { Backup, REPAIR_REMEDY } from "../../backup/backup.ts";
+import type { BackupWorld } from "../../backup/backup-world.ts";
 import { type CreatedPoint, createPoint } from "../../backup/create-point.ts";
 import { type Pruned, pruneBackup } from "../../backup/pruning.ts";
 import { readBackupTime } from "../../backup/save-point.ts";
@@ -17,6 +18,10 @@ import { renderTrouble, writeLine } from "../terminal.ts";
 import { type BackupPlace, choosePoint, describePartial, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
 import { readChosenTime } from "./point-choice.ts";
+import { describeSkippedInput } from "./skipped-input.ts";
+
+/** A check of the age runs often, and a store that deletes nothing can have thousands of points that release 0.2.0 has given up. */
+const CHECKS_WITH_MAX_AGE = 100;
 
 export interface Schedule {
   readonly keepMs: number | undefined;
@@ -37,17 +42,24 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const cluster = await openAuditedCluster(bucket, world);
       store ??= await openBackup(false);
       const backup = await Backup.openFor(cluster.clusterId, store, world);
-      const created = await createPoint({ cluster, backup, uploadIntervalMs, keepMs, repairs }, world);
+      const create = () => createPoint({ cluster, backup, uploadIntervalMs, keepMs, repairs }, world);
+      const created = await create().catch(async (error: unknown) => {
+        // After several failures, further requests are held back, and fail with another code.
+        const full = error instanceof Trouble ? [error, backup.store.outage].find((each) => each?.code === "store-full") : undefined;
+        if (full !== undefined && keepMs !== undefined && (await makeRoom(backup, keepMs, world))) return create();
+        throw full ?? error;
+      });
       repairs = false;
       if (where.output === "table") await printAll(describeCreated(created));
-      const pruned = keepMs === undefined ? undefined : await pruneBackup(backup, keepMs, world).catch(keepTrouble);
+      const usual = { nowMs: created.point.timeMs, isUrgent: false, isLossAccepted: false };
+      const pruned = keepMs === undefined ? undefined : await pruneBackup(backup, { keepMs, ...usual }, world).catch(keepTrouble);
       const { point, ...copied } = created;
       const done = pruned instanceof Trouble ? undefined : pruned;
       await printAll(where.output === "json" ? renderJson({ ...toJson(point), ...copied, pruned: done ?? null }) : describePruned(done));
-      const reason =
-        pruned instanceof Trouble
-          ? blame(pruned).message
-          : pruned?.refused && `${counted(pruned.refused.objects, "object")} could not be deleted: ${pruned.refused.reason}`;
+      // The exit code is 1, so that `--every` goes on adding points.
+      if (pruned instanceof Trouble && pruned.code === "data-loss-not-accepted")
+        throw nonRetryable(pruned.code, `the point was added, but ${pruned.message}`, pruned.remedy);
+      const reason = pruned instanceof Trouble ? blame(pruned).message : describeRefused(pruned);
       if (reason !== undefined)
         writeLine(2, `weir: warning: the point was added, but pruning is incomplete and will be repeated: ${reason}`);
     };
@@ -68,10 +80,41 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
   });
 }
 
+/** Prunes a full store. False: nothing was deleted. */
+async function makeRoom(backup: Backup, keepMs: number, world: BackupWorld): Promise<boolean> {
+  const pruned = await pruneBackup(
+    backup,
+    { keepMs, nowMs: readBackupTime(backup, world), isUrgent: true, isLossAccepted: false },
+    world,
+  ).catch(keepTrouble);
+  const outcome = pruned instanceof Trouble ? pruned.message : (describeRefused(pruned) ?? describePruned(pruned).trim());
+  writeLine(2, `weir: warning: the backup's store is full${outcome === "" ? "" : `; ${outcome}`}`);
+  return !(pruned instanceof Trouble) && pruned !== undefined && pruned.points + pruned.objects > 0;
+}
+
+export function runPrune(where: BackupPlace, keepMs: number, isLossAccepted: boolean): Promise<number> {
+  return withBackup(where, async ({ world, openBackup }) => {
+    // A store that is opened for writing creates its folder, also at a mistyped path.
+    await Backup.open(await openBackup(true), world);
+    const backup = await Backup.open(await openBackup(false), world);
+    const pruned = await pruneBackup(backup, { keepMs, nowMs: readBackupTime(backup, world), isUrgent: true, isLossAccepted }, world);
+    await printAll(
+      where.output === "json" ? renderJson({ pruned: pruned ?? null }) : describePruned(pruned) || "the backup has no point\n",
+    );
+    const reason = describeRefused(pruned);
+    if (reason === undefined) return 0;
+    throw nonRetryable("backup-prune-refused", reason, "allow deletions in the backup's store, or wait until Object Lock has ended");
+  });
+}
+
+function describeRefused(pruned: Pruned | undefined): string | undefined {
+  return pruned?.refused && `${counted(pruned.refused.objects, "object")} could not be deleted: ${pruned.refused.reason}`;
+}
+
 function describeCreated({ point, copiedObjects, copiedBytes }: CreatedPoint): string {
   const size = `${counted(point.topics, "topic")}, ${renderBytes(point.bytes)}`;
   const copied = `copied ${counted(copiedObjects, "object")} (${renderBytes(copiedBytes)})`;
-  return `point ${point.number} of ${showTime(point.timeMs)}: ${size}; ${copied}\n${describePartial(point.partialTransactions)}`;
+  return `point ${point.number} of ${showTime(point.timeMs)}: ${size}; ${copied}\n${describePartial(point.partialTransactions)}${describeSkippedInput(point)}`;
 }
 
 function describePruned(pruned: Pruned | undefined): string {
@@ -83,7 +126,7 @@ function describePruned(pruned: Pruned | undefined): string {
 export function runList(where: BackupPlace, maxAgeMs: number | undefined): Promise<number> {
   return withBackup(where, async ({ world, openBackup }) => {
     const backup = await Backup.open(await openBackup(true), world);
-    const { points, damaged } = await backup.list();
+    const { points, damaged, unchecked } = await backup.list(maxAgeMs === undefined ? undefined : CHECKS_WITH_MAX_AGE);
     const rows = points.map(({ number, timeMs, topics, objects, bytes, partialTransactions: { length } }) => [
       ...[number, showTime(timeMs), topics, objects, renderBytes(bytes)],
       length === 0 ? null : `transactions of ${counted(length, "producer")} may be partial`,
@@ -91,6 +134,7 @@ export function runList(where: BackupPlace, maxAgeMs: number | undefined): Promi
     const table = () => renderTable(["point", "time", "topics", "objects", "bytes", "note"], rows);
     await printAll(where.output === "json" ? renderJson(points.map(toJson)) : table());
     for (const number of damaged) writeLine(2, `weir: warning: the manifest of point ${number} is damaged`);
+    if (unchecked > 0) writeLine(2, `weir: warning: ${counted(unchecked, "older point")} may exist; list them without --max-age`);
     const newest = points.at(-1);
     const ageMs = readBackupTime(backup, world) - (newest?.timeMs ?? Number.NEGATIVE_INFINITY);
     if (maxAgeMs === undefined || Math.abs(ageMs) <= maxAgeMs) return 0;

@@ -14,6 +14,7 @@ import { type PointChoice, parseAt } from "./point-choice.ts";
 
 const COLLECT_ABOVE_BYTES = 200e6;
 const COLLECT_EVERY_MS = 250;
+const FULL_REMEDY = "add space or raise the quota, or delete old points with `weir backup prune URL --keep DURATION`";
 
 export interface BackupPlace {
   /** In the syntax of `object.store`. */
@@ -44,7 +45,8 @@ export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: 
   const blame = (trouble: Trouble): Trouble => {
     const { code, message, remedy, retryable, exitCode } = trouble;
     if (!message.startsWith(`object.store ${description} `)) return trouble;
-    const corrected = remedy === undefined ? {} : { remedy: remedy.replaceAll("object.store", "the backup's URL") };
+    const advice = code === "store-full" ? FULL_REMEDY : remedy?.replaceAll("object.store", "the backup's URL");
+    const corrected = advice === undefined ? {} : { remedy: advice };
     return new Trouble({ code, message: message.replace("object.store", "the backup"), ...corrected, retryable, exitCode });
   };
   return withStores(({ world, open: openAny }) => {
@@ -83,8 +85,17 @@ export function choosePoint(text: string | undefined, nowMs: number): PointChoic
   return choice;
 }
 
-export function toJson({ number, timeMs, topics, objects, bytes, partialTransactions }: Point) {
-  return { point: number, time: showTime(timeMs), timeMs, topics, objects, bytes, partialTransactions };
+export function toJson({ number, timeMs, topics, objects, bytes, partialTransactions, unconfirmedBrokers }: Point) {
+  return {
+    point: number,
+    time: showTime(timeMs),
+    timeMs,
+    topics,
+    objects,
+    bytes,
+    partialTransactions,
+    unconfirmedBrokers: unconfirmedBrokers ?? null,
+  };
 }
 
 export function showTime(timeMs: number): string {

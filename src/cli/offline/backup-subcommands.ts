@@ -4,12 +4,14 @@ import { invalidValue, usage } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
 import { parseOutput } from "../output.ts";
 import { type ConfigFlags, type Finish, parseDuration, toStartOptions, withConfigOptions } from "../remote/subcommand-options.ts";
+import { warn } from "../terminal.ts";
 
 const BACKUP_EXAMPLES = `
 Examples:
   weir backup create s3://vault/weir --config /etc/weir/weir.properties --keep 30d
   weir backup list s3://vault/weir --max-age 1h
   weir backup verify s3://vault/weir
+  weir backup prune s3://vault/weir --keep 7d --accept-data-loss
 
 The URL has the syntax of object.store. Brokers may run meanwhile, and need no access to it. Restore with weir restore --from URL.`;
 
@@ -47,6 +49,13 @@ function parseWithUnit(name: string): (text: string) => number {
   };
 }
 
+function parseKeep(text: string): number {
+  const keepMs = parseWithUnit("--keep")(text);
+  // Other backup tools read it as months.
+  if (/^\s*\d+\s*m\s*$/.test(text)) warn(`--keep ${text} means minutes; write min for minutes, and a number of days for months`);
+  return keepMs;
+}
+
 function withPlaceOptions(command: Command): Command {
   return command
     .option("--profile <name>", "the AWS profile for the backup's bucket, if it needs other credentials than the cluster's")
@@ -71,7 +80,7 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
     .addHelpText("after", BACKUP_EXAMPLES);
   withCopyOptions(withConfigOptions(backup.command("create <url>")))
     .description("create a backup point; only new objects are copied")
-    .option("--keep <duration>", "then delete backup points older than this, such as 30d; the newest always stays", parseWithUnit("--keep"))
+    .option("--keep <duration>", "then delete backup points older than this, such as 30d; the newest always stays", parseKeep)
     .option("--every <duration>", "repeat at this interval, such as 15min, until SIGTERM; failures are reported", parseWithUnit("--every"))
     .option("--repair", "verify the objects that the backup point needs, and copy missing or damaged ones again", false)
     .action(async (url: string, flags: PlaceFlags & ConfigFlags & { keep?: number; every?: number; repair: boolean }) => {
@@ -83,6 +92,13 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
     .option("--max-age <duration>", "exit with 1 if the newest backup point is older than this", parseWithUnit("--max-age"))
     .action(async (url: string, flags: PlaceFlags & { maxAge?: number }) => {
       finish(await (await load()).runList(toPlace(url, flags), flags.maxAge));
+    });
+  withPlaceOptions(backup.command("prune <url>"))
+    .description("delete old backup points without adding one; it also works in a full store")
+    .requiredOption("--keep <duration>", "delete backup points older than this, such as 30d; the newest always stays", parseKeep)
+    .option("--accept-data-loss", "needed if most backup points would be deleted earlier than their own --keep has planned", false)
+    .action(async (url: string, flags: PlaceFlags & { keep: number; acceptDataLoss: boolean }) => {
+      finish(await (await load()).runPrune(toPlace(url, flags), flags.keep, flags.acceptDataLoss));
     });
   withCopyOptions(backup.command("verify <url>"))
     .description("read a backup point and verify its checksums; the exit code is 1 if it is incomplete")

@@ -23,12 +23,14 @@ export interface PointWatchOptions {
   readonly world: BackupWorld;
 }
 
+const identify = ({ number, timeMs }: Point): string => `${number} ${timeMs}`;
+
 export class PointWatch implements BucketWatcher {
   /** Those that are listed now, the oldest first. */
   points: readonly Point[] = [];
   readonly #options: PointWatchOptions;
-  /** By number. */
-  readonly #needs = new Map<number, ReadonlySet<string>>();
+  /** By number and time, because a slow command can create a pruned number again. */
+  readonly #needs = new Map<string, ReadonlySet<string>>();
   readonly #sentKeys = new Set<string>();
 
   constructor(options: PointWatchOptions) {
@@ -52,7 +54,7 @@ export class PointWatch implements BucketWatcher {
   }
 
   async checkPruned(): Promise<void> {
-    const needs = this.#needs.get(this.points.at(-1)!.number)!;
+    const needs = this.#needs.get(identify(this.points.at(-1)!))!;
     const left = [...(await this.#listKeys())].filter((key) => key !== BACKUP_KEY && !needs.has(key));
     if (left.length > 0) this.#options.history.find("unpruned-object", `${left.length} objects stay, such as ${left[0]}`);
   }
@@ -65,7 +67,7 @@ export class PointWatch implements BucketWatcher {
     if (damaged.length > 0) history.find("incomplete-point", `the manifests of ${damaged} are damaged`);
     const stored = await this.#listKeys();
     for (const point of points) {
-      const needs = this.#needs.get(point.number) ?? (await this.#addPoint(backup, point));
+      const needs = this.#needs.get(identify(point)) ?? (await this.#addPoint(backup, point));
       const missing = needs.difference(stored);
       if (missing.size > 0) history.find("incomplete-point", `point ${point.number} lacks ${[...missing].slice(0, 3)}`);
     }
@@ -77,7 +79,7 @@ export class PointWatch implements BucketWatcher {
     const needs = new Set([pointKey(point.number), ...point.snapshot.chunks.map(({ key }) => key)]);
     for (const key of original.pages.findNamed(image).keys()) needs.add(key);
     original.pages.forEachMember(image, ({ object }) => needs.add(object.key));
-    this.#needs.set(point.number, needs);
+    this.#needs.set(identify(point), needs);
     history.tally(BackupTally.POINT);
     if (needs.values().some((key) => key.startsWith("data/") && pointNumberOf(key) !== undefined)) history.tally(BackupTally.COMPLETED);
     if (point.partialTransactions.length > 0) history.tally(BackupTally.LISTED);

@@ -33,6 +33,7 @@ import { Original } from "./original.ts";
 import { PointWatch } from "./point-watch.ts";
 import { RESTORED_NODE_ID, RestoredCluster } from "./restored-cluster.ts";
 import type { BackupsPlan } from "./scenarios.ts";
+import { createPipelineTopics, runPipeline } from "./sim-pipeline.ts";
 
 const FOLDER = "vault";
 const CREATE_FATES = { none: 8, killed: 5, paused: 2, slow: 1, blind: 1 };
@@ -78,12 +79,15 @@ export class SimBackups implements Workload {
     this.#vault.watchers.push(this.#watch);
   }
 
-  async prepare(): Promise<void> {}
+  prepare(driver: ClientPlace): Promise<void> {
+    return createPipelineTopics(driver);
+  }
 
   start(): void {
     const { random } = this.#place.process;
     const keepMs = this.#plan.everyMs * random.pick([0, 3, 6]);
     for (const name of ["backups-1", "backups-2"]) this.#repeat(name, () => this.#create(pickWeighted(random, CREATE_FATES)!, keepMs));
+    this.#context.begin("pipeline", runPipeline(this.#context.place("pipeline"), this.#context.isHealed));
     this.#repeat("restores", () => this.#restore());
     if (this.#plan.stallMs !== undefined) this.#repeat("stalls", () => this.#stallUploads(this.#plan.stallMs!));
   }
@@ -130,8 +134,11 @@ export class SimBackups implements Workload {
     const outcome = await this.#run("backup", fate, async ({ world, open }) => {
       const cluster = await openAuditedCluster(open(getBucket()), world);
       const backup = await Backup.openFor(cluster.clusterId, new ScopedStore(open(this.#vault), FOLDER), world);
-      await createPoint({ cluster, backup, uploadIntervalMs: this.#plan.uploadIntervalMs, keepMs, repairs: false }, world);
-      const pruned = await pruneBackup(backup, keepMs, world);
+      const { point } = await createPoint(
+        { cluster, backup, uploadIntervalMs: this.#plan.uploadIntervalMs, keepMs, repairs: false },
+        world,
+      );
+      const pruned = await pruneBackup(backup, { keepMs, nowMs: point.timeMs, isUrgent: false, isLossAccepted: true }, world);
       if ((pruned?.objects ?? 0) > 0) history.tally(BackupTally.PRUNED);
     });
     this.#judge(outcome, fate === "blind" ? BackupTally.SOURCE_DAMAGED : undefined);

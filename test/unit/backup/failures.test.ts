@@ -136,7 +136,7 @@ describe("objects that vanish", () => {
   });
 });
 
-test.each(["missing", "damaged", "short"])("a %s object is named with its offsets, and no point is added or given up", async (state) => {
+test.each(["missing", "damaged", "short"])("a %s object is named with its offsets, and no point is added or pruned", async (state) => {
   const { base, world, keys, vault, create } = await open();
   await create();
   await world.append(base.topicId, 1);
@@ -187,7 +187,7 @@ test("a deletion that Object Lock refuses is reported, and the next pruning retr
   const trouble = storeTrouble("store-unavailable", { store: "memory:", operation: "delete", key: "any", detail: "object is locked" });
   Object.assign(vault.store, { delete: async (locked: readonly string[]) => locked.map((key) => ({ key, trouble })) });
   expect(await vault.prune()).toMatchObject({ points: 0, objects: 0, refused: { reason: expect.stringContaining("locked") } });
-  expect(await vault.listNumbers()).toEqual([2]);
+  expect(await vault.listNumbers()).toEqual([1, 2]);
   Reflect.deleteProperty(vault.store, "delete");
   expect(await vault.prune()).toMatchObject({ points: 1, refused: undefined });
   expect(await listKeys(vault.memory, "data/")).not.toContain(keys[0]);
@@ -215,7 +215,7 @@ test("a pruning that another one overtakes does not call the backup damaged", as
     if (operation !== "get" || !key.endsWith("-page")) return;
     vault.store.before = () => {};
     await create({ keepMs: 0 });
-    await vault.memory.delete([key]);
+    await vault.memory.delete([pointKey(2), key]);
   };
   await expect(vault.prune()).rejects.toMatchObject({ code: "backup-point-pruned" });
 });
@@ -316,7 +316,9 @@ test("a clock that is a year ahead gives up no point, because the store's time c
   const yearMs = 365 * 86_400_000;
   base.clock.wallOffsetMs = yearMs;
   Object.assign(vault.memory, { clockSkewMs: -yearMs });
-  expect((await create({ keepMs: 86_400_000 })).point.timeMs - point.timeMs).toBeLessThan(60_000);
+  const { timeMs } = (await create({ keepMs: 86_400_000 })).point;
+  expect(timeMs - point.timeMs).toBeLessThan(60_000);
+  await vault.prune({ keepMs: 86_400_000, nowMs: timeMs });
   expect(await vault.listNumbers()).toEqual([1, 2]);
 });
 

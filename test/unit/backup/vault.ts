@@ -3,7 +3,7 @@ import { openAuditedCluster } from "../../../src/audit/audited-cluster.ts";
 import { Backup } from "../../../src/backup/backup.ts";
 import type { BackupWorld } from "../../../src/backup/backup-world.ts";
 import { type CreateOptions, createPoint } from "../../../src/backup/create-point.ts";
-import { pruneBackup } from "../../../src/backup/pruning.ts";
+import { type PruneOptions, pruneBackup } from "../../../src/backup/pruning.ts";
 import { type RestoreOptions, restorePoint } from "../../../src/backup/restore/restore-point.ts";
 import { verifyPoint } from "../../../src/backup/verify-point.ts";
 import type { Clock } from "../../../src/base/clock.ts";
@@ -82,8 +82,9 @@ export class Vault {
     return (await restorePoint({ backup: await this.open(), target, ...usual, ...options }, this.world))!;
   }
 
-  async prune() {
-    return pruneBackup(await this.open(), 0, this.world);
+  async prune(options: Partial<PruneOptions> = {}) {
+    const usual = { keepMs: 0, nowMs: this.world.clock.wallMs(), isUrgent: false, isLossAccepted: false };
+    return pruneBackup(await this.open(), { ...usual, ...options }, this.world);
   }
 
   async listNumbers(): Promise<readonly number[]> {

@@ -97,6 +97,17 @@ testWeir("--max-age fails for a backup without a point", async () => {
   expect(await weir("backup list ./begun --max-age 1h")).toMatchObject(ending(1, "(backup-too-old)"));
 });
 
+testWeir("a short --keep adds its point and prunes nothing, until `backup prune` gets consent", async () => {
+  for (let count = 0; count < 2; count++) await ask(`backup create ./long ${cluster} --keep 30d`);
+  // The shortest --keep is a second, and both points must be older.
+  await Bun.sleep(1_200);
+  expect(await weir(`backup create ./long ${cluster} --keep 1s`)).toMatchObject(ending(1, "would delete 2 of the 3 points"));
+  expect(await weir("backup prune ./long --keep 1s")).toMatchObject(ending(2, "(data-loss-not-accepted)"));
+  expect(await weir("backup prune ./long --keep 6m")).toMatchObject(ending(0, "means minutes"));
+  expect(await ask("backup prune ./long --keep 1s --accept-data-loss")).toMatchObject({ pruned: { points: 2 } });
+  expect(await ask("backup list ./long")).toMatchObject([{ point: 3 }]);
+});
+
 testWeir("--every reports a failed point, goes on, and ends with 0 on SIGTERM", async () => {
   await using vault = new FakeS3();
   vault.intercept = () => refusal(403, "AccessDenied");

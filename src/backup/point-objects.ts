@@ -1,0 +1,85 @@
+/** Which objects a backup point needs, and which ones neither it nor a later point can need. */
+import { forEachAtOnce } from "../base/collections/lists.ts";
+import { nonRetryable } from "../base/trouble.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import { parseWriterKey } from "../metadata/log/keys.ts";
+import { hasEnded } from "../metadata/maps/ended-epochs.ts";
+import { isBelowSettled } from "../metadata/maps/settled-counts.ts";
+import { readPage } from "../metadata/pages/page-reader.ts";
+import type { SegmentObject } from "../metadata/range-run.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import type { BackupWorld } from "./backup-world.ts";
+import { listReferenced } from "./object-copier.ts";
+import type { Point } from "./point-format.ts";
+
+const PAGES_AT_ONCE = 8;
+const COUNTS_PER_CHUNK = 8_192;
+
+/** Whether the cluster could no longer commit the key after the point. If the point does not reach such a key, no later one does. */
+export function isClosedAt({ source }: Point, image: ClusterImage, key: string): boolean {
+  const writer = parseWriterKey(key);
+  // The point's image is one slot ahead of the cluster's, and a broker may have registered in that slot.
+  if (writer === undefined || writer.brokerEpoch > source.slot) return false;
+  return hasEnded(writer.brokerEpoch, image) || isBelowSettled(image, key);
+}
+
+/**
+ * Calls `visit` for each object that the image refers to, and for the members of each page for which it returns true. Resolves with the
+ * keys of the pages that are missing.
+ */
+export async function walkObjects(
+  image: ClusterImage,
+  store: ObjectStore,
+  { crc32c, onProgress }: BackupWorld,
+  visit: (object: SegmentObject) => boolean,
+): Promise<readonly string[]> {
+  const missing: string[] = [];
+  let pageCount = 0;
+  const open = async ({ key, page }: SegmentObject): Promise<void> => {
+    const members = await readPage(store, crc32c, key, page!.hash);
+    if (members === undefined) missing.push(key);
+    pageCount += 1;
+    onProgress(() => `${pageCount} pages read`);
+    await walk((members ?? []).map(({ object }) => object));
+  };
+  const walk = async (objects: Iterable<SegmentObject>): Promise<void> => {
+    const pages = [...Iterator.from(objects).filter((object) => visit(object) && object.page !== undefined)];
+    const lowest = pages.filter(({ page }) => page!.depth === 1);
+    if (lowest.length > 0) await forEachAtOnce(lowest, PAGES_AT_ONCE, open);
+    for (const object of pages) if (object.page!.depth > 1) await open(object);
+  };
+  await walk(listReferenced(image));
+  return missing;
+}
+
+/** `store`: the backup. Rejects with Trouble "backup-damaged" or `PAGE_DAMAGED`, or the store's. */
+export async function findReached(image: ClusterImage, store: ObjectStore, world: BackupWorld): Promise<KeySet> {
+  const reached = new KeySet();
+  const [missing] = await walkObjects(image, store, world, ({ key }) => {
+    reached.add(key);
+    return true;
+  });
+  if (missing !== undefined) throw nonRetryable("backup-damaged", `the backup lacks the page ${missing}`);
+  return reached;
+}
+
+/** One bit for each key, at its writer's count. Two keys with the same count share a bit, so pruning can only keep too much. */
+export class KeySet {
+  readonly #chunks = new Map<string, Uint8Array>();
+
+  add(key: string): void {
+    const { name, at, bit } = locate(key);
+    this.#chunks.getOrInsertComputed(name, () => new Uint8Array(COUNTS_PER_CHUNK / 8))[at]! |= bit;
+  }
+
+  has(key: string): boolean {
+    const { name, at, bit } = locate(key);
+    return ((this.#chunks.get(name)?.[at] ?? 0) & bit) !== 0;
+  }
+}
+
+function locate(key: string): { readonly name: string; readonly at: number; readonly bit: number } {
+  const { brokerEpoch = -1, walPart = key, count = 0 } = parseWriterKey(key) ?? {};
+  const index = count % COUNTS_PER_CHUNK;
+  return { name: `${brokerEpoch} ${walPart} ${Math.floor(count / COUNTS_PER_CHUNK)}`, at: index >>> 3, bit: 1 << (index & 7) };
+}

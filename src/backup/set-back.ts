@@ -1,0 +1,63 @@
+/**
+ * Refuses a point of a cluster whose bucket was set back to an earlier state. There, garbage has regained references, and object numbers
+ * are assigned again. A point would lack objects, and pruning would delete those of later points.
+ *
+ * The signs of it age out of the cluster. So the first command that sees one leaves a marker in the backup.
+ */
+import type { AuditedCluster } from "../audit/audited-cluster.ts";
+import { codeOf, ignoreTrouble, mistake } from "../base/trouble.ts";
+import { EVENTS, listEventKeys } from "../metadata/events/event-maps.ts";
+import { PAGE_DAMAGED } from "../metadata/pages/page-reader.ts";
+import type { Backup } from "./backup.ts";
+import type { BackupWorld } from "./backup-world.ts";
+import { type Point, setBackKey } from "./point-format.ts";
+import { findReached, isClosedAt, walkObjects } from "./point-objects.ts";
+
+const UNREADABLE: ReadonlySet<string | undefined> = new Set(["backup-damaged", "backup-point-pruned", PAGE_DAMAGED]);
+
+/** Rejects with Trouble "backup-set-back", or that of a store. False: `previous` cannot be read, so nothing may be concluded from it. */
+export async function refuseSetBack(cluster: AuditedCluster, backup: Backup, previous: Point, world: BackupWorld): Promise<boolean> {
+  const { image } = cluster.log;
+  const { slot, hash, incarnations } = previous.source;
+  const newcomers = image.brokers().filter(({ incarnation }) => !incarnations.includes(incarnation));
+  const message = `no point was added, because the cluster's bucket was set back to a state before the point of ${new Date(previous.timeMs).toISOString()}`;
+  const refusal = mistake(
+    "backup-set-back",
+    message,
+    "begin a new backup under another prefix; the points of this one can still be restored",
+  );
+  // A copy that is only behind gets no marker, because `object.store` may name a replica by mistake.
+  if (image.slot <= slot && image.hashText !== hash) throw refusal;
+  // A bucket that was set back changes only after a broker has registered in it.
+  if (newcomers.length === 0 && image.brokers().length === incarnations.length) return true;
+
+  const markerKey = setBackKey(previous.number);
+  if ((await backup.store.head(markerKey)) !== undefined) throw refusal;
+  try {
+    if (!newcomers.some(({ brokerEpoch }) => brokerEpoch <= slot) && !(await contradicts(cluster, backup, previous, world))) return true;
+  } catch (error) {
+    if (UNREADABLE.has(codeOf(error))) return false;
+    throw error;
+  }
+  // The backup may be full.
+  await backup.store.put(markerKey, Buffer.from(`${message}\n`)).catch(ignoreTrouble);
+  throw refusal;
+}
+
+/** Whether the cluster has a broker event or an object from the time before the point, which the point does not have. */
+async function contradicts({ log: { image }, store }: AuditedCluster, backup: Backup, point: Point, world: BackupWorld): Promise<boolean> {
+  const { slot, nextObjectNumber } = point.source;
+  const earlier = await backup.loadImage(point);
+  if (listEventKeys(image).some((key) => key.slot <= slot && EVENTS.get(earlier, key)?.atMs !== EVENTS.get(image, key)?.atMs)) return true;
+  const doubted: string[] = [];
+  await walkObjects(image, store, world, ({ key, number }) => {
+    if (earlier.isReferenced(key)) return false;
+    const isOld = number < nextObjectNumber || isClosedAt(point, earlier, key);
+    if (isOld) doubted.push(key);
+    return !isOld;
+  });
+  if (doubted.length === 0) return false;
+  // They may have been in pages.
+  const reached = await findReached(earlier, backup.store, world);
+  return doubted.some((key) => !reached.has(key));
+}
