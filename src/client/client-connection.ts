@@ -44,6 +44,8 @@ export interface ConnectionOptions {
   readonly usesShortNames?: boolean;
   /** Rewords the Trouble of a `request`, for a user who is not at the command line. */
   readonly reword?: (trouble: Trouble) => Trouble;
+  /** Called for each request. The result is disposed when the request ends. */
+  readonly onRequest?: () => Disposable;
 }
 
 /** Which versions a call is able to use, within the definition's. */
@@ -295,6 +297,7 @@ export class ClientConnection {
       this.#waiting.push({ resolve, reject });
       this.#send(frame);
     };
+    using _watch = this.#options.onRequest?.();
     sendInTurn({ send, reject });
     try {
       return await promise;

@@ -72,9 +72,11 @@ export function wireFitness(parts: ServingParts, shared: { readonly meter: WorkM
 /** One archived object can fail every read for a while, so reads alone leave a broker ready. Storage names uploads that fail. */
 function describeStalls(stalls: StallWatch, { storage }: OwnedPartitions): Readiness {
   const ofUploads = storage.storeTrouble === undefined ? stalls.describe("uploads", UNREADY_AFTER_MS.uploads) : undefined;
+  // A full store does not recover by itself.
+  const ofLog = stalls.describe("log", stalls.find("log")?.trouble?.code === "store-full" ? 0 : WARN_AFTER_MS);
   return {
     problems: [stalls.describe("wal", UNREADY_AFTER_MS.wal), ofUploads].filter((text) => text !== undefined),
-    warnings: [stalls.describe("log", WARN_AFTER_MS), stalls.describe("reads", WARN_AFTER_MS)].filter((text) => text !== undefined),
+    warnings: [ofLog, stalls.describe("reads", WARN_AFTER_MS)].filter((text) => text !== undefined),
   };
 }
 

@@ -6,10 +6,12 @@
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { SystemRandom } from "../../base/system/system-random.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
 import { getSystemGssapi } from "../../broker/system-kerberos.ts";
 import { VERSION } from "../../broker/version.ts";
-import { KafkaClient } from "../../client/kafka-client.ts";
+import { askBrokersById } from "../../client/admin/ask-brokers.ts";
+import { KafkaClient, type KafkaClientOptions } from "../../client/kafka-client.ts";
 import type { HttpRegistry } from "../../client/registry/over-http.ts";
 import { type ClientSettings, readClientSettings } from "../../client/settings/client-settings.ts";
 import type { RegistryRequest } from "../../client/settings/registry-settings.ts";
@@ -20,8 +22,11 @@ import { showWait } from "../progress.ts";
 import { readPropertiesFile } from "../properties-file.ts";
 import { printAll } from "../stdout.ts";
 import { endWithBug, warn } from "../terminal.ts";
+import { type ReadProblems, watchStoreWaits } from "./store-waits.ts";
 
 export { printAll };
+
+const ASK_WITHIN_MS = 3_000;
 
 export interface BrokerFlags {
   readonly bootstrapServer?: string;
@@ -93,12 +98,26 @@ export async function withBroker(flags: BrokerFlags, subcommand: Subcommand, use
 export function makeClient({ registry: _, ...settings }: ClientSettings): KafkaClient {
   // A pause between two tries must not be taken for the end of the program.
   const clock = new SystemClock({ holdsProcess: true });
-  return new KafkaClient({
+  const options: KafkaClientOptions = {
     ...settings,
     transport: new BunTransport(endWithBug),
     clock,
-    onRetrying: (getTrouble) => showWait(clock, () => `retrying, because ${getTrouble().message}`),
     random: new SystemRandom(),
     softwareVersion: VERSION,
+  };
+  // Responses come in order, so the question needs connections of its own.
+  const readProblems: ReadProblems = async () => {
+    const stop = new AbortController();
+    const asking = askBrokersById(new KafkaClient({ ...options, signal: stop.signal }), {});
+    const reports = [...((await withDeadline(clock, ASK_WITHIN_MS, asking).catch(ignoreTrouble))?.reports ?? [])];
+    stop.abort();
+    return (["problems", "warnings"] as const).flatMap((kind) =>
+      reports.flatMap(([broker, { vitals }]) => (vitals?.[kind] ?? []).map((text) => ({ broker, text }))),
+    );
+  };
+  return new KafkaClient({
+    ...options,
+    onRetrying: (getTrouble) => showWait(clock, () => `retrying, because ${getTrouble().message}`),
+    onRequest: watchStoreWaits(clock, readProblems, warn),
   });
 }
