@@ -5,10 +5,11 @@
  * `weir.restore` in the target names the point and all choices. So a repeated or concurrent command writes the same bytes, and no broker
  * starts there. `weir.cluster` is written last.
  */
+
 import { randomUuid } from "../../base/random.ts";
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { ignoreTrouble, mistake, nonRetryable, type Trouble } from "../../base/trouble.ts";
-import { readTableMode } from "../../config/tables/topic-table.ts";
+import { readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { ImageDraft } from "../../metadata/image-draft.ts";
 import { listLinks } from "../../metadata/links/link-maps.ts";
@@ -27,6 +28,7 @@ import type { BackupWorld } from "../backup-world.ts";
 import { describeFaults, ObjectCopier } from "../object-copier.ts";
 import type { Point } from "../point-format.ts";
 import { SegmentBuilder } from "../segment-builder.ts";
+import { dropLostObjects } from "./lost-objects.ts";
 import { draftRestoredImage, type NewCluster } from "./restored-image.ts";
 
 export interface RestoreOptions {
@@ -48,6 +50,8 @@ export interface RestorePlan {
   readonly links: readonly string[];
   /** The topics whose tables are turned off. */
   readonly tables: readonly string[];
+  /** By such a topic: its `weir.table*` settings at the point. Only `weir.table` itself is changed. */
+  readonly tableSettings: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
 export interface Restored {
@@ -74,9 +78,11 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   const earlier = await findClaim(target);
   const point = await choosePoint(earlier, options);
   const image = await backup.loadImage(point);
-  const tables = [...image.topics()].filter(({ configs }) => readTableMode(configs) !== undefined).map(({ name }) => name);
+  const tabled = [...image.topics()].filter(({ configs }) => readTableMode(configs) !== undefined);
+  const tables = tabled.map(({ name }) => name);
+  const tableSettings = Object.fromEntries(tabled.map(({ name, configs }) => [name, pickTableSettings(configs)]));
   const links = listLinks(image).map(({ name }) => name);
-  if (!accept({ point, links: links.sort(), tables: tables.sort() })) return undefined;
+  if (!accept({ point, links: links.sort(), tables: tables.sort(), tableSettings })) return undefined;
 
   const choices = { clusterId: randomUuid(world.random), nodeId, timeMs: world.clock.wallMs() };
   const wanted: Claim = { ...choices, sourceClusterId: backup.clusterId, pointNumber: point.number, pointMs: point.timeMs };
@@ -95,8 +101,17 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
     const remedy = "add --force to restore without them, or empty object.store and choose another point with --at";
     throw nonRetryable("backup-damaged", message, remedy);
   }
+  if (faultCount > faults.length) {
+    const message = `point ${point.number} lacks ${faultCount} of its objects, and --force leaves out at most ${faults.length}`;
+    throw nonRetryable(
+      "backup-damaged",
+      message,
+      "put them back into the backup, or empty object.store and choose another point with --at",
+    );
+  }
 
-  const draft = draftRestoredImage(image, claim);
+  const whole = faultCount === 0 ? image : await dropLostObjects(image, faults, store, world);
+  const draft = draftRestoredImage(whole, claim);
   await commitGaps(image, draft, { store, claim }, world);
   const restored = draft.done();
   const floor = new Floor(new ImpatientStore(store, world.clock), world.crc32c);
@@ -107,6 +122,10 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   // If it stays, it means nothing beside `weir.cluster`.
   await target.delete([RESTORE_KEY]).catch(ignoreTrouble);
   return { clusterId: claim.clusterId, faults: described };
+}
+
+function pickTableSettings(configs: ReadonlyMap<string, string>): Record<string, string> {
+  return Object.fromEntries([...configs].filter(([name]) => name.startsWith(TABLE_SETTING)).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** Undefined: the target is empty. */
@@ -127,7 +146,7 @@ async function refuseLateClaim(target: ObjectStore): Promise<void> {
 
 async function choosePoint(earlier: Claim | undefined, { backup, atMs, target }: RestoreOptions): Promise<Point> {
   if (earlier === undefined) return backup.find(atMs);
-  const isKept = earlier.sourceClusterId === backup.clusterId && (await backup.readFloor()) <= earlier.pointNumber;
+  const isKept = earlier.sourceClusterId === backup.clusterId && (await backup.tryRead(earlier.pointNumber))?.timeMs === earlier.pointMs;
   const point = !isKept ? undefined : atMs === undefined ? await backup.tryRead(earlier.pointNumber) : await backup.find(atMs);
   if (point?.number !== earlier.pointNumber) throw otherRestore(target, earlier);
   return point;

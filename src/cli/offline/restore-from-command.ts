@@ -1,9 +1,11 @@
 /** `weir restore --from`: creates a cluster from a backup (`backup/restore/`). Without --accept-data-loss it only shows the loss. */
+
 import { Backup } from "../../backup/backup.ts";
 import { KEEP_RECORDS_SETTINGS, type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { codeOf } from "../../base/trouble.ts";
+import { TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { MemoryStore } from "../../objectstore/memory-store.ts";
 import { counted, lossNotAccepted, renderJson, renderLines } from "../output.ts";
 import { readConfig } from "../read-config.ts";
@@ -13,8 +15,11 @@ import { type BackupPlace, choosePoint, describePartial, refuseOverlap, showTime
 import { refuseMemory } from "./bucket-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import type { RecoveryOptions } from "./recovery-session.ts";
+import { describeSkippedInput } from "./skipped-input.ts";
 
 const OLD_MS = 3_600_000;
+const FORCED =
+  "consumers skip those offsets; if the end of a transaction was among them, read_committed may show aborted records or hide committed ones";
 
 /** Gives the exit code. Rejects with a Trouble. */
 export function runRestoreFrom(where: BackupPlace, at: string | undefined, options: RecoveryOptions): Promise<number> {
@@ -30,7 +35,13 @@ export function runRestoreFrom(where: BackupPlace, at: string | undefined, optio
     const atMs = await readChosenTime(choice, backup);
     let json = {};
     const accept = (plan: RestorePlan): boolean => {
-      json = { sourceClusterId: backup.clusterId, ...toJson(plan.point), links: plan.links, tables: plan.tables };
+      json = {
+        sourceClusterId: backup.clusterId,
+        ...toJson(plan.point),
+        links: plan.links,
+        tables: plan.tables,
+        tableSettings: plan.tableSettings,
+      };
       if (output === "table") writeLine(1, describePlan(backup.clusterId, plan, nowMs));
       return isLossAccepted;
     };
@@ -43,25 +54,43 @@ export function runRestoreFrom(where: BackupPlace, at: string | undefined, optio
     if (output === "json") await printAll(renderJson({ ...json, clusterId: null, faults: [], ...restored }));
     if (restored === undefined) throw lossNotAccepted(`this is the right point for object.store ${objectStore.name}`);
     const last = `restored as cluster ${restored.clusterId} in ${target.description}: continue with \`weir start\` and an empty WAL, and restart all clients`;
-    if (output === "table") await printAll(renderLines([...restored.faults.map((fault) => `not restored: ${fault}`), last]));
+    if (output === "table")
+      await printAll(
+        renderLines([...restored.faults.map((fault) => `not restored: ${fault}`), ...(restored.faults.length === 0 ? [] : [FORCED]), last]),
+      );
     return 0;
   });
 }
 
-function describePlan(clusterId: string, { point, links, tables }: RestorePlan, nowMs: number): string {
+function describeTables(topics: readonly string[], settings: RestorePlan["tableSettings"]): readonly string[] {
+  const commands = topics.map((topic) => {
+    const { [TABLE_SETTING]: mode, ...kept } = settings[topic]!;
+    const others = Object.entries(kept).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+    return `    weir config set topic ${topic} ${TABLE_SETTING}=${mode}${others.length === 0 ? "" : `  # it keeps ${others.join(" ")}`}`;
+  });
+  return [
+    `- The tables of these topics are turned off, and their files are not restored: ${topics.join(", ")}`,
+    "  Retention does not wait for a table that is off. To rebuild the tables from the topics, run:",
+    ...commands,
+  ];
+}
+
+function describePlan(clusterId: string, { point, links, tables, tableSettings }: RestorePlan, nowMs: number): string {
   const ageMs = nowMs - point.timeMs;
   const lines = [
     `point ${point.number} of cluster ${clusterId}, as of ${showTime(point.timeMs)} (${showElapsed(ageMs)} ago): ${counted(point.topics, "topic")}, ${renderBytes(point.bytes)}`,
     "- Records, offsets and schemas that were not uploaded by then are lost. Each partition continues after a gap in its offsets.",
     "- Users, ACLs and records that were deleted later come back, and so do former passwords.",
-    "- The console's history and rescued records are not restored.",
+    "- Kafka Streams keeps the state of later records on its disks. Delete the state.dir of each instance before you restart it.",
+    "- The console's history, the cluster's events and rescued records are not restored.",
+    "- The cluster gets a new id. Partitions are placed anew: replica assignments, pins and drained brokers are forgotten.",
     ...(links.length === 0 ? [] : [`- These links are failed over and deleted: ${links.join(", ")}`]),
-    ...(tables.length === 0 ? [] : [`- The tables of these topics are turned off, and their files are not restored: ${tables.join(", ")}`]),
+    ...(tables.length === 0 ? [] : describeTables(tables, tableSettings)),
     ...(ageMs < OLD_MS
       ? []
       : [
           `- Records and committed offsets that have expired since are deleted soon. To keep them, start with ${KEEP_RECORDS_SETTINGS.join(" and ")}, and raise retention.ms and offsets.retention.minutes within a day.`,
         ]),
   ];
-  return (renderLines(lines) + describePartial(point.partialTransactions)).trimEnd();
+  return (renderLines(lines) + describePartial(point.partialTransactions) + describeSkippedInput(point)).trimEnd();
 }
