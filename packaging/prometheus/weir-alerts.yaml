@@ -212,6 +212,14 @@ groups:
           summary: "{{ $labels.job }}: every broker holds {{ $value | humanize }} metadata ranges in memory"
           runbook: docs/alerts.md#many-ranges
 
+      - alert: WeirPartitionsFailing
+        expr: weir_failing_partitions > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value }} partitions cannot be opened or read"
+          runbook: docs/alerts.md#partitions-failing
+
       - alert: WeirPageUnreadable
         expr: weir_pages_unreadable > 0
         labels: { severity: critical }

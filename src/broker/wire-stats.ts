@@ -6,6 +6,7 @@ import { OwnershipLog } from "../api/stats/ownership-log.ts";
 import { StatsSampler } from "../api/stats/stats-sampler.ts";
 import type { StatsSources } from "../api/stats/stats-sources.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
+import { PartitionFaults } from "../partition/partition-faults.ts";
 import { produceApi } from "../protocol/messages/produce.ts";
 import { LATENCY_BUCKETS_SECONDS } from "../server/dispatcher.ts";
 import { WAL_BLOCK_BYTES } from "../storage/wal/wal-device.ts";
@@ -28,6 +29,7 @@ export function wireStats(
   groups.onGroupDeleted = (groupId) => lagHistory.forget(groupId);
   return {
     lagHistory,
+    faults: new PartitionFaults({ ...world, partitions }),
     sampler: new StatsSampler({
       clock: world.clock,
       onBug: world.onBug,

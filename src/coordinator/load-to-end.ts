@@ -80,6 +80,7 @@ export async function readRange({
       if (isClosed()) return endOffset;
       if (!(error instanceof Trouble || error instanceof DecodeError)) throw error;
       failures++;
+      if (error instanceof Trouble) log.log.noteFailedRead(Math.max(at, log.log.logStartOffset));
       onProblem({ isMalformed: error instanceof DecodeError, message: error.message, offset: at, endOffset });
     }
     await clock.sleep(longestPauseMs(RETRIES, Math.max(1, failures)));

@@ -18,4 +18,5 @@ export interface PartitionLogOptions {
   readonly isLogAppendTime?: () => boolean;
   /** Log compaction cleans the partition; default: it does not. */
   readonly isCompacted?: () => boolean;
+  readonly onFailedRead?: (offset: number) => void;
 }

@@ -68,6 +68,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly waiters = new WaiterList();
   readonly traffic = new Traffic();
   readonly flow: Flow;
+  /** Whoever cannot read records for a client calls this (`partition-faults.ts`). */
+  readonly noteFailedRead: (offset: number) => void;
 
   readonly #crc32c: Crc32c;
   readonly #pace: CheckpointPace;
@@ -96,6 +98,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.partition = options.partition;
     this.leaderEpoch = options.leaderEpoch;
     this.flow = new Flow(options.topicId, options.flows);
+    this.noteFailedRead = options.onFailedRead ?? (() => {});
     this.#logStartOffset = options.logStartOffset;
     this.#crc32c = options.crc32c;
     this.#pace = new CheckpointPace(options.checkpointBatches ?? CHECKPOINT_BATCHES, options.isCompacted ?? (() => false));

@@ -85,6 +85,7 @@ export class PartitionRegistry {
   readonly #frozen = new Map<StreamKey, Hold>();
   readonly #arrivals: Arrivals;
   readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
+  readonly #failureListeners: ((id: StreamId, offset: number | undefined) => void)[] = [];
   readonly #tasks: PeriodicTasks;
   readonly #copies: CopyUpkeep;
   #openCount = 0;
@@ -114,6 +115,15 @@ export class PartitionRegistry {
   /** `listener` runs when a log begins to serve. */
   onOpened(listener: (log: PartitionLog) => void): void {
     this.#openedListeners.push(listener);
+  }
+
+  /** `listener` runs when a read at `offset` has failed. Without an offset, a log could not be opened. */
+  onFailure(listener: (id: StreamId, offset: number | undefined) => void): void {
+    this.#failureListeners.push(listener);
+  }
+
+  #noteFailure(id: StreamId, offset?: number): void {
+    for (const listener of this.#failureListeners) listener(id, offset);
   }
 
   /** The log starts of copies follow their sources only as far as `hold` allows. */
@@ -172,9 +182,11 @@ export class PartitionRegistry {
     if (hold !== undefined) return this.#openAfter(hold, topicId, partition);
     const found = this.find(topicId, partition);
     if (found !== undefined) return Promise.resolve(found);
-    return this.#opening.getOrInsertComputed(key, () =>
-      this.#openUntilCurrent(topicId, partition).finally(() => this.#opening.delete(key)),
-    );
+    return this.#opening.getOrInsertComputed(key, () => {
+      const opening = this.#openUntilCurrent(topicId, partition);
+      opening.catch(() => this.#noteFailure({ topicId, partition }));
+      return opening.finally(() => this.#opening.delete(key));
+    });
   }
 
   async #openAfter(hold: Hold, topicId: string, partition: number): Promise<Lookup> {
@@ -327,6 +339,7 @@ export class PartitionRegistry {
       isVerificationEnabled: () => this.#options.config.getBoolean("transaction.partition.verification.enable"),
       isLogAppendTime: () => this.#isLogAppendTime(topicId),
       isCompacted: () => this.#isCompacted(topicId),
+      onFailedRead: (offset) => this.#noteFailure(id, offset),
     });
     const compactedEndOffset = this.#findCompactedEnd(id);
     const stream = storage.openStream(id, { leaderEpoch, committedEndOffset, logStartOffset, compactedEndOffset, checkpointSource: log });

@@ -47,7 +47,7 @@ export interface TopicRowFields {
 export interface TopicSummaryFields {
   readonly name: string;
   readonly partitions: number;
-  /** Their end offsets minus their start offsets, as decimal text. */
+  /** Their offsets without gaps, as decimal text. */
   readonly records: string;
   /** Null without DESCRIBE_CONFIGS on the topic. */
   readonly cleanupPolicy: string | null;
@@ -75,6 +75,14 @@ export interface MoveFields {
   readonly pauseMs: number | null;
 }
 
+export interface FailingFields extends NamedPartition {
+  readonly count: number;
+  /** Null: the partition cannot be opened. */
+  readonly offset: number | null;
+  readonly reason: string;
+  readonly remedy: string | null;
+}
+
 export interface VitalFields {
   readonly version: string;
   /** Missing before version 0.2.0. */
@@ -90,6 +98,8 @@ export interface VitalFields {
   /** Recent Produce requests in each bucket. */
   readonly latencies: readonly number[];
   readonly moves: readonly MoveFields[];
+  /** Partitions that it leads and cannot open or read, and one of them. Absent: there are none. */
+  readonly failing?: FailingFields | undefined;
   /** Only with the survey, and only if this broker knows a newer format than the cluster has. */
   readonly oldFormat?: { readonly level: number; readonly upgradeCommand: string } | undefined;
 }

@@ -254,6 +254,7 @@ export class SharePartition implements FetchWaiter {
       if (offset < this.log.logStartOffset || !this.log.isServing) this.wake();
       else {
         logger.warn("share.read-failed", `a share group cannot read a partition: ${messageOf(error)}`, { ...this.#describe(), offset });
+        this.log.noteFailedRead(offset);
         for (const member of this.waiting) member.fail(this, "unreadable");
       }
     };

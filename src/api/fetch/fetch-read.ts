@@ -318,6 +318,7 @@ function failRead(services: ApiServices, one: TargetRead, error: unknown): void 
   const { topicName, topicId, partition, fetchOffset } = one.target;
   const message = `records could not be read for a fetch: ${messageOf(error)}`;
   services.logger.warn("fetch.read-failed", message, { topic: topicName || topicId, partition, offset: fetchOffset });
+  one.log?.noteFailedRead(fetchOffset);
   fail(one, ErrorCodes.KAFKA_STORAGE_ERROR);
 }
 

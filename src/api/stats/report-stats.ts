@@ -86,6 +86,7 @@ export function reportStats(services: ApiServices, stats: StatsSources, context:
       ? {
           ...stats.getVitals(),
           latencies,
+          failing: reportFailing(asked),
           moves: request.hasMoves ? listMoves(asked) : [],
           oldFormat: request.isSurveyed ? findOldFormat(asked) : undefined,
         }
@@ -101,6 +102,18 @@ function countTails({ services, stats }: Asked): ReadonlyMap<string, number> {
     if (stream.nextOffset > stream.committedEndOffset) tails.set(topicId, (tails.get(topicId) ?? 0) + stats.getTailBytes(stream.id));
   }
   return tails;
+}
+
+/** A partition that cannot be opened is worse than one that cannot be read. */
+function reportFailing({ stats, findById }: Asked): VitalFields["failing"] {
+  const faults = stats.faults?.list() ?? [];
+  const worst = faults.find(({ offset }) => offset === undefined) ?? faults[0];
+  if (worst === undefined) return undefined;
+  const { topicId, partition, offset = null, trouble } = worst;
+  const topic = findById(topicId)?.name;
+  // The message names the topic's id and its objects.
+  const reason = topic === undefined ? trouble.code : trouble.message;
+  return { count: faults.length, topic: topic ?? HIDDEN_TOPICS, partition, offset, reason, remedy: trouble.remedy ?? null };
 }
 
 function findOldFormat({ services }: Asked): VitalFields["oldFormat"] {

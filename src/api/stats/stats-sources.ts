@@ -1,5 +1,7 @@
 /** The sources of the web console's stats, beyond the services that all handlers have. */
+
 import type { HandOverNote } from "../../partition/hand-over.ts";
+import type { PartitionFaults } from "../../partition/partition-faults.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { LagHistory } from "./lag-history.ts";
@@ -10,6 +12,7 @@ export interface StatsSources {
   readonly sampler: StatsSampler;
   readonly ownershipLog: OwnershipLog;
   readonly lagHistory: LagHistory;
+  readonly faults?: Pick<PartitionFaults, "list" | "close">;
   getVitals(): Omit<VitalFields, "latencies" | "moves">;
   /** Bytes of a partition that are not uploaded yet. */
   getTailBytes(id: StreamId): number;

@@ -52,7 +52,7 @@ export interface ClusterFacts {
         readonly oldFormat?: VitalFields["oldFormat"];
         readonly brokers: readonly BrokerReportFields[];
         readonly failures?: readonly FailureReport[];
-        readonly vitals: ReadonlyMap<number, Pick<VitalFields, "problems" | "warnings" | "walUsedBytes" | "walCapacityBytes">>;
+        readonly vitals: ReadonlyMap<number, Pick<VitalFields, "problems" | "warnings" | "failing" | "walUsedBytes" | "walCapacityBytes">>;
       }
     | undefined;
 }
@@ -158,6 +158,13 @@ function judgeBroker({ id, state, takeover, waiting = [], degraded, survives, ma
 function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cluster"]>["vitals"]["get"]>, note: Note): void {
   if (vitals === undefined) return;
   for (const problem of vitals.problems) note("error", "broker-unready", `Broker ${id} is not ready: ${problem}.`);
+  if (vitals.failing !== undefined) {
+    const { count, topic, partition, offset, reason, remedy } = vitals.failing;
+    const fault = offset === null ? "takes no reads or writes" : `cannot be read at offset ${offset}`;
+    const others = count === 1 ? "" : ` In all, ${count} of its partitions fail.`;
+    const message = `Partition ${topic}-${partition} of broker ${id} ${fault}: ${reason}.${others}`;
+    note("error", "partitions-failing", message, `${remedy ?? FIND_CAUSE} weir audit lists missing objects.`);
+  }
   for (const warning of vitals.warnings) note("warning", "broker-warning", `Broker ${id} warns: ${warning}.`);
   const share = vitals.walUsedBytes / vitals.walCapacityBytes;
   if (share < FULL_WAL_SHARE) return;
