@@ -416,7 +416,7 @@ export class GroupCoordinator {
     const calls = new StateCalls({ ...this.#options, patienceMs: this.#settings.commitTimeoutMs, isClosed: () => this.#shards.isClosed });
     return (await calls.readOffsets(groupId, partitions)).map((each, index) => {
       if (typeof each === "string" || each.lag === undefined) return each;
-      return { ...each, lag: withoutGaps(each.lag, each.startOffset, partitions[index]!, this.#options.partitions, this.getSampled) };
+      return { ...each, lag: withoutGaps(each.lag, each.startOffset, partitions[index]!, this.#options, this.getSampled) };
     });
   }
 

@@ -1,4 +1,5 @@
 /** The interfaces between the parts of cluster linking. `broker/links/` connects them. */
+import type { Gap } from "../base/offset-gaps.ts";
 import type { KafkaClient } from "../client/kafka-client.ts";
 import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../protocol/links/link-reports.ts";
@@ -21,6 +22,8 @@ export interface PartitionCopy extends StreamId {
   /** Durable here. */
   readonly endOffset: number;
   readonly sourceEndOffset: number | null;
+  /** In the offsets of the source. Absent: it has told of none. */
+  readonly gaps?: readonly Gap[];
   /** The age of the newest fetch whose reported end is durable here. */
   readonly lagMs: number | null;
   readonly bytesLeft: number | null;

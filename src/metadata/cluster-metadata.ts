@@ -3,6 +3,7 @@
  * whole when the log moves; a reader that awaits takes it again. Every change goes through the controller into the metadata log, and is
  * answered only when its slot is certain.
  */
+import type { Gap } from "../base/offset-gaps.ts";
 export interface TopicView {
   readonly name: string;
   /** 22-character base64url UUID. */
@@ -65,6 +66,8 @@ export interface PartitionView {
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
+  /** Absent: the stored ranges show none. */
+  readonly gaps?: readonly Gap[];
   /** Absent while log compaction has not been there. */
   readonly compaction?: CompactionView;
 }

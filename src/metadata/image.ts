@@ -5,6 +5,7 @@
  * `hash` is the sum (mod 2^64) of the hashes of all entities (entities.ts). Every log batch states the hash after it and every snapshot the hash
  * of what it holds; a difference is fatal, so "image = snapshot + log" is checked all the time.
  */
+
 import { allows, formatLevelOf, isOwnFeature } from "./cluster-format.ts";
 import type { ImageView, PartitionView, TopicView } from "./cluster-metadata.ts";
 import { CowMap } from "./cow-map.ts";
@@ -24,6 +25,7 @@ import {
 } from "./entities.ts";
 import type { MemberInfo } from "./record-parts.ts";
 import type { ResourceConfigs } from "./resource-configs.ts";
+import { findStoredGaps } from "./stored-gaps.ts";
 import { NO_TAKEOVERS, type RemoteWal, type Suspicion, type TakeoverState } from "./takeovers/takeover-state.ts";
 import { findPurgedEnd } from "./uncleaned.ts";
 
@@ -155,7 +157,9 @@ export class ClusterImage implements ImageView {
       logStartOffset: state.logStartOffset,
       committedEndOffset: state.committedEndOffset,
     };
-    const view = isOffline ? { ...online, ownerNodeId: -1, offlineOwnerNodeId: state.ownerNodeId } : online;
+    const owned = isOffline ? { ...online, ownerNodeId: -1, offlineOwnerNodeId: state.ownerNodeId } : online;
+    const gaps = findStoredGaps(state);
+    const view = gaps === undefined ? owned : { ...owned, gaps };
     const completeFromOffset = findForkLimit(state);
     if (completeFromOffset === 0) return view;
     const purgedEndOffset = allows(this, "uncleaned") ? findPurgedEnd(state) : 0;

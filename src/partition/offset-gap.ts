@@ -3,9 +3,12 @@
  * assigned again. A gap is stored as batches without records, under a leader epoch of its own. Markers of committed transactions may follow
  * under that epoch. A gap has no other trace in the bucket.
  */
+
+import { countRecords, GAP_STEP, type Gap, type Gaps } from "../base/offset-gaps.ts";
+import type { PartitionView } from "../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-maps.ts";
-import { type Gap, SHORTEST_GAP } from "../protocol/lag/lag-report.ts";
+import { SHORTEST_GAP } from "../protocol/lag/lag-report.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { CommittedRange } from "../storage/ports.ts";
 import type { StoredBatch } from "./batch/batch-layout.ts";
@@ -58,14 +61,29 @@ export interface EpochLog {
   endOfEpoch(epoch: number): EpochEnd | undefined;
 }
 
-/** The gaps that readers can meet. Undefined: there are none. */
-export function tryListGaps(log: EpochLog): Gap[] | undefined {
+/**
+ * The gaps of a partition. `log` is what the registry finds. Its leader epochs show gaps that a large page hides. They miss those that a link
+ * has copied, which have no epoch of their own.
+ */
+export function findGaps(log: EpochLog | string | undefined, view: Pick<PartitionView, "gaps" | "committedEndOffset"> | undefined): Gaps {
+  if (typeof log !== "object") return view?.gaps;
+  const { logStartOffset, highWatermark } = log;
+  const tailStart = view?.committedEndOffset ?? highWatermark;
+  // No WAL holds so many records of a partition.
+  const stored = highWatermark - tailStart < GAP_STEP ? view?.gaps : [...(view?.gaps ?? []), [tailStart, highWatermark] as const];
+  const ofEpochs = tryListGaps(log);
+  const count = (gaps: Gaps): number => countRecords(logStartOffset, highWatermark, gaps);
+  return count(stored) < count(ofEpochs) ? stored : (ofEpochs ?? stored);
+}
+
+/** The gaps that the leader epochs show. Undefined: there are none. */
+function tryListGaps(log: EpochLog): Gap[] | undefined {
   let gaps: Gap[] | undefined;
   for (let start = log.logStartOffset; log.highWatermark - start >= SKIPPED_OFFSETS; ) {
     const epoch = log.epochOf(start) ?? log.leaderEpoch;
     const end = Math.min(log.endOfEpoch(epoch)?.endOffset ?? start, log.highWatermark);
     if (epoch >= log.leaderEpoch || end <= start) break;
-    if (isGapLength(end - start)) gaps = [...(gaps ?? []), [start, end - ((end - start) % SKIPPED_OFFSETS)]];
+    if (isGapLength(end - start)) gaps = [...(gaps ?? []), [start, end]];
     start = end;
   }
   return gaps;

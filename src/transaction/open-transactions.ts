@@ -2,10 +2,12 @@
  * The transactions that are open in this broker's partitions, with what their coordinators know. A partition knows only the producer id, so
  * all coordinators are asked. A transaction hangs if all of them have answered, and none has it.
  */
+
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
+import { findGaps } from "../partition/offset-gap.ts";
 import { PartitionLog } from "../partition/partition-log.ts";
 import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { OpenTransaction } from "../partition/transaction-ports.ts";
@@ -76,7 +78,8 @@ export class OpenTransactions {
     return stillOpen.map(({ log, topic, open, ageMs }): OpenTransactionFields => {
       const { partition, highWatermark: endOffset } = log;
       const producer = { id: open.producerId, epoch: open.producerEpoch, coordinatorEpoch: open.coordinatorEpoch };
-      const fields = { topic, partition, firstOffset: open.firstOffset, endOffset, producer };
+      const gaps = findGaps(log, metadata.image.getPartition(log.topicId, partition));
+      const fields = { topic, partition, firstOffset: open.firstOffset, endOffset, ...(gaps && { gaps }), producer };
       const known = log.isCopy ? undefined : byProducer.get(open.producerId);
       if (!known?.partitions.some((each) => each.topic === topic && each.partition === partition)) {
         const state = log.isCopy ? "copied" : isComplete && ageMs >= HANGS_FROM_MS ? "hanging" : "unknown";

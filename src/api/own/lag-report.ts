@@ -103,8 +103,8 @@ function describeGroup(
     .flatMap(([topic, { positions }]) =>
       positions.map((position): PartitionLagFields => {
         const [[, partition], gaps] = [position.partition.place, position.partition.gaps];
-        const { offset, committedAtMs = null, next = null, stuckSinceMs = nowMs, loss } = position;
-        const [lagMs, deleted] = [position.getLagMs(wallMs) ?? null, loss === undefined ? 0 : loss.to - loss.from];
+        const { offset, committedAtMs = null, next = null, stuckSinceMs = nowMs } = position;
+        const [lagMs, deleted] = [position.getLagMs(wallMs) ?? null, position.lostRecords];
         return {
           topic,
           partition,

@@ -11,6 +11,7 @@ import { COSTS_SERVICE } from "./cost-report.ts";
 import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
 import { EVENTS_SERVICE } from "./event-report.ts";
 import { FORMAT_SERVICE } from "./format-report.ts";
+import { GAPS_SERVICE } from "./gaps-report.ts";
 import { GROUP_LAG_SERVICE, LAG_FINDINGS_SERVICE, OPEN_TRANSACTIONS_SERVICE, TRANSACTION_OUTCOME_SERVICE } from "./lag-report.ts";
 import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnService } from "./own-service.ts";
@@ -43,4 +44,5 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   TENANT_SERVICE,
   TENANT_COSTS_SERVICE,
   CLIENTS_SERVICE,
+  GAPS_SERVICE,
 ];

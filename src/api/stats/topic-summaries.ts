@@ -2,8 +2,11 @@
  * Summarizes the records of each topic's partitions on this broker, for the console. It reads the metadata image and the open logs, and
  * opens no partition.
  */
+
+import { countRecords } from "../../base/offset-gaps.ts";
 import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { findGaps } from "../../partition/offset-gap.ts";
 import type { TopicSummaryFields } from "../../protocol/stats-report.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
@@ -14,14 +17,14 @@ export function summarizeTopics(services: ApiServices, context: RequestContext, 
   const { config, metadata, partitions } = services;
   const openLogs = Map.groupBy(partitions.listOpen(), ({ topicId }) => topicId);
   return topics.flatMap(({ name, topicId, partitionCount, configs }) => {
-    const openEnds = new Map(openLogs.get(topicId)?.map((log) => [log.partition, log.highWatermark]));
+    const logs = new Map(openLogs.get(topicId)?.map((log) => [log.partition, log]));
     let [owned, records] = [0, 0n];
     for (let partition = 0; partition < partitionCount; partition++) {
       const view = metadata.image.getPartition(topicId, partition);
       if (view?.ownerNodeId !== config.nodeId) continue;
       owned++;
-      const count = (openEnds.get(partition) ?? view.committedEndOffset) - view.logStartOffset;
-      if (count > 0) records += BigInt(count);
+      const log = logs.get(partition);
+      records += BigInt(countRecords(view.logStartOffset, log?.highWatermark ?? view.committedEndOffset, findGaps(log, view)));
     }
     if (owned === 0) return [];
     const mayDescribe = isAllowed(services, context, PERMISSIONS[32].topic, name, true);

@@ -2,6 +2,7 @@
  * Counts produced and fetched records at the leader, for the balancer, the console's stats and the cross-zone costs. Only the load and the
  * flow of an append are counted by `PartitionLog.append`, because coordinators append too.
  */
+import { dropWholeGaps } from "../../base/offset-gaps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
@@ -24,7 +25,7 @@ export interface Fetched {
 }
 
 export function measureRead({ sizeBytes, firstOffset, nextOffset }: Read): Fetched {
-  return { bytes: sizeBytes, records: nextOffset - firstOffset, readBytes: sizeBytes };
+  return { bytes: sizeBytes, records: dropWholeGaps(nextOffset - firstOffset), readBytes: sizeBytes };
 }
 
 export class RecordCounts {

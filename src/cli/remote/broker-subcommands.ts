@@ -76,7 +76,7 @@ export function addTopicSubcommands(program: Command, run: Run): void {
     (names: readonly string[], flags: BrokerFlags) => run(flags, async (session) => (await load()).describeTopics(session, names)),
   );
   addRemote(topic, "fork <source> <name>", "create a topic that begins with the log of another one, without copying it")
-    .option("--at <place>", "the fork point: latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS", "latest")
+    .option("--at <place>", "the fork point: latest, an offset, a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS", "latest")
     .option("--with-group <group>", "copy this group's committed offsets or start offsets of the source; can be repeated", collect, [])
     .option("--config <key=value>", "a setting of the new topic, instead of the source's; can be repeated", collect, [])
     .action((source: string, name: string, flags: ForkFlags) =>

@@ -1,6 +1,8 @@
 /** Reports stuck groups and old open transactions. The brokers detect them in the background, and filter them by the client's ACLs. */
+
 import { showElapsed } from "../../base/text/elapsed.ts";
 import {
+  countHeldBack,
   type FindingKind,
   type GroupFindingFields,
   groupTransactions,
@@ -69,11 +71,11 @@ const quote = (name: string): string => JSON.stringify(name.length > NAME_CHARAC
 
 /** One sentence for each fact. */
 export function describeOpenTransaction(open: OpenTransactionFields): string {
-  const { transactionalId, producer, topic, partition, firstOffset, endOffset, ageMs, timesOutInMs } = open;
+  const { transactionalId, producer, topic, partition, ageMs, timesOutInMs } = open;
   const name = transactionalId === null ? "A transaction" : `Transaction ${quote(transactionalId)}`;
   const who = producer === null ? name : `${name} of producer ${producer.id}`;
   const timeout = timesOutInMs === null ? "" : ` It times out in ${showElapsed(timesOutInMs)}.`;
-  const held = `It holds back ${records(endOffset - firstOffset)} of ${topic}, partition ${partition}, from consumers with read_committed.`;
+  const held = `It holds back ${records(countHeldBack(open))} of ${topic}, partition ${partition}, from consumers with read_committed.`;
   return `${who} has been open for ${showElapsed(ageMs)}. ${held}${timeout}`;
 }
 

@@ -1,7 +1,9 @@
 /**
- * How many records a change of a topic's settings gives up. Records are counted by their offsets, so gaps and the markers of transactions
- * count too. Retention deletes whole ranges, so some of the records stay for a while.
+ * How many records a change of a topic's settings gives up. Records are counted by their offsets, so compacted records and the markers of
+ * transactions count too. Retention deletes whole ranges, so some of the records stay for a while.
  */
+
+import { countBigRecords } from "../../base/offset-gaps.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import type { TopicSetting } from "../../config/topic-setting.ts";
 import { convertSynonymValue, getSynonymName, getTopicSetting } from "../../config/topic-settings.ts";
@@ -13,6 +15,7 @@ import { askBroker } from "../own-calls.ts";
 import { readConfigs, type SettingChanges, topicResource } from "./configs.ts";
 import { laterOf } from "./groups/partition-bounds.ts";
 import { toKafkaValue } from "./setting-values.ts";
+import { readGaps } from "./topics/read-gaps.ts";
 
 export interface RecordLoss {
   /** Records beyond the new retention. For `retention.bytes` it assumes that all records have one size. */
@@ -133,9 +136,11 @@ async function countLoss(client: KafkaClient, topic: TopicInfo, rules: Rules): P
   if (storedBytes === undefined) return "unknown";
   // Read last, so that no other offset lies beyond them.
   const ends = await readOffsets(client, topic, LATEST);
+  const gaps = await readGaps(client, topic, (partition) => ends.get(partition));
   const logs = [...ends].map(([partition, end]) => {
     const [start = end, kept = -1n] = [starts.get(partition), firstKept.get(partition)];
-    return { count: Number(end - start), young: kept < 0n ? 0 : Number(end - laterOf(kept, start)) };
+    const countFrom = (offset: bigint): number => Number(countBigRecords(offset, end, gaps.get(partition)));
+    return { count: countFrom(start), young: kept < 0n ? 0 : countFrom(laterOf(kept, start)) };
   });
   const total = logs.reduce((sum, { count }) => sum + count, 0);
   const fitting = storedBytes === 0 ? total : Math.floor((rules.retentionBytes * total) / storedBytes);

@@ -1,4 +1,6 @@
 /** Accesses the source or the destination of a cluster link with ordinary Kafka requests, for `weir link verify` and `return`. */
+
+import type { Gap } from "../../base/offset-gaps.ts";
 import { escapeControls, keepTrouble, Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionData } from "../../protocol/messages/fetch.ts";
@@ -9,6 +11,7 @@ import { commitOffsets, flattenCommitted, readCommitted } from "../admin/groups/
 import { readListings } from "../admin/groups/group-listing.ts";
 import { readGroup } from "../admin/groups/group-view.ts";
 import { alterShareStarts, readShareStarts } from "../admin/groups/share-offsets.ts";
+import { readGaps } from "../admin/topics/read-gaps.ts";
 import { expectNone, expectSuccess, kafkaTrouble } from "../client-troubles.ts";
 import { EARLIEST, fetchFrom, LATEST, readOffsets } from "../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
@@ -22,6 +25,8 @@ export interface LogBounds {
   /** Below it no transaction is open. */
   readonly stable: number;
   readonly end: number;
+  /** Absent: there are none. */
+  readonly gaps?: readonly Gap[];
 }
 
 export interface GroupOffset {
@@ -90,7 +95,11 @@ export class ClientView implements ClusterView {
       const ends = await this.#readOffsets(topic, LATEST);
       if (starts.includes(-1) || stables.includes(-1) || ends.includes(-1))
         throw kafkaTrouble(ErrorCodes.OFFSET_NOT_AVAILABLE, `offsets of topic ${name}`);
-      return ends.map((end, partition) => ({ start: starts[partition]!, stable: stables[partition]!, end }));
+      const all = await readGaps(this.#client, topic, (partition) => ends[partition]);
+      return ends.map((end, partition) => {
+        const gaps = all.get(partition);
+        return { start: starts[partition]!, stable: stables[partition]!, end, ...(gaps && { gaps }) };
+      });
     });
   }
 

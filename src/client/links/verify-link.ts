@@ -2,7 +2,9 @@
  * `weir link verify`. It reads both clusters as a client, and shares no logic with the copy. It first notes where each partition of the source
  * ends. The copy must reach those ends, and later records are not compared, so load changes nothing.
  */
+
 import { forEachAtOnce } from "../../base/collections/lists.ts";
+import { countRecords } from "../../base/offset-gaps.ts";
 import { unlessTrouble } from "../../base/trouble.ts";
 import { type LinkedTopicStatus, type LinkStatus, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
@@ -38,6 +40,8 @@ export interface VerifiedPartition {
   readonly partition: number;
   readonly start: number;
   readonly end: number;
+  /** The offsets without gaps. Absent: there is no gap between `start` and `end`. */
+  readonly records?: number;
   readonly bytes: number;
   readonly sha256: string | null;
 }
@@ -255,14 +259,15 @@ class Verifier {
 
   async #compareRanges(ranges: readonly Range[]): Promise<VerifiedPartition[]> {
     const { views, codecs } = this.#clusters;
-    const offsets = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
+    const offsets = ranges.reduce((sum, { start, end, bounds }) => sum + countRecords(start, end, bounds.source.gaps), 0);
     const progress = { partitions: ranges.length, donePartitions: 0, offsets, doneOffsets: 0, bytes: 0 };
     const verified: VerifiedPartition[] = [];
     await forEachAtOnce(ranges, PARTITIONS_AT_ONCE, async (range) => {
       const { topic, partition, start, end } = range;
+      const { gaps } = range.bounds.source;
       let [reached, bytes] = [start, 0];
       const onProgress = (offset: number, stepBytes: number): void => {
-        progress.doneOffsets += offset - reached;
+        progress.doneOffsets += countRecords(start, offset, gaps) - countRecords(start, reached, gaps);
         progress.bytes += stepBytes;
         [reached, bytes] = [offset, bytes + stepBytes];
         this.#request.onProgress?.(progress);
@@ -275,7 +280,8 @@ class Verifier {
       if (difference !== undefined) this.#findings.differences.push({ ...difference, topic, partition });
       const message = `retention deleted ${overtakenOffsets} offsets before they were compared`;
       if (overtakenOffsets > 0) this.#findings.notes.push({ code: "deleted-meanwhile", topic, partition, message });
-      verified.push({ topic, partition, start, end, bytes, sha256 });
+      const records = countRecords(start, end, gaps);
+      verified.push({ topic, partition, start, end, ...(records < end - start && { records }), bytes, sha256 });
     });
     return verified;
   }

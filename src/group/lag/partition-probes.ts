@@ -2,17 +2,18 @@
  * The requests with which a group coordinator measures lag: a partition's offsets, and its first unread record. The leader keeps no state
  * for them. Offsets and estimates come from memory. Object store reads are limited per request, and the rest is estimated or unknown.
  */
+
 import type { Clock } from "../../base/clock.ts";
+import type { Gap } from "../../base/offset-gaps.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";
-import { tryListGaps } from "../../partition/offset-gap.ts";
+import { findGaps } from "../../partition/offset-gap.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
-import type { Gap } from "../../protocol/lag/lag-report.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import type { CommittedRangesPort } from "../../storage/ports.ts";
 import type { TimeEstimate } from "../../storage/types.ts";
@@ -102,17 +103,17 @@ export class PartitionProbes {
   /** A log that is not open ends where its objects end. */
   #getBounds([topicId, partition]: Place): Bounds | null {
     const log = this.#options.partitions.find(topicId, partition);
+    const view = typeof log === "string" ? undefined : this.#options.metadata.image.getPartition(topicId, partition);
+    const gaps = findGaps(log, view);
     if (typeof log === "object") {
       const { logStartOffset, lastStableOffset, highWatermark } = log;
-      const gaps = tryListGaps(log);
       return gaps === undefined
         ? [logStartOffset, lastStableOffset, highWatermark]
         : [logStartOffset, lastStableOffset, highWatermark, gaps];
     }
-    const view = log === undefined ? this.#options.metadata.image.getPartition(topicId, partition) : undefined;
     if (view === undefined) return null;
     const end = Math.max(view.logStartOffset, view.committedEndOffset);
-    return [view.logStartOffset, end, end];
+    return gaps === undefined ? [view.logStartOffset, end, end] : [view.logStartOffset, end, end, gaps];
   }
 
   async #search(searches: readonly Search[]): Promise<readonly (Unread | null)[]> {

@@ -1,5 +1,5 @@
 /** The lag of one group in one partition. No IO. The result for an offset is cached, so a group that stands still causes no reads. */
-import { subtractGaps } from "../../protocol/lag/lag-report.ts";
+import { countRecords, subtractGaps } from "../../base/offset-gaps.ts";
 import type { Search } from "./partition-probes.ts";
 import type { Unread } from "./unread-record.ts";
 import type { WatchedPartition } from "./watched-partition.ts";
@@ -43,6 +43,11 @@ export class Position {
     return subtractGaps(Math.max(0, end - Math.max(start, this.offset + this.finishedCount)), Math.max(start, this.offset), gaps);
   }
 
+  /** Records that were deleted before the group had committed them. */
+  get lostRecords(): number {
+    return this.loss === undefined ? 0 : countRecords(this.loss.from, this.loss.to, this.partition.gaps);
+  }
+
   /** The offset of the oldest unread record. */
   get next(): number | undefined {
     return this.#kind === "none" ? undefined : this.#cursor;
@@ -71,10 +76,10 @@ export class Position {
       this.stuckSinceMs = undefined;
       if (this.loss !== undefined && offset >= this.loss.to) this.loss.passedMs ??= nowMs;
     }
-    const { start } = this.partition;
+    const { start, gaps } = this.partition;
     if (this.#cursor >= start) return;
     // A consumer that has read everything commits the offset of the last marker. So one offset that was never looked at proves nothing.
-    const hadRecords = this.#kind !== "none" || start - this.#cursor > 1;
+    const hadRecords = this.#kind !== "none" || countRecords(this.#cursor, start, gaps) > 1;
     if (this.loss !== undefined && this.loss.passedMs === undefined) this.loss.to = start;
     else if (hadRecords && canLoseRecords) this.loss = { from: offset, to: start, passedMs: undefined };
     this.#forgetFrom(start);

@@ -133,7 +133,7 @@ export class WatchedGroup {
       lastCommitMs = Math.max(lastCommitMs, position.committedAtMs ?? 0);
       if (nowMs - (position.loss?.passedMs ?? nowMs) > LOSS_KEPT_MS) position.loss = undefined;
       if (position.loss === undefined) continue;
-      records += position.loss.to - position.loss.from;
+      records += position.lostRecords;
       hasGoneOn &&= position.loss.passedMs !== undefined;
     }
     if (records > 0 && (wallMs - lastCommitMs < ABANDONED_MS || isRead(topic)))

@@ -16,7 +16,7 @@ export class WatchedPartition {
   stableEnd = 0;
   /** -1: the owner has never answered. */
   end = -1;
-  /** Only an open log tells them. */
+  /** They stay when the log start passes them, because a loss is counted across them. */
   gaps: Bounds[3];
   /** The last measurement that has asked for it. */
   askedIn = 0;

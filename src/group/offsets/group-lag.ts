@@ -2,10 +2,10 @@
  * Computes consumer lag from the committed offsets and partition offsets that are in memory. Opens and reads nothing.
  * Neighbours: `group-metrics.ts` exposes it; bounds come from the partition module, and for logs that are not open from the metadata.
  */
+import { type Gap, subtractGaps } from "../../base/offset-gaps.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
-import { tryListGaps } from "../../partition/offset-gap.ts";
+import { findGaps } from "../../partition/offset-gap.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
-import { type Gap, subtractGaps } from "../../protocol/lag/lag-report.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { OffsetStore } from "./offset-store.ts";
@@ -52,7 +52,7 @@ export function* readLags(
           groupId,
           topic,
           partition,
-          lag: withoutGaps(Math.max(0, end - next), next, { topicId, partition }, partitions, getSampled),
+          lag: withoutGaps(Math.max(0, end - next), next, { topicId, partition }, { metadata, partitions }, getSampled),
         };
       }
     }
@@ -64,11 +64,12 @@ export function withoutGaps(
   lag: number,
   offset: number,
   { topicId, partition }: StreamId,
-  partitions: Pick<PartitionRegistry, "find">,
+  { metadata, partitions }: { readonly metadata: Pick<ClusterMetadata, "image">; readonly partitions: Pick<PartitionRegistry, "find"> },
   getSampled: GetSampled | undefined,
 ): number {
   const log = partitions.find(topicId, partition);
-  return subtractGaps(lag, offset, typeof log === "object" ? tryListGaps(log) : getSampled?.(topicId, partition)?.gaps);
+  const sampled = typeof log === "object" ? undefined : getSampled?.(topicId, partition)?.gaps;
+  return subtractGaps(lag, offset, sampled ?? findGaps(log, metadata.image.getPartition(topicId, partition)));
 }
 
 function findBounds(

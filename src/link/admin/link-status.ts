@@ -1,4 +1,5 @@
 /** Builds a cluster link's status from the metadata and the reports of the controller and the leaders, without asking the source. */
+import { countRecords } from "../../base/offset-gaps.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { isCopy, type Link } from "../../metadata/links/link-maps.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
@@ -24,8 +25,10 @@ export function sumProgress(copies: readonly PartitionCopy[], partitionCount: nu
   if (copies.length === 0 || copies.length < partitionCount) return { ...UNKNOWN, bytesPerSecond };
   const fold = (read: (copy: PartitionCopy) => number | null, join = (left: number, right: number) => left + right) =>
     copies.map(read).reduce((left, right) => (left === null || right === null ? null : join(left, right)));
-  const lagRecords = fold(({ sourceEndOffset, endOffset }) => (sourceEndOffset === null ? null : Math.max(0, sourceEndOffset - endOffset)));
-  const copied = fold(({ endOffset, logStartOffset }) => Math.max(0, endOffset - logStartOffset)) ?? 0;
+  const lagRecords = fold(({ sourceEndOffset, endOffset, gaps }) =>
+    sourceEndOffset === null ? null : countRecords(endOffset, sourceEndOffset, gaps),
+  );
+  const copied = fold(({ endOffset, logStartOffset, gaps }) => countRecords(logStartOffset, endOffset, gaps)) ?? 0;
   const lagMs = fold((copy) => copy.lagMs, Math.max);
   const bytesLeft = fold((copy) => copy.bytesLeft);
   const copiedShare = lagRecords === null ? null : lagRecords === 0 ? 1 : copied / (copied + lagRecords);

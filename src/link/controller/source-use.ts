@@ -2,6 +2,7 @@
  * Detects clients that still use a link's source cluster after a promotion or failover. The source is not fenced, so they can only be
  * reported.
  */
+import { dropWholeGaps } from "../../base/offset-gaps.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
@@ -45,7 +46,8 @@ export class SourceUseTask implements LinkTask {
       let written = 0;
       for (const [partition, end] of ends.get(topic) ?? []) {
         if (endOffsets === undefined && !first.has(partition)) this.#firstEnds.set(topicId, first.set(partition, end));
-        written += Math.max(0, end - ((endOffsets === undefined ? first.get(partition) : endOffsets[partition]) ?? 0));
+        // A source that returns from its failure may have skipped offsets.
+        written += dropWholeGaps(Math.max(0, end - ((endOffsets === undefined ? first.get(partition) : endOffsets[partition]) ?? 0)));
       }
       if (written > 0) {
         const message = `${topic} has grown at the source by ${written} since its switch, and those records are not copied`;

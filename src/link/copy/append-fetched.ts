@@ -1,4 +1,5 @@
 /** Validates and appends the batches that a cluster link has fetched for one partition. It reads headers and checksums, and no records. */
+import { dropWholeGaps } from "../../base/offset-gaps.ts";
 import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";
 import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";
@@ -72,7 +73,7 @@ export async function appendFetched(
       if (outcome !== "appended" && outcome !== "known") return outcome;
       if (outcome === "appended") {
         bytes += sizeBytes;
-        offsets += Math.max(1, batch.lastOffset + 1 - fromOffset);
+        offsets += Math.max(1, dropWholeGaps(batch.lastOffset + 1 - fromOffset));
         const isWrite = batch.baseOffset >= copy.watchedFromOffset && batch.recordCount > 0 && (batch.attributes & CONTROL_BIT) === 0;
         if (isWrite) copy.directWrites.noteCopied(batch.baseOffset, batch.lastOffset + 1, nowMs);
       }

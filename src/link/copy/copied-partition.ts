@@ -1,5 +1,7 @@
 /** The leader's state of a partition that a cluster link copies. None of it is stored, because the log's end is the progress. */
+
 import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { countRecords, type Gaps } from "../../base/offset-gaps.ts";
 import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
@@ -44,6 +46,7 @@ export class CopiedPartition implements StreamId {
   wasOutOfRange = false;
   sourceStartOffset: number | undefined;
   sourceEndOffset: number | undefined;
+  sourceGaps: Gaps;
   skippedOffsets = 0;
   /** Batches below were at the source before this owner looked. */
   watchedFromOffset = Number.POSITIVE_INFINITY;
@@ -92,7 +95,7 @@ export class CopiedPartition implements StreamId {
 
   get lagRecords(): number {
     const endOffset = Math.max(this.log?.highWatermark ?? 0, this.sourceStartOffset ?? 0);
-    return Math.max(0, (this.sourceEndOffset ?? 0) - endOffset);
+    return countRecords(endOffset, this.sourceEndOffset ?? 0, this.sourceGaps);
   }
 
   /** A request that was sent at `askedAtMs` has reported this end. */
@@ -168,6 +171,7 @@ export class CopiedPartition implements StreamId {
     const windowMs = RATE_WINDOW_MS * (1 - Math.exp(-Math.max(watchedMs, 100) / RATE_WINDOW_MS));
     return {
       ...{ topicId, partition, endOffset, sourceEndOffset, skippedOffsets },
+      ...(this.sourceGaps && { gaps: this.sourceGaps }),
       logStartOffset: Math.max(stored.logStartOffset, Math.min(this.sourceStartOffset ?? 0, endOffset)),
       lagMs: lagMs === undefined ? null : Math.ceil(lagMs),
       bytesLeft: isSizeKnown ? Math.round((lagRecords * this.#copiedBytes) / Math.max(this.#copiedOffsets, 1)) : null,

@@ -5,6 +5,7 @@
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
+import { countRecords } from "../../base/offset-gaps.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { EARLIEST, LATEST } from "../../client/consumer.ts";
@@ -260,6 +261,8 @@ export class LinkCopier implements FetcherOwner {
     }
     const starts = await questions.listOffsets(nodeId, copies, EARLIEST);
     const [ends, epochEnds] = await Promise.all([questions.listOffsets(nodeId, copies, LATEST), questions.findEpochEnds(nodeId, epochs)]);
+    // Copying does not wait for a figure.
+    questions.noteGaps(nodeId, ends).catch(this.#options.onBug);
     for (const copy of copies) {
       if (!isChecking(copy)) continue;
       const [start, end, epochEnd = -1] = [starts.get(copy)!, ends.get(copy)!, epochEnds.get(copy)];
@@ -324,8 +327,9 @@ export class LinkCopier implements FetcherOwner {
 
   #countSkipped(copy: CopiedPartition, fromOffset: number, toOffset: number): void {
     const { topic, partition } = copy;
-    copy.skippedOffsets += toOffset - fromOffset;
-    this.counts.skippedOffsets += toOffset - fromOffset;
+    const skipped = countRecords(fromOffset, toOffset, copy.sourceGaps);
+    copy.skippedOffsets += skipped;
+    this.counts.skippedOffsets += skipped;
     const message = "a cluster link skips offsets, because the source has deleted records before they were copied";
     this.#options.logger.warn("link.offsets-skipped", message, { link: this.#link.name, topic, partition, fromOffset, toOffset });
   }

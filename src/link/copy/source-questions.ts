@@ -1,6 +1,9 @@
 /** A link's short requests to its source cluster, such as ListOffsets. With their own connections, none waits behind a long poll. */
+
 import type { Clock } from "../../base/clock.ts";
+import { GAP_STEP } from "../../base/offset-gaps.ts";
 import { Trouble } from "../../base/trouble.ts";
+import { readGaps } from "../../client/admin/topics/read-gaps.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
 import { fetchFrom, listOffsets } from "../../client/consumer.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -44,6 +47,16 @@ export class SourceQuestions {
   constructor(client: KafkaClient, clock: Clock) {
     this.#client = client;
     this.#clock = clock;
+  }
+
+  /** Only for the figures, so a failure counts as no gaps. A new gap comes with a leader epoch, which makes a copy ask again. */
+  async noteGaps(nodeId: number, ends: ReadonlyMap<CopiedPartition, number | Trouble>): Promise<void> {
+    const long = [...ends].flatMap(([copy, end]) => (typeof end === "number" && end >= GAP_STEP ? [copy] : []));
+    for (const [topicId, copies] of Map.groupBy(long, ({ entry }) => entry.sourceTopicId)) {
+      const partitions = copies.map(({ partition }) => ({ partition, leaderId: nodeId }));
+      const gaps = await readGaps(this.#client, { topicId, partitions }, () => GAP_STEP);
+      for (const copy of copies) copy.sourceGaps = gaps.get(copy.partition) ?? copy.sourceGaps;
+    }
   }
 
   close(): void {

@@ -1,6 +1,9 @@
 /** Estimates how much a cluster link has to copy, and how long that takes. */
+import { forEachAtOnce } from "../../base/collections/lists.ts";
+import { countBigRecords } from "../../base/offset-gaps.ts";
 import { keyOf } from "../../client/admin/groups/group-view.ts";
 import type { Bounds } from "../../client/admin/groups/partition-bounds.ts";
+import { readGaps } from "../../client/admin/topics/read-gaps.ts";
 import { expectNone } from "../../client/client-troubles.ts";
 import { fetchFrom } from "../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
@@ -18,6 +21,7 @@ export interface BackfillLimit {
   readonly bytesPerSecond: number;
 }
 
+const TOPICS_AT_ONCE = 16;
 const SAMPLE_MS = 1_000;
 const SAMPLE_FETCHES = 8;
 const FETCH_BYTES = 8 * 1024 ** 2;
@@ -42,6 +46,20 @@ export async function readSizes(source: KafkaClient, topics: readonly TopicInfo[
     return [topic, partitions.reduce((sum, { partition }) => sum + (sizes.get(keyOf({ topic, partition })) ?? Number.NaN), 0)] as const;
   });
   return new Map(totals.filter(([, bytes]) => !Number.isNaN(bytes)));
+}
+
+/** Records by topic. A partition whose offsets are not known counts as empty. */
+export async function countTopics(source: KafkaClient, { topics, starts, ends }: Bounds): Promise<ReadonlyMap<string, number>> {
+  const counts = new Map<string, number>();
+  await forEachAtOnce(topics.values(), TOPICS_AT_ONCE, async (topic) => {
+    const get = (offsets: Bounds["ends"], partition: number): bigint => offsets.get(keyOf({ topic: topic.name, partition })) ?? 0n;
+    const gaps = await readGaps(source, topic, (partition) => get(ends, partition));
+    const records = topic.partitions.map(({ partition }) =>
+      countBigRecords(get(starts, partition), get(ends, partition), gaps.get(partition)),
+    );
+    counts.set(topic.name, Number(records.reduce((sum, count) => sum + count, 0n)));
+  });
+  return counts;
 }
 
 /** Reads the oldest records of the longest partitions, for about a second. Rejects with a Trouble. */

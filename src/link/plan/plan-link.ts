@@ -2,7 +2,6 @@
 
 import { nonRetryable } from "../../base/trouble.ts";
 import { readListings } from "../../client/admin/groups/group-listing.ts";
-import { keyOf } from "../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../client/admin/groups/partition-bounds.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
@@ -16,7 +15,7 @@ import { listSome } from "../permissions/source-permissions.ts";
 import type { LinkSources } from "../source/link-sources.ts";
 import { checkAccess, checkGroupAccess, checkTransactions, type Translate } from "./check-source.ts";
 import type { Findings } from "./findings.ts";
-import { type BackfillLimit, estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
+import { type BackfillLimit, countTopics, estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
 import { type PermissionsPlanOptions, planPermissions } from "./plan-permissions.ts";
 import { planTenants } from "./plan-tenants.ts";
 
@@ -67,10 +66,9 @@ async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaCl
   const listings = await readListings(source, noteMissing);
   const groups = listings.map(({ groupId }) => groupId).sort();
   const sizes = await readSizes(source, topics).catch(noteMissing);
+  const records = await countTopics(source, bounds);
   const planned = topics.map(({ name: topic, partitions }) => {
-    const keys = partitions.map(({ partition }) => keyOf({ topic, partition }));
-    const records = keys.reduce((sum, key) => sum + Math.max(0, Number((bounds.ends.get(key) ?? 0n) - (bounds.starts.get(key) ?? 0n))), 0);
-    return { topic, partitions: partitions.length, records, sizeBytes: sizes?.get(topic) ?? null };
+    return { topic, partitions: partitions.length, records: records.get(topic)!, sizeBytes: sizes?.get(topic) ?? null };
   });
   let estimatedSeconds: number | null = null;
   if (isDryRun) {

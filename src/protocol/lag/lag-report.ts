@@ -1,4 +1,5 @@
 /** Weir's own requests for consumer lag and open transactions. Brokers of earlier releases do not know these calls. */
+import { countRecords, GAP_STEP, type Gap } from "../../base/offset-gaps.ts";
 import { checked, EMPTY, json, ownCall, pickStrings } from "../own-tags.ts";
 
 /** An open transaction is reported as a finding from this age on. It is the default timeout of producers. */
@@ -6,19 +7,8 @@ export const OLD_TRANSACTION_MS = 60_000;
 /** A group is reported after so long without progress. It is the default `max.poll.interval.ms`. */
 export const STUCK_MS = 300_000;
 
-/** Offsets that a partition has skipped in a failover or after a lost WAL. There are at least `SHORTEST_GAP`. */
-export type Gap = readonly [start: number, end: number];
-export const SHORTEST_GAP = 2 ** 32;
-
-/** `lag` counts from `offset`. That of a share group lacks a gap already if the group has finished it out of order. */
-export function subtractGaps(lag: number, offset: number, gaps: readonly Gap[] | undefined): number {
-  return gaps === undefined
-    ? lag
-    : gaps.reduce((left, [start, end]) => {
-        const skipped = Math.max(0, end - Math.max(start, offset));
-        return skipped <= left ? left - skipped : left;
-      }, lag);
-}
+/** The least number of offsets that a partition skips in a failover, in a restore or after a lost WAL. */
+export const SHORTEST_GAP = 2 * GAP_STEP;
 
 export interface PartitionLagFields {
   readonly topic: string;
@@ -62,6 +52,8 @@ export interface OpenTransactionFields {
   readonly firstOffset: number;
   /** The partition's high watermark. */
   readonly endOffset: number;
+  /** Absent: the partition has none. */
+  readonly gaps?: readonly Gap[];
   readonly ageMs: number;
   /**
    * - ongoing: its producer has not ended it.
@@ -83,9 +75,13 @@ export interface OpenTransactionFields {
   readonly startTimestampMs?: number | undefined;
 }
 
+/** The records that consumers with read_committed cannot read yet. */
+export const countHeldBack = ({ firstOffset, endOffset, gaps }: OpenTransactionFields): number =>
+  countRecords(firstOffset, endOffset, gaps);
+
 /** A transaction's partition with the greatest weight stands for all. Consumers read no committed offsets as records. */
-export function weighTransaction({ topic, firstOffset, endOffset }: OpenTransactionFields): number {
-  return topic === "__consumer_offsets" ? 0 : endOffset - firstOffset;
+export function weighTransaction(open: OpenTransactionFields): number {
+  return open.topic === "__consumer_offsets" ? 0 : countHeldBack(open);
 }
 
 /** The parts of each transaction, in the given order. A hanging one stays apart, because it must be ended in each partition. */

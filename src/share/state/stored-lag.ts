@@ -2,11 +2,11 @@
  * The lag of share groups, from the stored state. So it is also known for a queue that no member fetches. As for consumer groups, a
  * partition whose log is not open here is measured to its committed end.
  */
+import { subtractGaps } from "../../base/offset-gaps.ts";
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { tryListGaps } from "../../partition/offset-gap.ts";
+import { findGaps } from "../../partition/offset-gap.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
-import { subtractGaps } from "../../protocol/lag/lag-report.ts";
 import type { Metrics, Series } from "../../telemetry/telemetry.ts";
 import type { StoredState } from "./stored-state.ts";
 
@@ -33,6 +33,6 @@ function measure({ metadata: { image }, partitions }: StoredLagOptions, { key, r
   const log = partitions.find(key.topicId, key.partition);
   const endOffset = typeof log === "object" ? log.highWatermark : view.committedEndOffset;
   const lag = Math.max(0, Math.min(endOffset - ranges.startOffset - ranges.finishedCount, endOffset - view.logStartOffset));
-  const value = subtractGaps(lag, ranges.startOffset, typeof log === "object" ? tryListGaps(log) : undefined);
+  const value = subtractGaps(lag, Math.max(ranges.startOffset, view.logStartOffset), findGaps(log, view));
   return { labels: { group: key.groupId, topic: topic.name, partition: String(key.partition) }, value };
 }

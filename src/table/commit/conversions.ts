@@ -2,8 +2,10 @@
  * Decides which partitions are converted to Parquet for one Iceberg table, when, and in which jobs. A partition has one job at a time. It
  * *waits* from the moment that it is wanted until a job has taken it to its end.
  */
+
 import { assert } from "../../base/assert.ts";
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
+import { countRecords } from "../../base/offset-gaps.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { PartitionView } from "../../metadata/cluster-metadata.ts";
 import type { ConvertJob, JobResult, PartitionProgress, PartitionStart } from "../jobs/table-job.ts";
@@ -184,13 +186,13 @@ export class Conversions {
 
   /** By the first and the last range, because a partition may have many thousands. */
   #estimateBytes(table: OpenTable, partition: number): number {
-    const { logStartOffset = 0, committedEndOffset = 0 } = this.#getView(partition) ?? {};
+    const { logStartOffset = 0, committedEndOffset = 0, gaps } = this.#getView(partition) ?? {};
     const from = Math.max(table.drafts.convert.getOffset(partition) ?? 0, logStartOffset);
     const ranges = this.#ports.metadata.image.getPartitionState(this.#topicId, partition)?.ranges;
     const [first, last] = [ranges?.find(from), ranges?.find(committedEndOffset - 1)];
     if (first === undefined || last === undefined) return 0;
-    const offsets = first.endOffset - first.baseOffset + last.endOffset - last.baseOffset;
-    return ((committedEndOffset - from) * (first.sizeBytes + last.sizeBytes)) / offsets;
+    const offsets = countRecords(first.baseOffset, first.endOffset, gaps) + countRecords(last.baseOffset, last.endOffset, gaps);
+    return (countRecords(from, committedEndOffset, gaps) * (first.sizeBytes + last.sizeBytes)) / Math.max(1, offsets);
   }
 
   /** Partitions that have failed together are tried in halves, so that a damaged one does not hold up the others for ever. */

@@ -5,6 +5,7 @@
  * It has not seen the offsets arrive that it inherits. They have waited since their timestamps, but not since before the time up to which the
  * table is known to be complete. A time in the future is wrong, and is ignored.
  */
+import { countRecords } from "../../base/offset-gaps.ts";
 import type { PartitionView } from "../../metadata/cluster-metadata.ts";
 import { CLOCK_TOLERANCE_MS } from "../../objectstore/checked-clock.ts";
 import { type CommitPorts, NEVER, readPartitions } from "./commit-ports.ts";
@@ -89,9 +90,9 @@ export class TableLag {
   }
 }
 
-/** Offsets that the topic has deleted do not count. */
+/** Offsets that the topic has deleted or skipped do not count. */
 export function countLag(views: readonly PartitionView[], getOffset: GetOffset): number {
-  const countMissing = ({ committedEndOffset, logStartOffset }: PartitionView, partition: number): number =>
-    Math.max(0, committedEndOffset - Math.max(getOffset(partition) ?? 0, logStartOffset));
+  const countMissing = ({ committedEndOffset, logStartOffset, gaps }: PartitionView, partition: number): number =>
+    countRecords(Math.max(getOffset(partition) ?? 0, logStartOffset), committedEndOffset, gaps);
   return views.reduce((sum, view, partition) => sum + countMissing(view, partition), 0);
 }

@@ -46,7 +46,7 @@ export function addGroupSubcommands(program: Command, run: Run): void {
   );
 }
 
-const PLACES = "beginning, latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS";
+const PLACES = "beginning, latest, an offset, a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS";
 const OWN_TOPICS = "(default: the group's topics; of a streams group its input topics)";
 
 function parseShift(text: string): bigint {

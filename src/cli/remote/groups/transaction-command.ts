@@ -1,8 +1,10 @@
 /** `weir transaction list|abort`: the transactions that are open in partitions. */
+
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { mistake, nonRetryable, type Trouble } from "../../../base/trouble.ts";
 import { describeOpenTransaction } from "../../../client/admin/lag-attention.ts";
 import { abortTransaction, type OpenTransaction, readOpenTransactions } from "../../../client/admin/open-transactions.ts";
+import { countHeldBack } from "../../../protocol/lag/lag-report.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { readKnown } from "../known-answers.ts";
@@ -14,8 +16,8 @@ export interface TransactionPlace {
 }
 
 export function toTransactionJson(open: OpenTransaction) {
-  const { topic, partition, firstOffset, endOffset, state, transactionalId, producer, ageMs, timesOutInMs } = open;
-  const waiting = endOffset - firstOffset;
+  const { topic, partition, firstOffset, state, transactionalId, producer, ageMs, timesOutInMs } = open;
+  const waiting = countHeldBack(open);
   return { topic, partition, firstOffset, waiting, state, transactionalId, producerId: producer?.id ?? null, ageMs, timesOutInMs };
 }
 

@@ -159,7 +159,7 @@ function addVerifySubcommand(link: Command, run: Run): void {
   const command = link.command("verify <name>").description("compare records, settings, ACLs and group offsets with those of the source");
   withSourceOption(withBrokerOptions(command))
     .option("--topic <pattern>", "only these topics; can be repeated", collect, [])
-    .option("--since <time>", "only records from a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS")
+    .option("--since <time>", "only records from a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS")
     .addHelpText("after", VERIFY_EXAMPLES)
     .action((name: string, flags: BrokerFlags & SourceFlags & { readonly topic: readonly string[]; readonly since?: string }) => {
       const args = { name, fromConfig: flags.fromConfig, since: flags.since, topics: flags.topic.length === 0 ? ["*"] : flags.topic };

@@ -15,7 +15,7 @@ export interface VerifyArguments extends SourceRequest {
 }
 
 export async function verify(session: BrokerSession, args: VerifyArguments): Promise<number> {
-  const sinceMs = args.since === undefined ? undefined : parseTime("--since", args.since);
+  const sinceMs = args.since === undefined ? undefined : parseTime("--since", args.since, session.client.options.clock.wallMs());
   const result = await withClusters(session, args, (clusters) =>
     verifyLink(clusters, { topics: args.topics, sinceMs, onProgress: showProgress(clusters, renderProgress) }),
   );
@@ -46,7 +46,7 @@ function renderVerification({ link, passed, partitions, groupCount, aclCount, di
   const rows = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, ofTopic]) => [
     topic,
     ofTopic.length,
-    ofTopic.reduce((sum, { start, end }) => sum + end - start, 0),
+    ofTopic.reduce((sum, { start, end, records = end - start }) => sum + records, 0),
     renderBytes(ofTopic.reduce((sum, { bytes }) => sum + bytes, 0)),
     differing!.has(topic) ? "differs" : unknown!.has(topic) ? "not read" : "equal",
   ]);

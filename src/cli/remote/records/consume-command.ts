@@ -3,8 +3,11 @@
  * ends that it has found at its start, or when nobody reads its output. Records of a partition come in order. Those of several are interleaved.
  * With --group it continues at the offsets of a group, and commits each round after it has printed it.
  */
+
+import { countBigRecords } from "../../../base/offset-gaps.ts";
 import { usage } from "../../../base/trouble.ts";
-import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
+import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
+import { readGaps, type TopicGaps } from "../../../client/admin/topics/read-gaps.ts";
 import { type ConsumedRecord, Consumer, LATEST, readOffsets } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
@@ -13,7 +16,7 @@ import { makeProgress, type ShowProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { GroupProgress } from "../groups/group-progress.ts";
 import { findLast, putInOrder, type Ranges } from "./last-records.ts";
-import { explainZone, type Place, parsePlace, refuseTimeAsOffset } from "./positions.ts";
+import { explainTime, type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "./positions.ts";
 import { RecordPrinter, type Rendering } from "./print-records.ts";
 
 export interface ConsumeLimits {
@@ -49,7 +52,8 @@ export async function consume(session: BrokerSession, args: ConsumeArguments): P
   const { topic, ranges: found } = await findRanges(session, args);
   const progress = args.group === undefined ? undefined : new GroupProgress(session, args.group, topic);
   const ranges = (await progress?.resume(found, args.hasFrom)) ?? found;
-  const reader = new RangeReader(session, args, topic, printer);
+  const gaps = await readGaps(session.client, topic, (partition) => found.get(partition)?.end);
+  const reader = new RangeReader(session, args, topic, printer, gaps);
   let rounds: AsyncIterable<readonly ConsumedRecord[]>;
   if (args.last !== undefined) rounds = reader.readLast(ranges, args.last);
   else rounds = reader.read(args.untilEnd ? ranges : toEndless(ranges, "start"), args.timeoutMs);
@@ -79,7 +83,8 @@ export async function findTopic(client: KafkaClient, name: string): Promise<Topi
 async function findRanges({ client, warn }: BrokerSession, args: ConsumeArguments): Promise<{ topic: TopicInfo; ranges: Ranges }> {
   const nowMs = client.options.clock.wallMs();
   const [from, to] = [parsePlace("--from", args.from, nowMs), args.to === undefined ? undefined : parsePlace("--to", args.to, nowMs)];
-  for (const note of [explainZone(args.from), explainZone(args.to ?? "")]) if (note !== undefined) warn(note);
+  for (const note of [explainTime(args.from, showTimeOf(from)), to && explainTime(args.to!, showTimeOf(to))])
+    if (note !== undefined) warn(note);
   if (to !== undefined && isAfter(from, to))
     throw usage(`--from ${args.from} is not before --to ${args.to}`, "no record lies between them");
   const { topic, starts, stops, ends, logEnds } = await client.retrying(async () => {
@@ -137,12 +142,14 @@ class RangeReader {
   readonly #args: ConsumeArguments;
   readonly #topic: TopicInfo;
   readonly #printer: RecordPrinter;
+  readonly #gaps: TopicGaps;
   readonly #showProgress: ShowProgress;
   /** By partition: the stable end that it waits at. */
   readonly #waits = new Map<number, { readonly offset: bigint; warnAtMs: number }>();
   #readRecords = 0;
 
-  constructor(session: BrokerSession, args: ConsumeArguments, topic: TopicInfo, printer: RecordPrinter) {
+  constructor(session: BrokerSession, args: ConsumeArguments, topic: TopicInfo, printer: RecordPrinter, gaps: TopicGaps) {
+    this.#gaps = gaps;
     this.#session = session;
     this.#args = args;
     this.#topic = topic;
@@ -176,7 +183,7 @@ class RangeReader {
   }
 
   async *readLast(ranges: Ranges, count: number): AsyncGenerator<readonly ConsumedRecord[]> {
-    const places = await findLast(ranges, count, (windows) => this.read(windows));
+    const places = await findLast(ranges, count, (windows) => this.read(windows), this.#gaps);
     const chosen = new Map<number, { start: bigint; end: bigint }>();
     for (const { partition, offset } of places) chosen.set(partition, { start: chosen.get(partition)?.start ?? offset, end: offset + 1n });
     yield* putInOrder(places, this.read(chosen));
@@ -189,7 +196,9 @@ class RangeReader {
       return this.#readRecords === 0 && this.#args.from === "latest"
         ? "waiting for new records; --from beginning or --last 10 shows earlier ones"
         : `${read}; Ctrl-C ends`;
-    const left = sumOf([...positions].map(([partition, offset]) => laterOf(0n, ranges.get(partition)!.end - offset)));
+    const left = sumOf(
+      [...positions].map(([partition, offset]) => countBigRecords(offset, ranges.get(partition)!.end, this.#gaps.get(partition))),
+    );
     return `${read}, ${left.toLocaleString("en-US")} offsets left`;
   }
 

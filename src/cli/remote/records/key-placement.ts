@@ -1,7 +1,10 @@
 /** The oldest and the newest keys of a topic, from which `weir produce` learns where its other producers put a key. */
+
+import { stepBack } from "../../../base/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
+import { readGaps } from "../../../client/admin/topics/read-gaps.ts";
 import { Consumer, EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
 import { KafkaClient } from "../../../client/kafka-client.ts";
 import type { SampledKey } from "../../../client/records/key-partitions.ts";
@@ -29,7 +32,11 @@ async function readSample(client: KafkaClient, name: string): Promise<readonly S
     return { topic, starts: await readOffsets(client, topic, EARLIEST), ends: await readOffsets(client, topic, LATEST) };
   });
   const oldest = [...starts].filter(([partition, start]) => start < (ends.get(partition) ?? start)).slice(0, SAMPLED_PARTITIONS);
-  const newest = oldest.map(([partition, start]) => [partition, laterOf(start, ends.get(partition)! - BigInt(SAMPLE_RECORDS))] as const);
+  const gaps = await readGaps(client, topic, (partition) => ends.get(partition));
+  const newest = oldest.map(
+    ([partition, start]) =>
+      [partition, laterOf(start, stepBack(ends.get(partition)!, BigInt(SAMPLE_RECORDS), gaps.get(partition)))] as const,
+  );
   const sample: SampledKey[] = [];
   for (const places of [oldest, newest]) {
     const consumer = new Consumer(client, topic, new Map(places), loadAddon());

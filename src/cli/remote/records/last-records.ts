@@ -2,7 +2,10 @@
  * Finds the newest records of several partitions. Offsets do not count records: markers, aborted records, compaction and a filter leave
  * gaps. So it reads windows that end where the last ones began, until no partition can have a newer record than those that it has.
  */
+
+import { stepBack } from "../../../base/offset-gaps.ts";
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
+import type { TopicGaps } from "../../../client/admin/topics/read-gaps.ts";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import { estimateBytes } from "../../../client/producer.ts";
 
@@ -29,6 +32,7 @@ export async function findLast(
   ranges: Ranges,
   count: number,
   read: (windows: Ranges) => AsyncIterable<readonly RecordPlace[]>,
+  gaps?: TopicGaps,
 ): Promise<readonly RecordPlace[]> {
   const windowOffsets = BigInt(Math.ceil(count / Math.max(1, ranges.size)) + 1);
   const tails = [...ranges].map(([partition, { start, end }]): Tail => ({ partition, start, readFrom: end, windowOffsets, found: [] }));
@@ -43,7 +47,10 @@ export async function findLast(
     const open = tails.filter(mayHaveMore);
     if (open.length === 0) return newest.reverse();
     const windows = new Map(
-      open.map((tail) => [tail.partition, { start: laterOf(tail.start, tail.readFrom - tail.windowOffsets), end: tail.readFrom }]),
+      open.map((tail) => [
+        tail.partition,
+        { start: laterOf(tail.start, stepBack(tail.readFrom, tail.windowOffsets, gaps?.get(tail.partition))), end: tail.readFrom },
+      ]),
     );
     const seen = new Map<number, RecordPlace[]>();
     for await (const records of read(windows))

@@ -3,11 +3,12 @@
 import { invalidValue } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import { EARLIEST, LATEST } from "../../../client/consumer.ts";
+import { isTimeOfDay, tryParseTimeOfDay, tryRewriteDateOutput } from "./time-forms.ts";
 
 /** The timestamp is a time in ms, `EARLIEST` or `LATEST`. */
 export type Place = { readonly kind: "place"; readonly timestamp: bigint } | { readonly kind: "offset"; readonly offset: bigint };
 
-const TIME_FORMS = "a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS";
+const TIME_FORMS = "a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS";
 /** `Date.parse` alone finds a time in almost any text. */
 const TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?: ?[AP]M)? ?(Z|UTC|GMT|[ECMP][SD]T|(?:UTC|GMT)?[+-]\d\d(?::?\d\d)?)?)?$/i;
@@ -15,11 +16,11 @@ const LAST_TIME_MS = 8_640_000_000_000_000n;
 
 /** "beginning", "latest", an offset ("17"), a time, or a duration before `nowMs` ("-1h"). */
 export function parsePlace(option: string, text: string, nowMs: number): Place {
-  if (/^-\d/.test(text)) return { kind: "place", timestamp: parseAgo(option, text, nowMs) };
   if (text === "beginning" || text === "earliest") return { kind: "place", timestamp: EARLIEST };
   if (text === "latest" || text === "end") return { kind: "place", timestamp: LATEST };
   if (/^\d{1,18}$/.test(text)) return { kind: "offset", offset: BigInt(text) };
-  return { kind: "place", timestamp: parseTime(option, text, `use beginning, latest, an offset, a time ago such as -1h, ${TIME_FORMS}`) };
+  const remedy = `use beginning, latest, an offset, a time ago such as -1h, ${TIME_FORMS}`;
+  return { kind: "place", timestamp: parseTime(option, text, nowMs, { remedy }) };
 }
 
 function parseAgo(option: string, text: string, nowMs: number): bigint {
@@ -31,8 +32,26 @@ function parseAgo(option: string, text: string, nowMs: number): bigint {
   return amount.value < nowMs ? BigInt(Math.floor(nowMs)) - amount.value : 0n;
 }
 
-/** "2026-05-01T12:00:00Z" or "@1767225600000", as milliseconds. A time without a zone is local, and a date alone is in UTC. */
-export function parseTime(option: string, text: string, remedy = `use ${TIME_FORMS}`): bigint {
+interface TimeOptions {
+  readonly remedy?: string;
+  /** True: a time of day is the next such moment, and not the last one. A time ago is rejected. */
+  readonly isFuture?: boolean;
+}
+
+/** "2026-05-01T12:00:00Z", "@1767225600000", "03:00", "-1h" or the output of `date`, as milliseconds. */
+export function parseTime(
+  option: string,
+  text: string,
+  nowMs: number,
+  { remedy = `use ${TIME_FORMS}`, isFuture = false }: TimeOptions = {},
+): bigint {
+  if (!isFuture && /^-\d/.test(text)) return parseAgo(option, text, nowMs);
+  const timeMs = tryParseTimeOfDay(text, nowMs, isFuture);
+  return timeMs === undefined ? parseDated(option, tryRewriteDateOutput(option, text) ?? text, remedy) : BigInt(Math.max(0, timeMs));
+}
+
+/** A time without a zone is local, and a date alone is in UTC. */
+function parseDated(option: string, text: string, remedy: string): bigint {
   if (/^@\d{1,16}$/.test(text) && BigInt(text.slice(1)) <= LAST_TIME_MS) {
     const timeMs = BigInt(text.slice(1));
     // `date +%s` prints ten digits.
@@ -69,6 +88,11 @@ export function explainZone(text: string): string | undefined {
   const [, date, zone] = TIME.exec(text.trim()) ?? [];
   if (date === undefined || date === text.trim() || zone !== undefined) return undefined;
   return `"${text}" names no time zone, and is read as ${showTime(BigInt(Date.parse(text.trim())))}`;
+}
+
+/** As `explainZone`, and also for a time of day. `understood` is the time that was parsed from `text`. */
+export function explainTime(text: string, understood: string | undefined): string | undefined {
+  return isTimeOfDay(text) ? `"${text}" is read as ${understood}` : explainZone(text);
 }
 
 /** Refuses a number that no partition has reached and that looks like a time: 20260501, 1798300000 or 1798300000000. */

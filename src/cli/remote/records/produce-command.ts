@@ -14,7 +14,7 @@ import { makeProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import type { Chunks } from "./input-lines.ts";
 import { LineSender } from "./line-sender.ts";
-import { explainZone, parseTime } from "./positions.ts";
+import { explainTime, parseTime, showTime } from "./positions.ts";
 import { ProduceChecks } from "./produce-checks.ts";
 import { type InputArguments, ProduceInput } from "./produce-input.ts";
 import { StdinFile } from "./stdin-file.ts";
@@ -58,14 +58,17 @@ function parsePartitioner(text: string | undefined): PartitionerName | undefined
 }
 
 /** The headers of a record, from its timestamp. Throws Trouble "usage". */
-export function parseDelivery({
-  deliverAt,
-  delayMs,
-}: Pick<ProduceArguments, "deliverAt" | "delayMs">): (timestamp: bigint) => readonly RecordHeader[] {
+export function parseDelivery(
+  { deliverAt, delayMs }: Pick<ProduceArguments, "deliverAt" | "delayMs">,
+  nowMs: number,
+  warn: (text: string) => void,
+): (timestamp: bigint) => readonly RecordHeader[] {
   const dueAt = (timeMs: bigint): readonly RecordHeader[] => [{ key: DELIVER_AT, value: Buffer.from(String(timeMs)) }];
   if (deliverAt === undefined) return (timestamp) => (delayMs === undefined ? [] : dueAt(timestamp + BigInt(delayMs)));
   if (delayMs !== undefined) throw usage("--deliver-at and --delay-ms both give the time of delivery", "use one of them");
-  const timeMs = parseTime("--deliver-at", deliverAt);
+  const timeMs = parseTime("--deliver-at", deliverAt, nowMs, { isFuture: true });
+  const note = explainTime(deliverAt, showTime(timeMs));
+  if (note !== undefined) warn(note);
   return () => dueAt(timeMs);
 }
 
@@ -74,9 +77,7 @@ export async function produce(session: BrokerSession, args: ProduceArguments, op
   const acks = parseAcks(args.acks);
   const codec = parseCompression(args.compression);
   const partitioner = parsePartitioner(args.partitioner);
-  const headersAt = parseDelivery(args);
-  const zoneNote = explainZone(args.deliverAt ?? "");
-  if (zoneNote !== undefined) warn(zoneNote);
+  const headersAt = parseDelivery(args, client.options.clock.wallMs(), warn);
   const addon = loadAddon();
   const partitionCount = await openTopic(session, args);
   const checks = new ProduceChecks(session, { ...args, partitioner }, partitionCount);

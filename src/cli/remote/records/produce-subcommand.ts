@@ -142,7 +142,7 @@ export function addProduceSubcommand(program: Command, run: Run): void {
     .option("--acks <which>", "acknowledgements to wait for: all, 1 or 0", "all")
     .option("--compression <codec>", "none, gzip, snappy, lz4 or zstd", "none")
     .option("--no-idempotence", "allow a retry to write a record twice")
-    .option("--deliver-at <time>", "set the header weir.deliver-at: a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS")
+    .option("--deliver-at <time>", "set the header weir.deliver-at: a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS")
     .option("--delay-ms <ms>", "set weir.deliver-at to this long after each line is read", parseDuration("--delay-ms", 0))
     .option("--raw", "keep all bytes of each line: a byte order mark, UTF-16 and a carriage return at its end")
     .option("--schema", "encode JSON by the schemas of TOPIC-value and TOPIC-key (default: if lines are typed, or the topic demands it)")

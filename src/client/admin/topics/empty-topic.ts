@@ -2,12 +2,15 @@
  * Deletes all records of a topic, for `weir topic empty` and the console. The topic keeps its id, its settings and its end offsets.
  * A partition is emptied up to its last stable offset, so that an open transaction is not committed with only some of its records.
  */
+
+import { countBigRecords } from "../../../base/offset-gaps.ts";
 import { mistake } from "../../../base/trouble.ts";
 import { EARLIEST, LATEST, readOffsets } from "../../consumer.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { laterOf } from "../groups/partition-bounds.ts";
 import { listTables } from "../tables.ts";
 import { deleteRecordsBefore } from "../topic-changes.ts";
+import { readGaps } from "./read-gaps.ts";
 
 /** Records are counted by their offsets. */
 export interface EmptyingPlan {
@@ -31,10 +34,11 @@ export async function planEmptying(client: KafkaClient, name: string): Promise<E
   const ends = await readOffsets(client, topic, LATEST);
   const stable = await readOffsets(client, topic, LATEST, true);
   const starts = new Map([...oldStarts].map(([partition, old]) => [partition, laterOf(old, stable.get(partition) ?? old)]));
+  const gaps = await readGaps(client, topic, (partition) => ends.get(partition));
   let [deleted, kept] = [0n, 0n];
   for (const [partition, start] of starts) {
-    deleted += start - oldStarts.get(partition)!;
-    kept += laterOf(0n, (ends.get(partition) ?? start) - start);
+    deleted += countBigRecords(oldStarts.get(partition)!, start, gaps.get(partition));
+    kept += countBigRecords(start, ends.get(partition) ?? start, gaps.get(partition));
   }
   const [table] = deleted === 0n ? [] : (await listTables(client, { topics: [name] })).tables;
   const tableLoss =

@@ -2,7 +2,7 @@
 import type { StatsReport } from "../../../protocol/stats-report.ts";
 
 export interface TopicSummary {
-  /** End offsets minus start offsets, so the gaps of compaction and the markers of transactions count. Null: a leader has not reported. */
+  /** Counted by offsets, so compacted records and the markers of transactions count. Null: a leader has not reported. */
   readonly records: bigint | null;
   /** Null: the user lacks DESCRIBE_CONFIGS, or no broker has reported it. */
   readonly cleanupPolicy: string | null;

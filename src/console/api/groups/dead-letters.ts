@@ -4,11 +4,13 @@
  * Only a failure between a write and the commit does.
  */
 
+import { countBigRecords, type Gaps } from "../../../base/offset-gaps.ts";
 import { readConfigs } from "../../../client/admin/configs.ts";
 import { commitOffsets, flattenCommitted, readCommitted } from "../../../client/admin/groups/committed-offsets.ts";
 import { keyOf, readGroup } from "../../../client/admin/groups/group-view.ts";
 import { earlierOf, laterOf, readBounds } from "../../../client/admin/groups/partition-bounds.ts";
 import { readShareStarts } from "../../../client/admin/groups/share-offsets.ts";
+import { readGaps } from "../../../client/admin/topics/read-gaps.ts";
 import { Consumer } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { Producer, splitBySize } from "../../../client/producer.ts";
@@ -43,6 +45,7 @@ export interface ReturnScope extends Scope {
 
 /** The letters of one partition that wait. */
 interface Span {
+  readonly gaps: Gaps;
   readonly partition: number;
   next: bigint;
   readonly end: bigint;
@@ -107,17 +110,20 @@ async function readSpans(scope: Scope, groupId: string, topic: string, until: Le
   );
   const { topics, starts, ends } = await readBounds(kafka, [{ topic, partition: 0 }], undefined);
   const limits = new Map(until?.map(({ partition, offset }) => [partition, BigInt(offset)]));
-  const spans = (topics.get(topic)?.partitions ?? []).flatMap(({ partition }): Span[] => {
+  const info = topics.get(topic);
+  const gaps = info && (await readGaps(kafka, info, (partition) => ends.get(keyOf({ topic, partition }))));
+  const spans = (info?.partitions ?? []).flatMap(({ partition }): Span[] => {
     const key = keyOf({ topic, partition });
     const logEnd = ends.get(key) ?? 0n;
     const limit = until === undefined ? logEnd : (limits.get(partition) ?? 0n);
     const [next, end] = [laterOf(committed.get(key) ?? 0n, starts.get(key) ?? 0n), earlierOf(limit, logEnd)];
-    return next < end ? [{ partition, next, end }] : [];
+    return next < end ? [{ partition, next, end, gaps: gaps?.get(partition) }] : [];
   });
-  return { info: topics.get(topic), spans };
+  return { info, spans };
 }
 
-const countWaiting = (spans: readonly Span[]): bigint => spans.reduce((sum, { next, end }) => sum + end - next, 0n);
+const countWaiting = (spans: readonly Span[]): bigint =>
+  spans.reduce((sum, { next, end, gaps }) => sum + countBigRecords(next, end, gaps), 0n);
 
 async function runStep(scope: ReturnScope, groupId: string, topic: string, request: LetterReturn): Promise<LetterStep> {
   const { kafka, services } = scope;

@@ -1,7 +1,9 @@
 /** The route for open transactions. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { adviseOnTransaction, readOpenTransactions } from "../../../client/admin/open-transactions.ts";
 import type { OpenTransactionFields } from "../../../protocol/lag/lag-report.ts";
+import { countHeldBack } from "../../../protocol/lag/lag-report.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { takePage } from "../paging.ts";
 import { type OpenTransaction, OpenTransactionList, TransactionQuery } from "./group-schemas.ts";
@@ -35,12 +37,12 @@ export function addTransactionRoutes(api: ApiRouter): void {
 }
 
 export function toOpenTransaction(open: OpenTransactionFields): OpenTransaction {
-  const { topic, partition, firstOffset, endOffset, state, transactionalId, producer, ageMs, timesOutInMs } = open;
+  const { topic, partition, firstOffset, state, transactionalId, producer, ageMs, timesOutInMs } = open;
   return {
     topic,
     partition,
     firstOffset: String(firstOffset),
-    waiting: String(Math.max(0, endOffset - firstOffset)),
+    waiting: String(countHeldBack(open)),
     state,
     transactionalId,
     producerId: producer === null ? null : String(producer.id),

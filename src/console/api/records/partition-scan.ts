@@ -5,7 +5,9 @@
  * Kafka's protocol reads only forwards. To go backwards, it fetches a window of offsets that ends at `scanned`. A window that one response
  * does not cover is discarded, and a smaller one is fetched. A window of one offset always fits.
  */
+
 import type { RunningJob } from "../../../base/jobs.ts";
+import { countBigRecords, type Gaps } from "../../../base/offset-gaps.ts";
 import type { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ConsumedRecord, FetchedBatch } from "../../../client/consumer.ts";
@@ -89,6 +91,12 @@ export class PartitionScan {
 
   get remaining(): bigint {
     return laterOf(0n, this.#rules.isBackwards ? this.position - this.start : this.end - this.position);
+  }
+
+  /** Without gaps. It is 0 only at the end, because clients stop there. */
+  countRemaining(gaps: Gaps): bigint {
+    const [from, to] = this.#rules.isBackwards ? [this.start, this.position] : [this.position, this.end];
+    return from < to ? laterOf(1n, countBigRecords(from, to, gaps)) : 0n;
   }
 
   get needsFetch(): boolean {

@@ -3,9 +3,11 @@
  * It keeps nothing for the next read. Every read sends at least one Fetch, so the permission to read is always checked.
  */
 
+import { stepBack } from "../../../base/offset-gaps.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
+import { readGaps, type TopicGaps } from "../../../client/admin/topics/read-gaps.ts";
 import { freeAnswer } from "../../../client/client-connection.ts";
 import { expectNone } from "../../../client/client-troubles.ts";
 import { byLeader, type ConsumedRecord, type Fetched, fetchFrom, listBatches } from "../../../client/consumer.ts";
@@ -20,6 +22,7 @@ import type { ConsoleServices } from "../../console-services.ts";
 import { writeCursor } from "./cursor.ts";
 import type { DecodedParts, RecordDecoding } from "./decode-records.ts";
 import { findStart, type ReadStart } from "./find-start.ts";
+import { showGaps } from "./gap-schema.ts";
 import { PartitionScan, type ScanRules } from "./partition-scan.ts";
 import { Claim, type RecordLimits, throttled } from "./record-limits.ts";
 import type { ReadQuery, RecordPage } from "./record-schemas.ts";
@@ -80,8 +83,10 @@ export async function readRecords(reading: Reading, query: ReadQuery, maxAnswerB
     // A second try must not move on to a later end.
     const cursor = start === undefined ? query.cursor : cursorAt(start, start.places);
     start = await findStart(reading.kafka, reading.topic, { ...query, cursor });
+    const ends = new Map(start.places.map(({ partition, logEnd }) => [partition, logEnd]));
+    const gaps = await readGaps(reading.kafka, start.topic, (partition) => ends.get(partition));
     using claim = new Claim(reading.limits.reads);
-    using read = new RecordRead(reading, query, start, claim, maxAnswerBytes);
+    using read = new RecordRead(reading, query, { ...start, gaps }, claim, maxAnswerBytes);
     return await read.run(waitEndMs);
   });
 }
@@ -90,10 +95,12 @@ function cursorAt({ topic, isOfAll }: ReadStart, places: readonly { partition: n
   return writeCursor({ topicId: topic.topicId, isOfAll, offsets: new Map(places.map(({ partition, position }) => [partition, position])) });
 }
 
+type GappedStart = ReadStart & { readonly gaps: TopicGaps };
+
 class RecordRead {
   readonly #reading: Reading;
   readonly #query: ReadQuery;
-  readonly #start: ReadStart;
+  readonly #start: GappedStart;
   readonly #rules: ScanRules;
   readonly #scans = new Map<number, PartitionScan>();
   /** By partition: the broker that an answer has named to read from (KIP-392). */
@@ -110,7 +117,7 @@ class RecordRead {
   #hasMoved = false;
   #hasMemory = true;
 
-  constructor(reading: Reading, query: ReadQuery, start: ReadStart, claim: Claim, maxAnswerBytes: number) {
+  constructor(reading: Reading, query: ReadQuery, start: GappedStart, claim: Claim, maxAnswerBytes: number) {
     const { clock, blockCodecs, jobs } = reading.services;
     const [search, decodes] = [reading.filter?.search, query.decode === "true"];
     const decodesAll = hasInternalFormat(reading.topic) || reading.filter?.parts.some((part) => reading.decoding.hasSubject(part)) === true;
@@ -144,9 +151,11 @@ class RecordRead {
       isLate: () => reading.signal.aborted || clock.monotonicMs() >= this.#endMs + (this.#hasMoved ? 0 : GRACE_MS),
     };
     for (const { partition, start: first, end, position } of start.places) {
-      const skipsTo = query.maxLag === undefined ? position : laterOf(first, end - BigInt(query.maxLag));
+      const gaps = start.gaps.get(partition);
+      const skipsTo = query.maxLag === undefined ? position : laterOf(first, stepBack(end, BigInt(query.maxLag), gaps));
       const from = this.#rules.isBackwards ? earlierOf(position, end) : laterOf(position, skipsTo);
-      if (from > position) this.#rules.skipped.push({ partition, start: `${position}`, end: `${from}`, reason: "behind" });
+      if (from > position)
+        this.#rules.skipped.push({ partition, start: `${position}`, end: `${from}`, ...showGaps(gaps), reason: "behind" });
       this.#scans.set(partition, new PartitionScan(this.#rules, partition, first, end, from));
     }
   }
@@ -164,10 +173,10 @@ class RecordRead {
     }
     if (!this.#hasFetched) await this.#fetch(this.#reading.kafka, scans.slice(0, 1), 0)[0]?.then(this.#check);
     if (this.#throttleMs > 0 && !this.#hasMoved) throw throttled(this.#throttleMs);
-    const remaining = scans.reduce((sum, scan) => sum + scan.remaining, 0n);
+    const remaining = scans.reduce((sum, scan) => sum + scan.countRemaining(this.#start.gaps.get(scan.partition)), 0n);
     const uncommitted = this.#start.places.flatMap(({ partition, logEnd }) => {
       const { end } = this.#scans.get(partition)!;
-      return end < logEnd ? [{ partition, start: `${end}`, end: `${logEnd}` }] : [];
+      return end < logEnd ? [{ partition, start: `${end}`, end: `${logEnd}`, ...showGaps(this.#start.gaps.get(partition)) }] : [];
     });
     return { records: this.#records, cursor: cursorAt(this.#start, scans), remaining: `${remaining}`, scanned, skipped, uncommitted };
   }

@@ -1,9 +1,11 @@
 /** The request and response schemas of the HTTP routes that read records. */
+
 import { z } from "@hono/zod-openapi";
 import { PARTITIONER_NAMES } from "../../../client/records/key-partitions.ts";
 import { DECODER_CHOICES } from "../../../client/records/plain-decoders.ts";
 import { FILTER_PLACES, FILTER_TYPES } from "../../../client/records/record-filter.ts";
 import { Count, Flag, INT32_MAX, Int64, Offset, Partition, Problem, TopicPath, wholeNumber } from "../api-router.ts";
+import { GapList } from "./gap-schema.ts";
 
 export const MAX_RECORDS = 10_000;
 /** A header takes two bytes in a batch, and about a hundred as an object. */
@@ -63,7 +65,7 @@ export const TopicRecord = z
   .openapi("TopicRecord");
 export type TopicRecord = z.infer<typeof TopicRecord>;
 
-const PartitionRange = z.object({ partition: Partition, start: Int64, end: Int64 }).openapi("PartitionRange");
+const PartitionRange = z.object({ partition: Partition, start: Int64, end: Int64, gaps: GapList }).openapi("PartitionRange");
 export type PartitionRange = z.infer<typeof PartitionRange>;
 
 const KeySearch = z
@@ -79,7 +81,9 @@ export const RecordPage = z
   .object({
     records: z.array(TopicRecord),
     cursor: z.string().describe("The cursor that continues after these records. Any broker accepts it."),
-    remaining: Int64.describe("The number of offsets beyond the cursor in the direction of reading. It is 0 at the end."),
+    remaining: Int64.describe(
+      "The number of offsets beyond the cursor in the direction of reading, without gaps. It is 0 only at the end.",
+    ),
     scanned: z.object({
       records: Count,
       bytes: Count,

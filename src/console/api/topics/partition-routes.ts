@@ -1,16 +1,19 @@
 /** The HTTP routes for the partitions of a topic. */
 
 import { createRoute } from "@hono/zod-openapi";
+import { countBigRecords } from "../../../base/offset-gaps.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { keyOf } from "../../../client/admin/groups/group-view.ts";
 import { readPlaces } from "../../../client/admin/groups/partition-bounds.ts";
 import { deleteRecords, growTopic } from "../../../client/admin/topic-changes.ts";
 import { emptyTopic, planEmptying } from "../../../client/admin/topics/empty-topic.ts";
+import { readGaps } from "../../../client/admin/topics/read-gaps.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { type ApiRouter, answers, body, PROBLEMS, TopicPath } from "../api-router.ts";
+import { showGaps } from "../records/gap-schema.ts";
 import { change, refuseRowLosses } from "./topic-problems.ts";
 import {
   EmptiedTopic,
@@ -48,12 +51,14 @@ export function addPartitionRoutes(api: ApiRouter): void {
       // The rows of a leader that does not respond have null as offsets.
       const read = (place: bigint) => readPlaces(kafka, [page], place, () => {});
       const [starts, ends] = await Promise.all([read(EARLIEST), read(LATEST)]);
+      const gaps = await readGaps(kafka, page, (partition) => ends.get(keyOf({ topic: page.name, partition })));
       const items = page.partitions.map(({ partition, leaderId, leaderEpoch }) => ({
         partition,
         owner: leaderId < 0 ? null : leaderId,
         leaderEpoch,
         startOffset: starts.get(keyOf({ topic: page.name, partition }))?.toString() ?? null,
         endOffset: ends.get(keyOf({ topic: page.name, partition }))?.toString() ?? null,
+        ...showGaps(gaps.get(partition)),
       }));
       return context.json({ items, total: topic.partitions.length }, 200);
     },
@@ -93,12 +98,17 @@ export function addPartitionRoutes(api: ApiRouter): void {
       const { topic, partition } = context.req.valid("param");
       const before = BigInt(context.req.valid("json").before);
       const { kafka } = context.var;
-      const readStart = async () => (await readOffsets(kafka, await readTopic(kafka, topic), EARLIEST)).get(partition);
-      const formerStart = await tryInTime(kafka.options.clock, readStart());
+      const readFormer = async () => {
+        const info = await readTopic(kafka, topic);
+        const gaps = await readGaps(kafka, info, (each) => (each === partition ? before : 0));
+        return { start: (await readOffsets(kafka, info, EARLIEST)).get(partition), gaps: gaps.get(partition) };
+      };
+      const former = await tryInTime(kafka.options.clock, readFormer());
       const start = await change(context.var, { fields: { "offset-out-of-range": "before" } }, () =>
         deleteRecords(kafka, topic, partition, before),
       );
-      return context.json({ startOffset: String(start), deleted: formerStart === undefined ? null : String(start - formerStart) }, 200);
+      const deleted = former?.start === undefined ? null : String(countBigRecords(former.start, start, former.gaps));
+      return context.json({ startOffset: String(start), deleted }, 200);
     },
   );
 }

@@ -1,7 +1,9 @@
 /** New records as they arrive. The broker skips what a person could not read anyway, and the list keeps only the newest. */
+
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
 import { ApiError, apiUrl, Button, Empty, ErrorNotice, fetchApi, formatCount, formatInteger, type Query, StatusBadge } from "../kit/kit.ts";
+import { countBetween } from "../topics/count-between.ts";
 import { ExportButton } from "./export-dialog.tsx";
 import { RecordList } from "./record-list.tsx";
 import { recordsPath } from "./record-urls.ts";
@@ -63,7 +65,7 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
       setSeen(({ records, received, skipped }) => ({
         records: [...page.records.toReversed(), ...records].slice(0, MAX_LISTED),
         received: received + page.records.length,
-        skipped: page.skipped.reduce((sum, { start, end }) => sum + BigInt(end) - BigInt(start), skipped),
+        skipped: page.skipped.reduce((sum, { start, end, gaps }) => sum + countBetween(start, end, gaps), skipped),
       }));
     };
     source.addEventListener("problem", ({ data }) => {

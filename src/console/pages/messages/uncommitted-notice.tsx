@@ -1,7 +1,9 @@
 /** Says that records are hidden behind open transactions, and names the oldest of these. */
+
 import type { OpenTransaction, OpenTransactionList } from "../../api/groups/group-schemas.ts";
 import type { PartitionRange } from "../../api/records/record-schemas.ts";
 import { Button, Command, formatCount, formatDuration, Notice, UserText, useApi } from "../kit/kit.ts";
+import { countBetween } from "../topics/count-between.ts";
 
 /** A younger transaction is ordinary, and needs no remedy. */
 const OLD_MS = 60_000;
@@ -24,7 +26,7 @@ interface UncommittedProps {
 
 export function UncommittedNotice({ topic, ranges, title, onShow }: UncommittedProps) {
   const open = useOldestTransaction(topic, ranges);
-  const count = ranges.reduce((sum, { start, end }) => sum + BigInt(end) - BigInt(start), 0n);
+  const count = ranges.reduce((sum, { start, end, gaps }) => sum + countBetween(start, end, gaps), 0n);
   const isOld = open !== undefined && open.ageMs >= OLD_MS;
   const waiting = `${formatCount(`${count}`, "record waits", "records wait")} behind an open transaction`;
   return (

@@ -28,6 +28,7 @@ import {
   useServerEvent,
 } from "../kit/kit.ts";
 import { ThroughputChart } from "../overview/history-charts.tsx";
+import { countBetween } from "./count-between.ts";
 import { MissingStats } from "./notices.tsx";
 import { AddPartitionsDialog, DeleteRecordsDialog } from "./topic-dialogs.tsx";
 import { TopicFrame } from "./topic-frame.tsx";
@@ -74,8 +75,8 @@ function Throughput({ name }: { name: string }) {
   );
 }
 
-const spanOf = ({ startOffset, endOffset }: PartitionRow): bigint | null =>
-  startOffset === null || endOffset === null ? null : BigInt(endOffset) - BigInt(startOffset);
+const spanOf = ({ startOffset, endOffset, gaps }: PartitionRow): bigint | null =>
+  startOffset === null || endOffset === null ? null : countBetween(startOffset, endOffset, gaps);
 
 const COLUMNS: readonly Column<PartitionRow>[] = [
   { title: "Partition", cell: (row) => row.partition },

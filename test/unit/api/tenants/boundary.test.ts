@@ -97,7 +97,7 @@ function* listCases(ofTopics: Owner, ofGroups: Owner): Generator<Case> {
     }
   }
   for (const { name: title, rule, write } of CALL_RULES) {
-    for (const unknownTaggedFields of write(topic, `${ofGroups.prefix}g`))
+    for (const unknownTaggedFields of write(topic, `${ofGroups.prefix}g`, ofTopics.topicId))
       yield { title, rule, api: describeClusterApi, version: 2, request: newDescribeClusterRequest({ unknownTaggedFields }) };
   }
 }

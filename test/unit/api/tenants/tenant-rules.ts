@@ -1,10 +1,12 @@
 /** The rule for tenants of each API and of each of Weir's own calls. `boundary.test.ts` fails for one that is served and is missing here. */
+
 import { BALANCE_CALL } from "../../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL, EVENTS_CALL, FORMAT_CALL } from "../../../../src/protocol/broker-report.ts";
 import { REPORT_CALL } from "../../../../src/protocol/bug-report/report-call.ts";
 import { CLIENTS_CALL } from "../../../../src/protocol/clients/clients-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { DELETED_TOPICS_CALL } from "../../../../src/protocol/deleted-topics.ts";
+import { GAPS_CALL } from "../../../../src/protocol/lag/gaps-call.ts";
 import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
 import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/lag/transaction-abort.ts";
 import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
@@ -46,8 +48,13 @@ export const API_RULES: ReadonlyMap<string, Rule> = new Map(
 );
 
 /** `ask` gets the names of a topic and of a group. */
-function ofCall<Question>(name: string, call: OwnCall<Question, unknown>, rule: Rule, ask: (topic: string, group: string) => Question[]) {
-  return { name, call, rule, write: (topic: string, group: string) => ask(topic, group).map(call.request.write) };
+function ofCall<Question>(
+  name: string,
+  call: OwnCall<Question, unknown>,
+  rule: Rule,
+  ask: (topic: string, group: string, topicId: string) => Question[],
+) {
+  return { name, call, rule, write: (topic: string, group: string, topicId: string) => ask(topic, group, topicId).map(call.request.write) };
 }
 
 const get = (target: string) => ({ method: "GET", target, body: new Uint8Array() });
@@ -73,6 +80,7 @@ export const CALL_RULES = [
     { group, span: { endStep: 0, steps: 1 } },
   ]),
   ofCall("lag", GROUP_LAG_CALL, "filtered", (_topic, group) => [{ groups: [group], hasPartitions: true }]),
+  ofCall("gaps", GAPS_CALL, "filtered", (_topic, _group, topicId) => [{ topicId, partitions: [0] }]),
   ofCall("findings of lag", LAG_FINDINGS_CALL, "filtered", () => [null]),
   ofCall("open transactions", OPEN_TRANSACTIONS_CALL, "filtered", (topic) => [{ topics: null }, { topics: [topic] }]),
   ofCall("outcome of a transaction", TRANSACTION_OUTCOME_CALL, "filtered", (topic) => [{ topic, partition: 0, firstOffset: 0 }]),

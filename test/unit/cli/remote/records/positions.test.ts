@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { explainZone, parsePlace, refuseTimeAsOffset } from "../../../../../src/cli/remote/records/positions.ts";
+import { explainZone, parsePlace, parseTime, refuseTimeAsOffset } from "../../../../../src/cli/remote/records/positions.ts";
 
 const parse = (text: string) => parsePlace("--from", text, 10_000_000);
 const withRemedy = (remedy: string) => expect.objectContaining({ code: "usage", remedy: expect.stringContaining(remedy) });
@@ -25,6 +25,13 @@ test.each([
   ["@9999999999999999", "a time such as"],
 ])("%s is no time", (text, remedy) => {
   expect(() => parse(text)).toThrow(withRemedy(remedy));
+});
+
+test("a place can be a time of day or the output of date, and only a delivery looks ahead", () => {
+  expect(["01:00Z", "Thu Jan  1 01:00:00 UTC 1970"].map(parse)).toEqual(Array(2).fill({ kind: "place", timestamp: 3_600_000n }));
+  expect(parseTime("--deliver-at", "01:00Z", 10_000_000, { isFuture: true })).toBe(90_000_000n);
+  expect(() => parseTime("--deliver-at", "-1h", 10_000_000, { isFuture: true })).toThrow("--deliver-at");
+  expect(() => parse("Thu Jan  1 01:00:00 CST 1970")).toThrow("--from");
 });
 
 test("a time without a zone is explained", () => {

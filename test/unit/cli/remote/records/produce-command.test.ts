@@ -2,7 +2,8 @@ import { expect, test } from "bun:test";
 import { parseDelivery } from "../../../../../src/cli/remote/records/produce-command.ts";
 
 test("the time of delivery becomes a header of decimal milliseconds", () => {
-  const headers = (args: Parameters<typeof parseDelivery>[0]) => parseDelivery(args)(1000n).map(({ key, value }) => `${key}=${value}`);
+  const headers = (args: Parameters<typeof parseDelivery>[0]) =>
+    parseDelivery(args, 1000, () => {})(1000n).map(({ key, value }) => `${key}=${value}`);
   expect(headers({})).toEqual([]);
   expect(headers({ delayMs: 500 })).toEqual(["weir.deliver-at=1500"]);
   expect(headers({ deliverAt: "2026-01-01T00:00:00Z" })).toEqual(["weir.deliver-at=1767225600000"]);

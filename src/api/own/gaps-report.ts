@@ -1,0 +1,22 @@
+/** Reports the gaps in a topic's offsets to a client that may describe the topic. It opens no partition. */
+import { findGaps } from "../../partition/offset-gap.ts";
+import { GAPS_CALL, type GapsReport, type GapsRequest } from "../../protocol/lag/gaps-call.ts";
+import { getVisibility, type OwnService } from "./own-service.ts";
+
+export const GAPS_SERVICE: OwnService<GapsRequest, GapsReport> = {
+  call: GAPS_CALL,
+  permission: "per-resource",
+  isBare: true,
+  answer(services, { topicId, partitions }, context) {
+    const { image } = services.metadata;
+    const topic = image.getTopicById(topicId);
+    if (topic === undefined || !getVisibility(services, context)(topic.name)) return { partitions: [] };
+    return {
+      partitions: [...new Set(partitions)].flatMap((partition) => {
+        const view = image.getPartition(topicId, partition);
+        const gaps = view && findGaps(services.partitions.find(topicId, partition), view);
+        return gaps === undefined ? [] : [[partition, gaps] as const];
+      }),
+    };
+  },
+};

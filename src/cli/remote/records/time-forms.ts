@@ -1,0 +1,39 @@
+/** Reads the times that people type or paste: a time of day, and the output of `date`. `positions.ts` parses all times through it. */
+import { invalidValue } from "../../../base/trouble.ts";
+
+const DAY_MS = 86_400_000;
+const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+const TIME_OF_DAY = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))? ?(Z|UTC)?$/i;
+const CLOCK = String.raw`(?<clock>\d\d:\d\d:\d\d(?: [AP]M)?) (?<zone>\S+)`;
+/** "Tue Jan 5 14:00:00 UTC 2027" of `date`, and "Tue, 05 Jan 2027 14:00:00 +0000" of `date -R`. */
+const DATE_OUTPUTS = [
+  new RegExp(String.raw`^\w{3} (?<month>\w{3}) +(?<day>\d\d?) ${CLOCK} (?<year>\d{4})$`),
+  new RegExp(String.raw`^\w{3},? +(?<day>\d\d?) (?<month>\w{3}) (?<year>\d{4}) ${CLOCK}$`),
+];
+
+export const isTimeOfDay = (text: string): boolean => TIME_OF_DAY.test(text);
+
+/** The last moment with this time of day, or the next one. Without a zone it is local. */
+export function tryParseTimeOfDay(text: string, nowMs: number, isFuture: boolean): number | undefined {
+  const [, hours, minutes, seconds = "0", zone] = TIME_OF_DAY.exec(text) ?? [];
+  if (hours === undefined) return undefined;
+  const clock = [Number(hours), Number(minutes), Number(seconds), 0] as const;
+  const date = new Date(nowMs);
+  const todayMs = zone === undefined ? date.setHours(...clock) : date.setUTCHours(...clock);
+  if (todayMs > nowMs === isFuture) return todayMs;
+  const days = isFuture ? 1 : -1;
+  // A local day can have 23 or 25 hours.
+  return zone === undefined ? date.setDate(date.getDate() + days) : todayMs + days * DAY_MS;
+}
+
+/** Gives the time in the form "2027-01-05 14:00:00 UTC". Throws Trouble "usage". */
+export function tryRewriteDateOutput(option: string, text: string): string | undefined {
+  const parts = DATE_OUTPUTS.map((form) => form.exec(text.trim())?.groups).find((groups) => groups !== undefined);
+  const { year = "", month = "", day = "", clock = "", zone = "" } = parts ?? {};
+  if (!MONTHS.includes(month)) return undefined;
+  // CST is the name of a zone in America and of one in China.
+  if (!/^(?:UTC|GMT|[+-]\d\d(?:\d\d)?)$/.test(zone))
+    throw invalidValue(option, text, `names of zones such as ${zone} are not unique; use the output of \`date -R\` or \`date -u\``);
+  const offset = /^[+-]/.test(zone) ? zone.padEnd(5, "0") : zone;
+  return `${year}-${String(MONTHS.indexOf(month) + 1).padStart(2, "0")}-${day.padStart(2, "0")} ${clock} ${offset}`;
+}

@@ -1,0 +1,31 @@
+/** Asks the leaders of a topic for the gaps in its offsets, which a count of records must leave out (`base/offset-gaps.ts`). */
+import { GAP_STEP, type Gap } from "../../../base/offset-gaps.ts";
+import { ignoreTrouble } from "../../../base/trouble.ts";
+import { GAPS_CALL } from "../../../protocol/lag/gaps-call.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { askBroker } from "../../own-calls.ts";
+
+/** By partition. */
+export type TopicGaps = ReadonlyMap<number, readonly Gap[]>;
+
+interface LedTopic {
+  readonly topicId: string | null | undefined;
+  readonly partitions: readonly { readonly partition: number; readonly leaderId: number }[];
+}
+
+/**
+ * Asks only about partitions whose end is high enough for a gap, so most topics cost no request. A server that does not tell, such as
+ * Apache Kafka, counts as having no gaps.
+ */
+export async function readGaps(
+  client: Pick<KafkaClient, "broker">,
+  { topicId, partitions }: LedTopic,
+  getEnd: (partition: number) => bigint | number | undefined,
+): Promise<TopicGaps> {
+  if (!topicId) return new Map();
+  const long = partitions.filter(({ partition, leaderId }) => leaderId >= 0 && (getEnd(partition) ?? 0) >= GAP_STEP);
+  const ask = async ([leaderId, led]: [number, typeof long]) =>
+    askBroker(await client.broker(leaderId), GAPS_CALL, { topicId, partitions: led.map(({ partition }) => partition) });
+  const reports = await Promise.all([...Map.groupBy(long, ({ leaderId }) => leaderId)].map((each) => ask(each).catch(ignoreTrouble)));
+  return new Map(reports.flatMap((report) => report?.partitions ?? []));
+}

@@ -1,0 +1,23 @@
+/** Weir's own request for the gaps in the offsets of a topic's partitions. Brokers of earlier releases do not know it. */
+import type { Gap } from "../../base/offset-gaps.ts";
+import { checked, json, ownCall } from "../own-tags.ts";
+
+export interface GapsRequest {
+  /** The id is the same with and without a tenant's prefix. */
+  readonly topicId: string;
+  readonly partitions: readonly number[];
+}
+
+export interface GapsReport {
+  /** Only partitions with gaps. */
+  readonly partitions: readonly (readonly [partition: number, gaps: readonly Gap[]])[];
+}
+
+export const GAPS_CALL = ownCall<GapsRequest, GapsReport>(
+  10_143,
+  checked(({ topicId, partitions }) => ({
+    topicId: typeof topicId === "string" ? topicId : "",
+    partitions: Array.isArray(partitions) ? partitions.filter(Number.isInteger) : [],
+  })),
+  json(),
+);
