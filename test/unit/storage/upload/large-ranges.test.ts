@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import type { LocalStorageOptions } from "../../../../src/storage/local-storage.ts";
+import { tryReadUploadProof } from "../../../../src/storage/upload/object-keys.ts";
 import { drive, makeBatch, openStream, openWorld, settleTurns, TOPIC_A, tryAppendBatch } from "../storage-harness.ts";
 
 async function open(storage: Partial<LocalStorageOptions> = {}) {
@@ -39,6 +40,25 @@ test("large ranges are alone and small ones share an object, all in one slot; th
   expect([metadata.slotCount, wal.usedBlocks]).toEqual([3, 0]);
   await clock.advance(60_000);
   expect(metadata.slotCount).toBe(3);
+});
+
+test("a key names the slot that was known at the last cut which its commit completes", async () => {
+  const { append, waitInterval, metadata } = await open();
+  for (const [slot, ...kibibytes] of [
+    [5, 1],
+    [6, 8, 8],
+    [7, 1],
+  ]) {
+    await append(...kibibytes);
+    metadata.slot = slot!;
+    await waitInterval();
+  }
+  expect(metadata.commits.map(({ objectKey }) => tryReadUploadProof(objectKey))).toEqual([
+    { slot: 5, endsCut: true },
+    { slot: 5, endsCut: false },
+    { slot: 5, endsCut: false },
+    { slot: 7, endsCut: true },
+  ]);
 });
 
 test("a flush moves a position that the last cut has left behind", async () => {
