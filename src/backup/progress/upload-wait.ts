@@ -79,7 +79,18 @@ export class UploadWait {
     // The topic was deleted meanwhile, or the uploads could not be followed.
     const isCutOff = (stream: StreamId): boolean =>
       later.getEnd(stream) !== cluster.log.image.getPartitionState(stream.topicId, stream.partition)?.committedEndOffset;
-    return [...open, ...partitions.filter(isCutOff)];
+    return [...open, ...partitions.filter(isCutOff), ...this.#listCreated()];
+  }
+
+  /** The partitions that were created between the point's image and the slot. They may hold output, and the point cannot have them. */
+  #listCreated(): readonly OwnedPartition[] {
+    const { base } = this.#options.later;
+    return [...this.#image.topics()]
+      .filter((topic) => !topic.isInternal && hasOwnTransactions(this.#image, topic))
+      .flatMap(({ topicId, name: topic, partitions }) =>
+        partitions.map(({ ownerNodeId: nodeId, ownerWalId: walId }, partition) => ({ topicId, topic, partition, nodeId, walId })),
+      )
+      .filter(({ topicId, partition }) => base.getPartitionState(topicId, partition) === undefined);
   }
 
   /** Those that can hold output. */

@@ -168,6 +168,18 @@ test("a topic that is deleted before its upload is listed", async () => {
   expect((await complete(remove, () => upload("app-repartition", "v"))).listed).toEqual([{ nodeId: 2, topics: ["out"], topicCount: 1 }]);
 });
 
+test("a partition that is created before a changelog is taken is listed, because the point lacks its output", async () => {
+  const { upload, complete, apply, idOf } = await openScene();
+  const result = await complete(
+    () => apply({ type: "partitions-added", topicId: idOf("out"), placements: [{ nodeId: 2, walId: "wal-2", count: 1 }] }),
+    () => upload("app-changelog", "state"),
+    () => upload("out", "output"),
+    () => upload("app-changelog", "later state"),
+    () => upload("out", "output of the state"),
+  );
+  expect(result.listed).toContainEqual({ nodeId: 2, topics: ["out"], topicCount: 1 });
+});
+
 test("the key of an upload names its slot in letters, and keys of release 0.2.0 name none", () => {
   const key = `data/1-wal-1-${NONCE}`;
   expect(uploadKey(key, { slot: 120, endsCut: true })).toBe(`${key}-cutbca`);
