@@ -81,8 +81,15 @@ async function isDue(backup: Backup, { keepMs, nowMs }: PruneOptions): Promise<b
 function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs: number): void {
   // Release 0.2.0 does not store its `--keep`. It was at least the age that a point above the floor had reached.
   const unstated = all.findLast((point) => point.keepMs === undefined);
+  // A schedule may create daily without `--keep`, and weekly with it. A daily point then counts with the last weekly `--keep`.
+  const inherited = new Map<Point, number | undefined>();
+  let lastKeepMs: number | undefined;
+  for (const point of all) {
+    lastKeepMs = point.keepMs ?? lastKeepMs;
+    inherited.set(point, lastKeepMs);
+  }
   const getPlannedMs = (point: Point): number => {
-    if (point.keepMs !== undefined) return point.keepMs ?? Number.POSITIVE_INFINITY;
+    if (point.keepMs !== undefined) return inherited.get(point) ?? Number.POSITIVE_INFINITY;
     return point.number < unstated!.floor ? 0 : unstated!.timeMs - point.timeMs;
   };
   if (expired.filter((point) => getPlannedMs(point) > keepMs).length <= all.length - expired.length) return;

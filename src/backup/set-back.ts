@@ -32,7 +32,10 @@ export async function refuseSetBack(cluster: AuditedCluster, backup: Backup, pre
   if (newcomers.length === 0 && image.brokers().length === incarnations.length) return true;
 
   const markerKey = setBackKey(previous.number);
-  if ((await backup.store.head(markerKey)) !== undefined) throw refusal;
+  if ((await backup.store.head(markerKey)) !== undefined) {
+    const remedy = `${refusal.remedy}. If an earlier command was only given a copy of the bucket by mistake, delete ${markerKey} in the backup`;
+    throw mistake("backup-set-back", message, remedy);
+  }
   try {
     if (!newcomers.some(({ brokerEpoch }) => brokerEpoch <= slot) && !(await contradicts(cluster, backup, previous, world))) return true;
   } catch (error) {

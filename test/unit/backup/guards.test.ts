@@ -102,7 +102,7 @@ describe.each(["this release", "release 0.2.0"])("with daily points of %s", (rel
   async function openSchedule() {
     const base = await AuditedWorld.open(1);
     const vault = new Vault(base.clock);
-    const create = async (afterDays: number, keepMs: number) => {
+    const create = async (afterDays: number, keepMs: number | undefined) => {
       base.clock.wallOffsetMs += afterDays * DAY_MS;
       return (await base.drive(vault.create(base.bucket, { keepMs }))).point;
     };
@@ -121,6 +121,16 @@ describe.each(["this release", "release 0.2.0"])("with daily points of %s", (rel
     }
     expect(await vault.listNumbers()).toHaveLength(13);
     expect(await vault.prune({ keepMs: 360_000, isLossAccepted: true })).toMatchObject({ points: 12 });
+  });
+
+  test("a schedule that passes --keep only in some of its runs needs no consent", async () => {
+    const { vault, create } = await openSchedule();
+    for (let round = 0; round < 2; round++) {
+      await create(1, 5 * DAY_MS);
+      await vault.prune({ keepMs: 5 * DAY_MS });
+      for (let day = 0; day < 14; day++) await create(1, undefined);
+    }
+    expect((await vault.prune({ keepMs: 5 * DAY_MS }))?.points).toBeGreaterThan(10);
   });
 
   test("the schedule needs no consent, also after an outage and a run that was killed before its pruning", async () => {
