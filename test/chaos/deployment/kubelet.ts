@@ -18,7 +18,7 @@ import { readSecret, syncVolumes } from "./pod-volumes.ts";
 
 const POLL_MS = 400;
 const SYNC_MS = 5_000;
-const BACK_OFF_MS = 5_000;
+const BACK_OFF_MS = 10_000;
 const ZONE_LABEL = "topology.kubernetes.io/zone";
 
 export interface KubeletOptions {
@@ -199,8 +199,10 @@ export class Kubelet {
     const terminated = { exitCode: host.exitCodes.at(-1)!, message: host.log().slice(-2000) };
     if (!this.expectedExitCodes.has(terminated.exitCode)) throw new Error(`it ended with ${terminated.exitCode}:\n${terminated.message}`);
     await this.#reportContainer(pod, false, { state: { waiting: { reason: "CrashLoopBackOff" } }, lastState: { terminated } });
-    // The kubelet restarts a container at once the first time.
-    if (pod.restartCount++ > 0) await Bun.sleep(BACK_OFF_MS);
+    // The kubelet restarts a container at once the first time, and then doubles its wait.
+    const dueMs = performance.now() + (pod.restartCount === 0 ? 0 : BACK_OFF_MS * 2 ** (pod.restartCount - 1));
+    pod.restartCount++;
+    while (this.#isWanted(pod) && performance.now() < dueMs) await Bun.sleep(POLL_MS);
   }
 
   async #reportContainer(pod: RunningPod, isReady: boolean, states: Manifest): Promise<void> {
