@@ -74,7 +74,7 @@ const partitionCopy = {
     directWriteAgeMs: 300,
     watchedMs: 5_000,
     doubtMs: 700,
-    gaps: [[5, 4294967301]],
+    gaps: [[5, 4294967301] as const],
     hasOpenTransaction: false,
     problem: { code: "slow", message: "no answer", remedy: "wait", topic: "orders", group: "g" },
   },
