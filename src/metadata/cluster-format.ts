@@ -47,6 +47,8 @@ export const FORMAT_LEVELS = {
   tableSchemas: 16,
   /** Topics that check values against their schemas. An older release would store any value. */
   schemaCheck: 16,
+  /** Topics that a tenant shares with another one. An older release would reject their readers, and would rename them wrongly. */
+  sharedTopics: 17,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));
