@@ -17,7 +17,7 @@ export class ImageCommittedRanges implements CommittedRangesPort {
     this.#pages = pages;
   }
 
-  get slot(): number {
+  get imageSlot(): number {
     return this.#log.image.slot;
   }
 

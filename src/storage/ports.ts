@@ -129,7 +129,7 @@ export interface ObjectCommitPort {
 
 export interface CommittedRangesPort {
   /** The newest slot of the metadata log that the answers are from. */
-  readonly slot?: number;
+  readonly imageSlot?: number;
   /** The committed range that contains `offset`; else the first above it; undefined when none. It may be a page. */
   findRange(stream: StreamId, offset: number): CommittedRange | undefined;
   /** All committed ranges in offset order, as the image has them. Some may be pages. */

@@ -46,7 +46,7 @@ export interface UploaderOptions {
   readonly clock: Clock;
   readonly store: ObjectStore;
   readonly commits: ObjectCommitPort;
-  readonly ranges: Pick<CommittedRangesPort, "getOwner" | "getCommittedEnd" | "slot">;
+  readonly ranges: Pick<CommittedRangesPort, "getOwner" | "getCommittedEnd" | "imageSlot">;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly storeUsage?: StoreUsage;
@@ -305,7 +305,7 @@ export class Uploader {
     this.#isPositionOwed = advances && plans.length > 1 && groupedCount === plans.length;
     if (this.#isPositionOwed) this.#startTimer();
     const earlierSlot = this.#lastCutSlot;
-    if (advances) this.#lastCutSlot = options.ranges.slot ?? 0;
+    if (advances) this.#lastCutSlot = options.ranges.imageSlot ?? 0;
     let groupBytes = 0;
     plans.forEach((plan, i) => {
       const isLastOfCut = i === plans.length - 1;

@@ -59,7 +59,7 @@ export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, Co
   readonly commits: ObjectCommit[] = [];
   walCommitted: WalPosition | undefined;
   walId = "";
-  slot = 0;
+  imageSlot = 0;
   writtenOff: string[] = [];
   /** Each commit takes up to this before it is applied, and its answer up to this. */
   maxCommitMs = 0;

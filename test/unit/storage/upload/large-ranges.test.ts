@@ -50,7 +50,7 @@ test("a key names the slot that was known at the last cut which its commit compl
     [7, 1],
   ]) {
     await append(...kibibytes);
-    metadata.slot = slot!;
+    metadata.imageSlot = slot!;
     await waitInterval();
   }
   expect(metadata.commits.map(({ objectKey }) => tryReadUploadProof(objectKey))).toEqual([
