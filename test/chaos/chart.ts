@@ -163,11 +163,14 @@ async function runUnderLoad(cluster: Cluster): Promise<string[]> {
     };
     for (const [title, step] of Object.entries(steps)) {
       await clients.begin();
+      // A killed broker refuses connections. Its clients must still deliver every record.
+      if (step === killContainer) await clients.beginOutage();
       await step(cluster, clients);
       await clients.markFault();
       await clients.probe(PROBE_LIMIT_MS);
       await waitUntil("every partition accepts writes", async () => (await clients.figures()).accepting === PARTITIONS);
       await waitUntil("the groups read on", async () => (await clients.figures()).groupsReadOn);
+      await clients.endOutage();
       const { pauseMs, groupPauseMs } = await clients.figures();
       say(`${title}; longest pause of a partition: ${Math.round(pauseMs)} ms, of a group: ${Math.round(groupPauseMs)} ms`);
     }
