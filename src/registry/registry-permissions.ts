@@ -106,7 +106,8 @@ export class RegistryPermissions {
     const caller = this.#caller;
     if (caller === "broker") return;
     if (this.#authorizer.isAllowed(caller, Operation.ALTER_CONFIGS, AclResource.CLUSTER, CLUSTER_NAME, false, API_NAME)) return;
-    throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${what}. That needs ALTER_CONFIGS on the cluster.`);
+    const remedy = this.#names.member === undefined ? "" : " No member of a tenant has that, so ask an operator of the cluster.";
+    throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${what}. That needs ALTER_CONFIGS on the cluster.${remedy}`);
   }
 
   #mayAsImport(caller: Who, action: Action, subject: string): boolean {

@@ -5,7 +5,7 @@
  * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. Members call it
  * `orders-value`, and others `shop.orders-value`. These names are only convenience: `registry-permissions.ts` decides by the stored name.
  */
-import type { ConfigSource } from "../metadata/maps/metadata-map.ts";
+import type { ConfigSource, ResourceSource } from "../metadata/maps/metadata-map.ts";
 import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import type { Caller } from "./cluster/registry-call.ts";
@@ -30,11 +30,11 @@ export class TenantSubjects {
   readonly member: string | undefined;
   /** The context of the caller's subjects. */
   readonly home: string;
-  readonly #image: ConfigSource;
+  readonly #image: ConfigSource & ResourceSource;
   readonly #hasStoredNames: boolean;
 
   /** `hasStoredNames`: as in `RegistryRequest`. */
-  constructor(image: ConfigSource, caller: Caller, hasStoredNames = false) {
+  constructor(image: ConfigSource & ResourceSource, caller: Caller, hasStoredNames = false) {
     this.#image = image;
     this.member = caller === "broker" ? undefined : findTenantOfMember(image, caller.principal)?.name;
     this.home = this.member === undefined ? DEFAULT_CONTEXT : toTenantContext(this.member);
@@ -44,6 +44,10 @@ export class TenantSubjects {
   findTenant(subject: string): string | undefined {
     const { context, name } = splitSubject(subject);
     return context === DEFAULT_CONTEXT ? this.findTenantOfTopic(toResource(name)) : TENANTS.get(this.#image, context.slice(1))?.name;
+  }
+
+  listTenants(): string[] {
+    return [...TENANTS.resources(this.#image)].sort();
   }
 
   findTenantOfTopic(topic: string): string | undefined {

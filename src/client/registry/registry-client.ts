@@ -100,6 +100,11 @@ export class RegistryClient {
     return this.#list("/contexts", {}, Names, NAMES_OF_A_PAGE, String);
   }
 
+  /** Other registries than Weir's answer 404. */
+  listTenants(): Promise<string[]> {
+    return this.#request("GET", "/v1/metadata/tenants", {}, Names);
+  }
+
   /** With their texts. Older registries answer 404. */
   listSchemas({ prefix, deleted, latestOnly }: ListOptions & { readonly latestOnly?: boolean } = {}): Promise<SubjectVersion[]> {
     const query = { subjectPrefix: prefix, deleted, latestOnly };

@@ -22,6 +22,11 @@ const ROOT_ROUTES: Routes = {
     id: "",
   }),
   "GET /v1/metadata/version": ({ release }) => release,
+  // An import asks, so that it leaves their subjects and settings alone.
+  "GET /v1/metadata/tenants": ({ permissions, names }) => {
+    permissions.demandCluster("import schemas");
+    return names.listTenants();
+  },
 };
 
 /** The parameters of all routes. Python's client writes two of them with an underscore. */

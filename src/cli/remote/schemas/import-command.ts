@@ -11,6 +11,7 @@ import { openRegistry } from "./open-registry.ts";
 export interface ImportRequest {
   readonly from: string;
   readonly fromConfig?: string;
+  readonly tenant?: string;
   readonly dryRun: boolean;
   readonly skipConflicts: boolean;
   readonly keepImportMode: boolean;
@@ -26,9 +27,10 @@ function renderReport({ output }: BrokerSession, { source, plan }: PreparedImpor
     ...[...configs].map(([subject, config]) => ({ change: "configure", subject, value: JSON.stringify(config) })),
     ...[...modes].map(([subject, mode]) => ({ change: "set mode", subject, value: mode ?? "inherited" })),
   ];
-  const subjects = new Set(source.versions.map(({ subject }) => subject)).size;
+  const all = [...source.versions, ...source.conflicts];
+  const subjects = new Set(all.map(({ subject }) => subject)).size;
   const counts = { imports: plan.additions.length, deletions: plan.deletions.length, settings: configs.size + modes.size };
-  const summary = { subjects, versions: source.versions.length, ...counts };
+  const summary = { subjects, versions: all.length, ...counts };
   if (output === "json") return renderJson({ ...summary, conflicts, changes: result === "dry run" ? changes : undefined, result });
   const renderRows = (columns: readonly string[], rows: readonly object[]): string =>
     rows.length === 0
@@ -57,11 +59,11 @@ export async function importRegistry(session: BrokerSession, request: ImportRequ
   if (source.name === target.name) throw usage("--from and --schema-registry name the same registry", "leave --schema-registry out");
   const show = makeProgress(clock, PROGRESS_EVERY_MS);
   const progress: Progress = (step, done, total) => show(`weir: ${step}: ${done} of ${total}`);
-  const options = { source, target, staysInImport: request.keepImportMode, progress };
+  const options = { source, target, tenant: request.tenant, staysInImport: request.keepImportMode, progress };
   const prepared = await prepareImport(options);
   const { conflicts, warnings } = prepared.plan;
   for (const warning of warnings) session.warn(escapeControls(warning));
-  if (prepared.source.versions.length === 0)
+  if (prepared.source.versions.length + conflicts.length === 0)
     session.warn(`${source.name} shows no subjects. Check the URL, and the permissions of its user`);
   const isRefused = conflicts.length > 0 && !request.skipConflicts;
   if (!request.dryRun && !isRefused) await runImport(options, prepared, watchForStop(clock));
@@ -70,6 +72,8 @@ export async function importRegistry(session: BrokerSession, request: ImportRequ
   throw nonRetryable(
     "import-conflict",
     `nothing was changed, because of ${counted(conflicts.length, "conflict")}`,
-    "delete the target's conflicting versions permanently, or leave the source's out with --skip-conflicts",
+    prepared.source.roots.has("") || request.tenant !== undefined
+      ? "delete the target's conflicting versions permanently, or leave the source's out with --skip-conflicts"
+      : "import into a tenant with --tenant, which has ids of its own, or leave these versions out with --skip-conflicts",
   );
 }

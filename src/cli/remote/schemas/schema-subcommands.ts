@@ -100,6 +100,7 @@ export function addSchemaSubcommands(program: Command, run: Run): void {
   withRegistryOption(addRemote(schema, "import", "copy another registry with its ids; can be repeated to catch up"), "the brokers' own")
     .requiredOption("--from <url>", "the registry to copy; it is only read")
     .option("--from-config <file>", "a properties file for it: basic.auth.user.info, bearer.auth.token, ssl.*")
+    .option("--tenant <name>", "put the subjects and settings into this tenant, and change nothing outside it")
     .option("--dry-run", "only show the changes and the conflicts", false)
     .option("--skip-conflicts", "leave out versions that conflict with the target's, instead of changing nothing", false)
     .option("--keep-import-mode", "leave the target in IMPORT mode, because the source still assigns ids", false)

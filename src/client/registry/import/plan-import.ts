@@ -6,14 +6,8 @@ import { SCHEMA_TYPES } from "../../../schema/schema.ts";
 import { findSubjectFault } from "../../../schema/subject-names.ts";
 import type { Schema } from "../answers.ts";
 import { getContextScope, qualifyReference } from "../registry-client.ts";
+import type { Conflict, ImportSource } from "./narrow-import.ts";
 import type { RegistryCopy, StoredVersion } from "./read-registry.ts";
-
-export interface Conflict {
-  readonly subject: string;
-  readonly version: number;
-  readonly id: number;
-  readonly reason: string;
-}
 
 export interface ImportPlan {
   /** Each comes after those that it refers to. The highest id is first, so an interrupted import leaves the target's next id above all. */
@@ -99,7 +93,7 @@ class Outcome {
   }
 }
 
-function planVersions(source: RegistryCopy, target: RegistryCopy) {
+function planVersions(source: ImportSource, target: RegistryCopy) {
   const outcome = new Outcome();
   for (const version of target.versions) outcome.add(version);
   const before = new Map(outcome.versions);
@@ -108,6 +102,10 @@ function planVersions(source: RegistryCopy, target: RegistryCopy) {
     source.versions.toSorted((left, right) => Number(right.id === highestId) - Number(left.id === highestId)),
   );
   const conflicts = new Map<string, Conflict>();
+  const known = new Set([...before.keys(), ...source.versions.map(toKey)]);
+  // A version that was left out before has its name of the source.
+  const isLeftOut = (key: string): boolean =>
+    conflicts.has(key) || (source.conflicts.length > 0 && !known.has(key) && !key.startsWith("-"));
   const accepted: StoredVersion[] = [];
   for (const each of ordered) {
     const { subject, version, id, isDeleted } = each;
@@ -116,7 +114,7 @@ function planVersions(source: RegistryCopy, target: RegistryCopy) {
       findFault(each) ??
       outcome.findConflict(each) ??
       (isAlias ? "its subject is an alias in the target" : undefined) ??
-      (listReferenced(each).some((key) => conflicts.has(key)) ? "it refers to a version that has a conflict" : undefined);
+      (listReferenced(each).some(isLeftOut) ? "it refers to a version that has a conflict" : undefined);
     if (reason === undefined) {
       accepted.push(each);
       outcome.add(each);
@@ -130,17 +128,17 @@ function planVersions(source: RegistryCopy, target: RegistryCopy) {
   return {
     additions: accepted.filter((each) => getState(each) === undefined || (getState(each) === true && !each.isDeleted)),
     deletions: undeleted.filter((each) => !live.has(each)).reverse(),
-    conflicts: [...conflicts.values()],
+    conflicts: [...source.conflicts, ...conflicts.values()],
     warnings: undeleted.filter((each) => live.has(each)).map((each) => `${describe(each)} is not deleted, because a schema refers to it`),
   };
 }
 
-/** `staysInImport`: the target's mode is IMPORT at the end. */
-export function planImport(source: RegistryCopy, target: RegistryCopy, staysInImport: boolean): ImportPlan {
+/** `staysInImport`: the source's roots have the mode IMPORT at the end. */
+export function planImport(source: ImportSource, target: RegistryCopy, staysInImport: boolean): ImportPlan {
   const plan = planVersions(source, target);
   const configs = new Map<string, JsonObject>();
   const modes = new Map<string, string | undefined>();
-  const warnings = new Set(plan.warnings);
+  const warnings = new Set([...source.warnings, ...plan.warnings]);
   for (const [scope, { config = {}, mode }] of source.settings) {
     const present = target.settings.get(scope);
     if (present === undefined) continue;
@@ -153,8 +151,8 @@ export function planImport(source: RegistryCopy, target: RegistryCopy, staysInIm
     const kept = present.mode === "IMPORT" ? undefined : present.mode;
     const copied = MODES.find((known) => known === mode);
     // The whole source is usually read-only for the move, and the target must not become so.
-    const wanted =
-      scope === "" ? (staysInImport ? "IMPORT" : (kept ?? "READWRITE")) : ((scope === GLOBAL_SCOPE ? undefined : copied) ?? kept);
+    const last = scope === "" ? (kept ?? "READWRITE") : ((scope === GLOBAL_SCOPE ? undefined : copied) ?? kept);
+    const wanted = staysInImport && source.roots.has(scope) ? "IMPORT" : last;
     if (wanted !== present.mode) modes.set(scope, wanted);
     if (mode !== copied) warnings.add(`the mode ${mode} is not copied, because Weir does not know it`);
   }

@@ -1,20 +1,25 @@
 /** Copies a registry into another one, with its ids. Each run compares the two first, so it can be repeated at any point. */
-import { escapeControls, nonRetryable, Trouble } from "../../../base/trouble.ts";
+import { escapeControls, mistake, nonRetryable, Trouble } from "../../../base/trouble.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
-import { getContextScope, type RegistryClient } from "../registry-client.ts";
+import { unlessRefused } from "../answers.ts";
+import { getContextScope, RegistryClient } from "../registry-client.ts";
+import { type ImportSource, keepBesideTenants, keepWhole, moveIntoTenant } from "./narrow-import.ts";
 import { type ImportPlan, isStorable, planImport } from "./plan-import.ts";
 import { listScopes, type Progress, type RegistryCopy, readSettings, readVersions } from "./read-registry.ts";
 
 export interface ImportOptions {
-  readonly source: RegistryClient;
+  /** A registry, or what was read of it. */
+  readonly source: RegistryClient | RegistryCopy;
   readonly target: RegistryClient;
+  /** The subjects go into the context of this tenant. */
+  readonly tenant?: string | undefined;
   /** The target assigns no id until a later import or a change of its mode. */
   readonly staysInImport: boolean;
   readonly progress: Progress;
 }
 
 export interface PreparedImport {
-  readonly source: RegistryCopy;
+  readonly source: ImportSource;
   readonly target: RegistryCopy;
   readonly plan: ImportPlan;
 }
@@ -23,44 +28,62 @@ const AGAIN = "run the command again, which continues where this one ended";
 
 /** Changes nothing. Rejects with a Trouble. */
 export async function prepareImport(options: ImportOptions): Promise<PreparedImport> {
-  const { progress } = options;
+  const { progress, tenant } = options;
   // A target that cannot be reached is noticed before the long reading of the source.
   await options.target.readMode("");
-  const versions = await readVersions(options.source, progress);
-  const scopes = listScopes(versions.filter(isStorable));
-  const source = { versions, settings: await readSettings(options.source, scopes, progress) };
-  const target = { versions: await readVersions(options.target, progress), settings: await readSettings(options.target, scopes, progress) };
+  const tenants = await readTenants(options);
+  const whole = options.source instanceof RegistryClient ? await readCopy(options.source, progress) : options.source;
+  const versions = await readVersions(options.target, progress);
+  const beside = (): ImportSource => (tenants.length === 0 ? keepWhole(whole) : keepBesideTenants(whole, tenants));
+  const source = tenant === undefined ? beside() : moveIntoTenant(whole, versions, tenant);
+  const target = { versions, settings: await readSettings(options.target, [...source.settings.keys()], progress) };
   return { source, target, plan: planImport(source, target, options.staysInImport) };
+}
+
+async function readCopy(registry: RegistryClient, progress: Progress): Promise<RegistryCopy> {
+  const versions = await readVersions(registry, progress);
+  return { versions, settings: await readSettings(registry, listScopes(versions.filter(isStorable)), progress) };
+}
+
+async function readTenants({ target, tenant }: ImportOptions): Promise<readonly string[]> {
+  // Whoever may not list the tenants cannot change the whole registry either, but may still compare.
+  if (tenant === undefined) return (await unlessRefused(target.listTenants(), 401, 403, 404, 405)) ?? [];
+  const tenants = await unlessRefused(target.listTenants(), 404, 405);
+  if (tenants === undefined)
+    throw mistake("tenants-unsupported", `${target.name} cannot import into a tenant`, "run Weir 0.3.0 or later on all its brokers");
+  if (tenants.includes(tenant)) return tenants;
+  throw mistake("tenant-unknown", `there is no tenant ${escapeControls(tenant)}`, "create it with `weir tenant create`");
 }
 
 /** Rejects with a Trouble. The target's modes are then as before, if it still answers. */
 export async function runImport(options: ImportOptions, prepared: PreparedImport, isStopped: () => boolean): Promise<void> {
   const { target } = options;
   const { plan } = prepared;
+  const { roots } = prepared.source;
   const getMode = (scope: string): string | undefined => prepared.target.settings.get(scope)?.mode;
   const setMode = (scope: string, mode: string | undefined): Promise<void> =>
     mode === undefined ? target.reset("mode", scope) : target.setMode(scope, mode, true);
   const changed = [...plan.additions, ...plan.deletions].map(({ subject }) => subject).concat([...plan.configs.keys()]);
-  // The whole registry is included, because it must assign no id meanwhile. A mode of a context or a subject would override that one.
+  // A root is included, because it must assign no id meanwhile. A mode of a context or a subject in it would override that one.
   const scopes = new Set(changed.flatMap((scope) => ["", GLOBAL_SCOPE, getContextScope(scope), scope]));
   const opened: string[] = [];
   try {
     for (const scope of scopes) {
-      if ((getMode(scope) ?? "IMPORT") === "IMPORT") continue;
+      if (getMode(scope) === "IMPORT" || (getMode(scope) === undefined && (scope === "" || !roots.has(scope)))) continue;
       await setMode(scope, "IMPORT");
       opened.push(scope);
     }
     await writeChanges(options, plan, isStopped);
   } catch (error) {
     try {
-      for (const scope of opened.toReversed()) await setMode(scope, options.staysInImport && scope === "" ? "IMPORT" : getMode(scope));
+      for (const scope of opened.toReversed()) await setMode(scope, options.staysInImport && roots.has(scope) ? "IMPORT" : getMode(scope));
     } catch {
       if (error instanceof Trouble) throw explain(error, "the target is left in the mode IMPORT");
     }
     throw error;
   }
   const modes = new Map([...opened.map((scope) => [scope, getMode(scope)] as const), ...plan.modes]);
-  // The whole registry is last, so that its mode shows an import that has not ended.
+  // A root is last, so that its mode shows an import that has not ended.
   for (const [scope, mode] of [...modes].sort(([left], [right]) => right.length - left.length)) await setMode(scope, mode);
   await verify(options, prepared, [...new Set([...modes.keys(), ...plan.configs.keys()])]);
 }

@@ -1,0 +1,125 @@
+/**
+ * Limits an import to one team if the target has tenants. Every tenant inherits the settings of the whole registry, so those of the source
+ * become the settings of the imported contexts and subjects.
+ */
+import type { JsonObject } from "../../../base/text/json.ts";
+import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
+import { getContextScope, qualifyReference } from "../registry-client.ts";
+import type { RegistryCopy, Settings, StoredVersion } from "./read-registry.ts";
+
+export interface Conflict {
+  readonly subject: string;
+  readonly version: number;
+  readonly id: number;
+  readonly reason: string;
+}
+
+/** The source as the target is to store it. */
+export interface ImportSource extends RegistryCopy {
+  /** The scopes that have the mode IMPORT during the import. Together they contain all versions. */
+  readonly roots: ReadonlySet<string>;
+  /** These are not among `versions`. */
+  readonly conflicts: readonly Conflict[];
+  readonly warnings: readonly string[];
+}
+
+/** New ids of all tenants lie above the highest one, so an import must leave them room. */
+const MAX_SHARED_ID = 2 ** 31 - 2 ** 24;
+
+const toScope = (tenant: string): string => `:.${tenant}:`;
+const toName = (subject: string): string => subject.slice(getContextScope(subject).length);
+
+/** As `TenantSubjects` of the registry decides it. */
+function findTenant(subject: string, tenants: readonly string[]): string | undefined {
+  const name = (/^:\.([^:]+):/.exec(subject) ?? /^(\w+)\.[\w.-]*-(?:key|value)$/.exec(subject))?.[1];
+  return tenants.find((tenant) => tenant === name);
+}
+
+/** The subjects that `version` leads to. */
+const listReached = ({ subject, references }: StoredVersion): string[] => [
+  subject,
+  ...references.map((reference) => qualifyReference(subject, reference.subject)),
+];
+
+/** What the context `scope` has, with all that it inherits. */
+function getConfig({ settings }: RegistryCopy, scope: string): JsonObject {
+  return Object.assign({}, ...["", GLOBAL_SCOPE, scope].map((each) => settings.get(each)?.config));
+}
+
+/** Leaves out the versions that have a reason, and the aliases that lead to a subject that is not allowed. */
+function select(source: RegistryCopy, isAllowed: (subject: string) => boolean, findReason: (version: StoredVersion) => string | undefined) {
+  const [versions, conflicts, warnings]: [StoredVersion[], Conflict[], string[]] = [[], [], []];
+  for (const each of source.versions) {
+    const { subject, version, id } = each;
+    const reason = findReason(each) ?? (id > MAX_SHARED_ID ? `an id above ${MAX_SHARED_ID} leaves too few for the tenants` : undefined);
+    if (reason === undefined) versions.push(each);
+    else conflicts.push({ subject, version, id, reason });
+  }
+  const settings = new Map<string, Settings>();
+  for (const subject of new Set(versions.map((each) => each.subject))) {
+    const own = source.settings.get(subject);
+    if (own === undefined) continue;
+    const { alias, ...rest } = own.config ?? {};
+    const leadsOut = typeof alias === "string" && alias !== "" && !isAllowed(qualifyReference(subject, alias));
+    if (leadsOut) warnings.push(`the alias of ${subject} is not copied, because ${alias} is not imported`);
+    settings.set(subject, leadsOut ? { ...own, config: rest } : own);
+  }
+  return { versions, conflicts, warnings, settings };
+}
+
+export function keepWhole(source: RegistryCopy): ImportSource {
+  return { ...source, roots: new Set([""]), conflicts: [], warnings: [] };
+}
+
+/** Moves one context into that of the tenant. It is the source's default context, unless the source has that of the tenant too. */
+export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVersion[], tenant: string): ImportSource {
+  const root = toScope(tenant);
+  const from = source.versions.some(({ subject }) => subject.startsWith(root)) ? root : "";
+  const isAllowed = (subject: string): boolean => getContextScope(subject) === from;
+  // An adopted topic has its subjects in the default context. Members cannot tell their names and ids from those of the tenant's context.
+  const adopted = target.filter(({ subject }) => getContextScope(subject) === "" && findTenant(subject, [tenant]) !== undefined);
+  const [adoptedNames, adoptedById] = [new Set(adopted.map(({ subject }) => subject)), Map.groupBy(adopted, ({ id }) => id)];
+  const { versions, settings, ...rest } = select(source, isAllowed, (each) => {
+    const outside = listReached(each).find((subject) => !isAllowed(subject));
+    if (outside !== undefined) return `a tenant has one context, and ${outside} is in another one`;
+    const name = `${tenant}.${toName(each.subject)}`;
+    if (adoptedNames.has(name)) return `the tenant has this subject already, as ${name}`;
+    const twin = adoptedById.get(each.id)?.find(({ schema }) => schema !== each.schema);
+    return twin && `its id belongs to another schema, version ${twin.version} of ${twin.subject}`;
+  });
+  // A name without a context means the context of the subject that has it.
+  const toRelative = (name: string): string => toName(qualifyReference("", name));
+  const moved = [...settings].map(([subject, { config, mode }]): [string, Settings] => [
+    root + toName(subject),
+    { config: typeof config?.alias === "string" ? { ...config, alias: toRelative(config.alias) } : config, mode },
+  ]);
+  return {
+    ...rest,
+    versions: versions.map((each) => ({
+      ...each,
+      subject: root + toName(each.subject),
+      references: each.references.map((reference) => ({ ...reference, subject: toRelative(reference.subject) })),
+    })),
+    settings: new Map([[root, { config: getConfig(source, from), mode: undefined }], ...moved]),
+    roots: new Set([root]),
+  };
+}
+
+/** For a team that is no tenant. The default context has no settings of its own, so each of its subjects gets them. */
+export function keepBesideTenants(source: RegistryCopy, tenants: readonly string[]): ImportSource {
+  const isAllowed = (subject: string): boolean => findTenant(subject, tenants) === undefined;
+  const { versions, settings, conflicts, warnings } = select(source, isAllowed, (each) => {
+    const taken = listReached(each).find((subject) => !isAllowed(subject));
+    return taken && `${taken} belongs to the tenant ${findTenant(taken, tenants)}, which only --tenant changes`;
+  });
+  const roots = new Set([...settings.keys()].map((subject) => getContextScope(subject) || subject));
+  for (const root of roots) {
+    const own = settings.get(root) ?? source.settings.get(root);
+    settings.set(root, { config: { ...getConfig(source, getContextScope(root)), ...own?.config }, mode: own?.mode });
+  }
+  warnings.push(
+    "the target has tenants, so only the imported subjects and contexts get the source's settings and the mode IMPORT. " +
+      "To move a team into a tenant, pass --tenant",
+  );
+  return { versions, settings, roots, conflicts, warnings };
+}
