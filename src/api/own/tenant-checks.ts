@@ -5,7 +5,11 @@ import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 export const MAX_ADMINS = 100;
 /** Wildcards match only in ACLs. */
 const ADMIN = /^(?:User|Group):(?!\*$)\P{Cc}{1,255}$/u;
-const LIMITS = ["partitions", "produceBytesPerSecond", "fetchBytesPerSecond", "requestPercentage"];
+const LIMITS = ["partitions", "produceBytesPerSecond", "fetchBytesPerSecond", "requestPercentage", "connections"];
+export const MAX_PATTERNS = 100;
+/** A name, or a prefix and a star. */
+const PATTERN = /^[^\p{Cc}*]{1,200}\*?$/u;
+const PATTERN_LISTS = ["addGroups", "removeGroups", "addClients", "removeClients"];
 
 export function refuse(reason: string, message: string, remedy: string): TenantAnswer {
   return { kind: "refused", reason, message, remedy };
@@ -14,14 +18,17 @@ export function refuse(reason: string, message: string, remedy: string): TenantA
 /** For a request that changes a tenant. Undefined: it has the type that it claims. */
 export function findRequestError(request: unknown): TenantAnswer | undefined {
   const invalid = (what: string) => refuse("tenant-question-invalid", `The request has ${what}.`, "Use a client of the broker's release.");
-  if (!hasOnly(request, ["verb", "name", "settings", "adopts"])) return invalid("an unknown field");
+  if (!hasOnly(request, ["verb", "name", "settings", "adopts", "acceptsConflicts", "isDryRun"])) return invalid("an unknown field");
   const { verb, name, settings, adopts = false } = request;
-  if (verb !== "create" && verb !== "set") return invalid("an unknown subcommand");
+  if (verb !== "create" && verb !== "set" && !isDeletion) return invalid("an unknown subcommand");
   if (typeof name !== "string" || !TENANT_NAME.test(name))
     return refuse("tenant-name-invalid", "The tenant's name is not valid.", "Use 1 to 32 lower-case letters and digits.");
-  if (!hasOnly(settings, ["addAdmins", "removeAdmins", "limits", "isClosed"])) return invalid("an unknown setting");
+  if (isDeletion) return typeof request.releases === "boolean" ? undefined : invalid("a wrong value of releases");
+  if (!hasOnly(settings, ["addAdmins", "removeAdmins", "limits", "isClosed", ...PATTERN_LISTS])) return invalid("an unknown setting");
   const { addAdmins = [], removeAdmins = [], limits = {}, isClosed } = settings;
   if (typeof adopts !== "boolean" || (adopts && verb === "set")) return invalid("a wrong value of adopts");
+  for (const flag of ["acceptsConflicts", "isDryRun"])
+    if (flag in request && (request[flag] !== true || verb !== "create")) return invalid(`a wrong value of ${flag}`);
   if (isClosed !== undefined && typeof isClosed !== "boolean") return invalid("a wrong value of isClosed");
   if (!Array.isArray(addAdmins) || !Array.isArray(removeAdmins)) return invalid("administrators that are not a list");
   if (!hasOnly(limits, LIMITS)) return invalid("an unknown limit");
@@ -32,12 +39,19 @@ export function findRequestError(request: unknown): TenantAnswer | undefined {
   }
   if (addAdmins.some((admin) => removeAdmins.includes(admin)))
     return refuse("tenant-admin-invalid", "An administrator is both added and removed.", "Choose one.");
+  const lists = PATTERN_LISTS.map((list) => settings[list] ?? []);
+  if (!lists.every(Array.isArray)) return invalid("groups or clients that are not a list");
+  const patterns: unknown[] = lists.flat();
+  if (patterns.length > 4 * MAX_PATTERNS || !patterns.every((pattern) => typeof pattern === "string" && PATTERN.test(pattern))) {
+    const remedy = `Give names of up to 200 characters, or prefixes with a star at the end, such as ${name}-*.`;
+    return refuse("tenant-pattern-invalid", "The groups or clients are not valid.", remedy);
+  }
   for (const [limit, value] of Object.entries(limits)) {
     if (value !== null && (typeof value !== "number" || !Number.isSafeInteger(value) || value < 1))
       return refuse("tenant-limit-invalid", `The limit ${limit} is not valid.`, "Use a whole number of at least 1, or none.");
   }
-  if (verb === "set" && admins.length + Object.keys(limits).length === 0 && isClosed === undefined)
-    return refuse("tenant-unchanged", "No change was given.", "Name a limit or an administrator. See `weir tenant set --help`.");
+  if (verb === "set" && admins.length + patterns.length + Object.keys(limits).length === 0 && isClosed === undefined)
+    return refuse("tenant-unchanged", "No change was given.", "Name a limit, an administrator, a group or a client. See `weir tenant set --help`.");
   return undefined;
 }
 

@@ -6,7 +6,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowedOnCluster, PLACE_FOR_TENANT } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-const PLACEMENT_SETTING = /^weir\.(?:zone|balance$)/;
+export const PLACEMENT_SETTING = /^weir\.(?:zone|balance$)/;
 
 interface TopicChange {
   readonly name: string;

@@ -23,7 +23,11 @@ export async function findTakenName(services: ApiServices, tenant: string, adopt
     const target = `/subjects?deleted=true&subjectPrefix=${prefix}`;
     const { status, body } = await registry.ask({ method: "GET", target, body: new Uint8Array() }, "broker");
     if (status !== 200)
-      return refuse("registry-unavailable", `The schema registry cannot list the subjects ${prefix}*.`, "Try again, or add --adopt.");
+      return refuse(
+        "registry-unavailable",
+        `The schema registry cannot list the subjects ${prefix}*.`,
+        "Try again, or add --adopt --accept-conflicts.",
+      );
     const subjects: readonly string[] = JSON.parse(Buffer.from(body).toString());
     const subject = subjects.find((each) => each.startsWith(":") || /-(?:key|value)$/.test(each));
     if (subject === undefined) continue;

@@ -1,18 +1,65 @@
 /** Lists and changes tenants. */
-import { mistake } from "../../base/trouble.ts";
-import { TENANT_CALL, type TenantReport, type TenantRequest } from "../../protocol/tenants/tenant-call.ts";
+import { keepTrouble, mistake, Trouble } from "../../base/trouble.ts";
+import { type AdoptionPlan, CONFLICTS_CODE, describeConflicts, joinPlans } from "../../protocol/tenants/adoption.ts";
+import { TENANT_CALL, type TenantCreation, type TenantReport, type TenantRequest } from "../../protocol/tenants/tenant-call.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { readListings } from "./groups/group-listing.ts";
+import { completePlan } from "./tenant-adoption.ts";
 
-/** Rejects with a Trouble, whose code is the reason of a refusal. */
-export async function askTenants(client: KafkaClient, question: TenantRequest): Promise<readonly TenantReport[]> {
-  if (question.verb === "create" && !question.adopts) await refuseUsedGroups(client, question.name);
+const OLD_BROKER = "tenant-question-invalid";
+
+/** Rejects with a Trouble, whose code is the reason of a refusal. `onAdopted` receives the plan of an adoption that has succeeded. */
+export async function askTenants(
+  client: KafkaClient,
+  question: TenantRequest,
+  onAdopted?: (plan: AdoptionPlan) => void,
+): Promise<readonly TenantReport[]> {
+  if (question.verb === "create" && question.adopts) return adopt(client, question, onAdopted);
+  if (question.verb === "create") await refuseUsedGroups(client, question.name);
+  return send(client, question).then(toTenants);
+}
+
+/** A dry run of the creation. It rejects as the creation would, but not for conflicts. */
+export async function planTenant(client: KafkaClient, { acceptsConflicts: _, ...creation }: TenantCreation): Promise<AdoptionPlan> {
+  if (!creation.adopts) await refuseUsedGroups(client, creation.name);
+  const answer = await send(client, { ...creation, isDryRun: true }).catch(keepTrouble);
+  if (answer instanceof Trouble && answer.code !== OLD_BROKER) throw answer;
+  const unchecked = (code: string, message: string, remedy: string) => joinPlans([{ conflicts: [{ code, message, remedy }] }]);
+  const ofBroker =
+    answer instanceof Trouble || answer.kind !== "plan"
+      ? unchecked(OLD_BROKER, "The broker runs a release that cannot look for conflicts.", "Upgrade it.")
+      : answer.plan;
+  if (!creation.adopts) return ofBroker;
+  const plan = await client.retrying(() => completePlan(client, creation.name, ofBroker)).catch(keepTrouble);
+  if (!(plan instanceof Trouble)) return plan;
+  return joinPlans([
+    ofBroker,
+    unchecked("groups-unknown", `Groups and clients are not checked: ${plan.message}.`, plan.remedy ?? "Try again."),
+  ]);
+}
+
+async function adopt(client: KafkaClient, creation: TenantCreation, onAdopted?: (plan: AdoptionPlan) => void) {
+  const { acceptsConflicts, ...plain } = creation;
+  const plan = await planTenant(client, creation);
+  if (plan.conflicts.length > 0 && !acceptsConflicts) {
+    const { message, remedy } = describeConflicts(plan.conflicts);
+    throw mistake(CONFLICTS_CODE, message, remedy);
+  }
+  const tenants = toTenants(await send(client, plan.conflicts.some(({ code }) => code === OLD_BROKER) ? plain : creation));
+  onAdopted?.(plan);
+  return tenants;
+}
+
+const toTenants = (answer: Awaited<ReturnType<typeof send>>): readonly TenantReport[] => (answer.kind === "tenants" ? answer.tenants : []);
+
+async function send(client: KafkaClient, question: TenantRequest) {
+  if (question.verb === "delete") await refuseLeftGroups(client, question.name);
   const failure = question.verb === "list" ? "the tenants cannot be listed" : `the request for the tenant ${question.name} failed`;
-  const answer = await askBroker(await client.any(), TENANT_CALL, question, failure);
+  const answer = await askBroker(await client.any(), TENANT_CALL, dropEmptyLists(question), failure);
   if (answer === undefined) throw mistake("tenants-unsupported", "the server has no tenants", "use Weir 0.2.0 or later");
   if (answer.kind === "refused") throw mistake(answer.reason, answer.message, answer.remedy || undefined);
-  return answer.tenants;
+  return answer;
 }
 
 /** The metadata log does not know groups, so the controller cannot look for them. */

@@ -1,14 +1,16 @@
 /** `weir tenant`. Each function rejects with a Trouble. */
 import { renderBytes } from "../../../base/text/render-bytes.ts";
-import { invalidValue } from "../../../base/trouble.ts";
+import { invalidValue, mistake } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
-import { askTenants } from "../../../client/admin/tenants.ts";
+import { askTenants, planTenant } from "../../../client/admin/tenants.ts";
 import { toTenantPrefix, tryReadUserName } from "../../../metadata/maps/tenants.ts";
-import type { TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
+import { CONFLICTS_CODE } from "../../../protocol/tenants/adoption.ts";
+import type { TenantCreation, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { toPrincipal } from "../../../security/acl.ts";
-import { renderJson, renderTable } from "../../output.ts";
+import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { parseCount } from "../subcommand-options.ts";
+import { renderAdoption, renderFinding } from "./render-adoption.ts";
 
 export interface TenantFlags {
   readonly admin: readonly string[];
@@ -17,26 +19,57 @@ export interface TenantFlags {
   readonly produceRate?: string;
   readonly fetchRate?: string;
   readonly requestPercentage?: string;
+  readonly connections?: string;
+  readonly group?: readonly string[];
+  readonly removeGroup?: readonly string[];
+  readonly client?: readonly string[];
+  readonly removeClient?: readonly string[];
   readonly adopt?: boolean;
+  readonly acceptConflicts?: boolean;
+  readonly dryRun?: boolean;
 }
 
-export function createTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<void> {
-  return requestTenants(session, { verb: "create", name, settings: toSettings(flags), adopts: flags.adopt === true });
+export async function createTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<void> {
+  const { adopt: adopts = false, acceptConflicts, dryRun } = flags;
+  if (acceptConflicts && !adopts) throw mistake("usage", "--accept-conflicts needs --adopt", "add --adopt, or leave it out");
+  const creation: TenantCreation = {
+    verb: "create",
+    name,
+    settings: toSettings(flags),
+    adopts,
+    ...(acceptConflicts && { acceptsConflicts: true }),
+  };
+  if (!dryRun) return requestTenants(session, creation);
+  const plan = await planTenant(session.client, creation);
+  await session.print(session.output === "json" ? renderJson(plan) : renderAdoption(plan));
+  if (plan.conflicts.length > 0 && !acceptConflicts)
+    throw mistake(CONFLICTS_CODE, "the creation would be refused", "resolve the conflicts, or add --accept-conflicts");
 }
 
 export function setTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<void> {
   return requestTenants(session, { verb: "set", name, settings: toSettings(flags) });
 }
 
+export async function deleteTenant({ client, output, print }: BrokerSession, name: string, releases: boolean): Promise<void> {
+  await askTenants(client, { verb: "delete", name, releases });
+  const fate = releases ? "its name is free" : "its name stays reserved, so its certificates and tokens are still rejected";
+  await print(output === "json" ? renderJson({ name, isNameReserved: !releases }) : renderLines([`deleted tenant ${name}; ${fate}`]));
+}
+
 export async function requestTenants({ client, output, print, warn }: BrokerSession, question: TenantRequest): Promise<void> {
-  const tenants = await askTenants(client, question);
-  if (question.verb !== "list") for (const note of explainAdmins(question.name, question.settings)) warn(note);
+  const tenants = await askTenants(client, question, ({ conflicts, warnings }) => {
+    for (const finding of [...warnings, ...conflicts]) warn(renderFinding(finding));
+  });
+  if ("settings" in question) for (const note of explainAdmins(question.name, question.settings)) warn(note);
   const rate = (bytes: number | null) => (bytes === null ? null : `${renderBytes(bytes)}/s`);
-  const rows = tenants.map(({ name, isClosed, topics, partitions, users, admins, limits }) => [
+  const hasMore = tenants.some(({ limits, groups, clients }) => limits.connections !== null || groups.length + clients.length > 0);
+  const rows = tenants.map(({ name, isClosed, topics, partitions, users, admins, groups, clients, limits }) => [
     ...[name, isClosed ? "closed" : "open", topics, partitions, limits.partitions, users],
     ...[rate(limits.produceBytesPerSecond), rate(limits.fetchBytesPerSecond), admins.join(",")],
+    ...(hasMore ? [limits.connections, groups.join(","), clients.join(",")] : []),
   ]);
   const header = ["tenant", "state", "topics", "partitions", "limit", "users", "produce rate", "fetch rate", "admins"];
+  if (hasMore) header.push("connections", "groups", "clients");
   await print(output === "json" ? renderJson(question.verb === "list" ? tenants : tenants[0]) : renderTable(header, rows));
 }
 
@@ -50,7 +83,8 @@ function explainAdmins(tenant: string, { addAdmins = [] }: TenantSettings): read
   );
 }
 
-function toSettings({ admin, removeAdmin = [], partitions, produceRate, fetchRate, requestPercentage }: TenantFlags): TenantSettings {
+function toSettings({ admin, removeAdmin = [], partitions, produceRate, fetchRate, requestPercentage, ...flags }: TenantFlags): TenantSettings {
+  const toGroups = (words: readonly string[] = []) => words.map((word) => word.replace(/^Group:/, ""));
   const limit = (text: string | undefined, parse: (text: string) => number) =>
     text === undefined ? undefined : text === "none" ? null : parse(text);
   const limits = {
@@ -58,9 +92,10 @@ function toSettings({ admin, removeAdmin = [], partitions, produceRate, fetchRat
     produceBytesPerSecond: limit(produceRate, parseRate("--produce-rate")),
     fetchBytesPerSecond: limit(fetchRate, parseRate("--fetch-rate")),
     requestPercentage: limit(requestPercentage, parseCount("--request-percentage")),
+    connections: limit(flags.connections, parseCount("--connections")),
   };
   const given = Object.fromEntries(Object.entries(limits).filter(([, value]) => value !== undefined));
-  return { addAdmins: admin.map(toPrincipal), removeAdmins: removeAdmin.map(toPrincipal), limits: given };
+  return { addAdmins: admin.map(toPrincipal), removeAdmins: removeAdmin.map(toPrincipal), addGroups: toGroups(flags.group), removeGroups: toGroups(flags.removeGroup), addClients: flags.client ?? [], removeClients: flags.removeClient ?? [], limits: given };
 }
 
 function parseRate(option: string): (text: string) => number {

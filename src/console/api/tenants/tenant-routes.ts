@@ -1,24 +1,26 @@
-/** The HTTP routes that list, create, change, close and reopen tenants, as `weir tenant` does. */
+/** The HTTP routes that list, create, change, close, reopen and delete tenants, as `weir tenant` does. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { Trouble } from "../../../base/trouble.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { readTenantCosts } from "../../../client/admin/tenant-costs.ts";
-import { askTenants } from "../../../client/admin/tenants.ts";
-import type { TenantReport, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
+import { askTenants, planTenant } from "../../../client/admin/tenants.ts";
+import { CONFLICTS_CODE } from "../../../protocol/tenants/adoption.ts";
+import type { TenantCreation, TenantReport, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
 import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
 import { readTenantStats } from "../stats/read-stats.ts";
-import { NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
+import { AdoptionPlan, NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 
 const CHANGED = { 200: answers(Tenant, "All running brokers have applied the change."), ...PROBLEMS };
 
 export function addTenantRoutes(api: ApiRouter): void {
   addList(api);
   addChanges(api);
+  addDeletion(api);
 }
 
 function addList(api: ApiRouter): void {
@@ -58,14 +60,27 @@ function addChanges(api: ApiRouter): void {
       path: "/tenants",
       operationId: "createTenant",
       summary: "Create a tenant",
-      description: "Each change of a tenant needs ALTER on the cluster. A tenant can be closed, but not removed.",
+      description: "Each change of a tenant needs ALTER on the cluster.",
       request: { body: body(NewTenant, "The tenant to create. Its name and a dot become the prefix of its topics, groups and users.") },
-      responses: { 201: answers(Tenant, "All running brokers know the tenant."), ...PROBLEMS },
+      responses: {
+        200: answers(AdoptionPlan, "The result of a dry run."),
+        201: answers(Tenant, "All running brokers know the tenant."),
+        ...PROBLEMS,
+      },
     }),
     async (context) => {
-      const { name, admins, limits, adopt } = context.req.valid("json");
-      const settings = { addAdmins: admins, limits } as TenantSettings;
-      return context.json(await change(context.var, { verb: "create", name, settings, adopts: adopt }), 201);
+      const { name, admins, groups, clients, limits, adopt, acceptConflicts, dryRun } = context.req.valid("json");
+      const settings = { addAdmins: admins, addGroups: groups, addClients: clients, limits } as TenantSettings;
+      const creation: TenantCreation = {
+        verb: "create",
+        name,
+        settings,
+        adopts: adopt,
+        ...(acceptConflicts && { acceptsConflicts: true }),
+      };
+      if (!dryRun) return context.json(await change(context.var, creation), 201);
+      const { adopted, conflicts, warnings } = await planTenant(context.var.kafka, creation).catch(throwProblem);
+      return context.json({ adopted: [...adopted], conflicts: [...conflicts], warnings: [...warnings] }, 200);
     },
   );
   api.openapi(
@@ -73,7 +88,7 @@ function addChanges(api: ApiRouter): void {
       method: "patch",
       path: "/tenants/{tenant}",
       operationId: "changeTenant",
-      summary: "Change the administrators or the limits of a tenant",
+      summary: "Change the administrators, groups, clients or limits of a tenant",
       request: { params: TenantPath, body: body(TenantChange, "The changes. Fields that are not named stay as they are.") },
       responses: CHANGED,
     }),
@@ -95,7 +110,28 @@ function addChanges(api: ApiRouter): void {
   }
 }
 
-const show = (tenant: TenantReport): Tenant => ({ ...tenant, admins: [...tenant.admins] });
+function addDeletion(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "delete",
+      path: "/tenants/{tenant}",
+      operationId: "deleteTenant",
+      summary: "Delete an empty tenant",
+      description: "It must have no topics, deleted topics, groups, subjects, passwords, ACLs, delegation tokens or OAuth clients.",
+      request: { params: TenantPath, query: DeletionQuery },
+      responses: { 204: { description: "All running brokers have applied the deletion." }, ...PROBLEMS },
+    }),
+    async (context) => {
+      const releases = context.req.valid("query").releaseName === "true";
+      await ask(context.var, { verb: "delete", name: context.req.valid("param").tenant, releases });
+      return context.body(null, 204);
+    },
+  );
+}
+
+const show = (tenant: TenantReport): Tenant => ({ ...tenant, admins: [...tenant.admins], groups: [...tenant.groups], clients: [...tenant.clients] });
+
+const change = async (scope: Scope, question: TenantRequest): Promise<Tenant> => show((await ask(scope, question))[0]!);
 
 const STATUSES: Statuses = [
   [/^tenant-unknown$/, 404],
@@ -104,14 +140,19 @@ const STATUSES: Statuses = [
 ];
 
 /** It is not retried, because a creation without a response may have taken effect. */
-async function change({ kafka }: Scope, question: TenantRequest): Promise<Tenant> {
-  try {
-    return show((await askTenants(kafka, question))[0]!);
-  } catch (error) {
-    const status = error instanceof Trouble ? findStatus(STATUSES, error.code) : undefined;
-    if (status === undefined) throw error;
-    const { code, message, remedy: forCommands } = error as Trouble;
-    const remedy = code === "tenant-prefix-used" ? "choose another name, or adopt such topics and groups" : forCommands;
-    throw new ApiProblem(status, code, message, { remedy });
-  }
+async function ask({ kafka }: Scope, question: TenantRequest): Promise<readonly TenantReport[]> {
+  return show((await askTenants(kafka, question).catch(throwProblem))[0]!);
+}
+
+/** These replace the remedies that name options of `weir`. */
+const REMEDIES: Readonly<Record<string, string>> = {
+  "tenant-prefix-used": "choose another name, or adopt such topics and groups",
+  [CONFLICTS_CODE]: "see each conflict in a dry run, and resolve or accept them",
+};
+
+function throwProblem(error: unknown): never {
+  const status = error instanceof Trouble ? findStatus(STATUSES, error.code) : undefined;
+  if (status === undefined) throw error;
+  const { code, message, remedy } = error as Trouble;
+  throw new ApiProblem(status, code, message, { remedy: REMEDIES[code] ?? remedy });
 }

@@ -7,6 +7,7 @@ import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
 const TenantName = z.string().regex(TENANT_NAME, "a tenant's name has 1 to 32 lower-case letters and digits").openapi({ example: "shop" });
 const Admins = z.array(Principal).max(100);
+const Patterns = z.array(z.string().min(1).max(201)).max(100).default([]);
 const Limit = z.number().int().min(1).nullable();
 
 const LIMITS = {
@@ -14,13 +15,16 @@ const LIMITS = {
   produceBytesPerSecond: Limit,
   fetchBytesPerSecond: Limit,
   requestPercentage: Limit,
+  connections: Limit,
 };
-const ABOUT_LIMITS = { description: "The tenant's limits. Null: no limit. The rates and the request time apply to each broker." };
+const ABOUT_LIMITS = { description: "The tenant's limits. Null: no limit. All but the partitions apply to each broker." };
 
 export const Tenant = z
   .object({
     name: TenantName,
     admins: z.array(z.string()).describe("The principals of the administrators. They may do everything inside the tenant."),
+    groups: z.array(z.string()).describe("Groups of single sign-on to which its administrators may grant roles. A star ends a prefix."),
+    clients: z.array(z.string()).describe("OAuth clients whose service accounts are members. A star ends a prefix."),
     isClosed: z.boolean().describe("Whether the tenant is closed. Its members then cannot authenticate. Its data stays."),
     limits: z.object(LIMITS).openapi(ABOUT_LIMITS),
     topics: Count,
@@ -51,17 +55,39 @@ export type TenantList = z.infer<typeof TenantList>;
 
 export const TenantPath = z.object({ tenant: TenantName });
 
+export const DeletionQuery = z.object({
+  releaseName: z
+    .enum(["true", "false"])
+    .default("false")
+    .describe("Whether the name becomes free, also that of a deleted tenant. Its certificates and tokens are then those of ordinary users."),
+});
+
 const SomeLimits = z.strictObject(LIMITS).partial().openapi(ABOUT_LIMITS);
 
 export const NewTenant = z
   .strictObject({
     name: TenantName,
     admins: Admins.default([]),
+    groups: Patterns,
+    clients: Patterns,
     limits: SomeLimits.default({}),
     adopt: z.boolean().default(false).describe("Whether existing topics and groups with the prefix become the tenant's."),
+    acceptConflicts: z.boolean().default(false).describe("Whether to adopt although that changes the meaning of a stored name or pattern."),
+    dryRun: z.boolean().default(false).describe("Only report what would be adopted, and each conflict."),
   })
   .openapi("NewTenant");
 
+const Findings = z.array(z.object({ code: z.string(), message: z.string(), remedy: z.string() }));
+
+export const AdoptionPlan = z
+  .object({
+    adopted: z.array(z.object({ kind: z.string().openapi({ example: "topic" }), name: z.string() })),
+    conflicts: Findings.describe("What would stop working. The creation is refused unless it has `acceptConflicts`."),
+    warnings: Findings.describe("What affects only members or later changes."),
+  })
+  .openapi("AdoptionPlan");
+export type AdoptionPlan = z.infer<typeof AdoptionPlan>;
+
 export const TenantChange = z
-  .strictObject({ addAdmins: Admins.default([]), removeAdmins: Admins.default([]), limits: SomeLimits.default({}) })
+  .strictObject({ addAdmins: Admins.default([]), removeAdmins: Admins.default([]), addGroups: Patterns, removeGroups: Patterns, addClients: Patterns, removeClients: Patterns, limits: SomeLimits.default({}) })
   .openapi("TenantChange");

@@ -25,6 +25,7 @@ import {
 import { invalidField, useFieldErrors } from "../topics/field-errors.ts";
 import { MissingStats } from "../topics/notices.tsx";
 import { toPrincipal } from "./acl-change-dialog.tsx";
+import { AdoptionPreview } from "./adoption-preview.tsx";
 import { ListCard, useRows } from "./list-card.tsx";
 import { parseByteRate } from "./quotas.tsx";
 
@@ -88,7 +89,7 @@ const COLUMNS: readonly Column<TenantRow>[] = [
   { title: "Cost a month", numeric: true, cell: (row) => formatDollars(row.dollarsPerMonth) },
 ];
 
-type Task = { kind: "edit"; tenant?: Tenant } | { kind: "close"; tenant: Tenant };
+type Task = { kind: "edit"; tenant?: Tenant } | { kind: "close" | "delete"; tenant: Tenant };
 
 export function Tenants() {
   const rows = useRows<TenantRow>("/tenants");
@@ -107,6 +108,7 @@ export function Tenants() {
         label={`${tenant.isClosed ? "Reopen" : "Close"} ${tenant.name}`}
         onClick={() => setTask({ kind: "close", tenant })}
       />
+      <IconButton icon="trash" label={`Delete ${tenant.name}`} onClick={() => setTask({ kind: "delete", tenant })} />
     </>
   );
   return (
@@ -122,6 +124,7 @@ export function Tenants() {
       </ListCard>
       {total > 0 && <p class="small muted">The limit of a rate holds for each broker. The cost is that of the object store.</p>}
       {task?.kind === "edit" && <TenantDialog tenant={task.tenant} onDone={onDone} onClose={onClose} />}
+      {task?.kind === "delete" && <DeleteDialog tenant={task.tenant} onDone={onDone} onClose={onClose} />}
       {task?.kind === "close" && <CloseDialog tenant={task.tenant} onDone={onDone} onClose={onClose} />}
     </>
   );
@@ -151,22 +154,43 @@ function CloseDialog({ tenant: { name, isClosed }, onDone, onClose }: DialogProp
   );
 }
 
+function DeleteDialog({ tenant: { name }, onDone, onClose }: DialogProps & { tenant: Tenant }) {
+  const [releases, setReleases] = useState(false);
+  const send = () => api(`/tenants/${name}?releaseName=${releases}`, { method: "DELETE" }).then(() => onDone(`Deleted ${name}`));
+  return (
+    <ConfirmDialog title={`Delete ${name}?`} confirmLabel="Delete tenant" typeToConfirm={name} onConfirm={send} onClose={onClose}>
+      <p>It must have no topics, groups, subjects, users, ACLs, delegation tokens or OAuth clients.</p>
+      <p>Its name stays reserved, so that its certificates and tokens are still rejected.</p>
+      <Checkbox label="Release the name, because no such certificate or token is left" value={releases} onChange={setReleases} />
+    </ConfirmDialog>
+  );
+}
+
+const splitLines = (text: string): string[] => text.split("\n").flatMap((line) => line.trim() || []);
+const without = (all: readonly string[], removed: readonly string[]): string[] => all.filter((each) => !removed.includes(each));
+
 type LimitName = keyof Tenant["limits"];
 const LIMITS: readonly { readonly name: LimitName; readonly label: string; readonly isRate: boolean; readonly hint: string }[] = [
   { name: "partitions", label: "Partitions", isRate: false, hint: "The total for all its topics." },
   { name: "requestPercentage", label: "Request time", isRate: false, hint: "In % of a core, at each broker." },
   { name: "produceBytesPerSecond", label: "Produce (bytes a second)", isRate: true, hint: 'At each broker, such as "5 MB".' },
   { name: "fetchBytesPerSecond", label: "Fetch (bytes a second)", isRate: true, hint: 'At each broker, such as "5 MB".' },
+  { name: "connections", label: "Connections", isRate: false, hint: "At each broker." },
 ];
 
 /** `tenant` undefined: a new one. Of another, only the changes are sent, so that those of other operators stay. */
 function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenant | undefined }) {
   const [name, setName] = useState(tenant?.name ?? "");
   const [adminLines, setAdminLines] = useState(tenant?.admins.join("\n") ?? "");
+  const [groupLines, setGroupLines] = useState(tenant?.groups.join("\n") ?? "");
+  const [clientLines, setClientLines] = useState(tenant?.clients.join("\n") ?? "");
   const [texts, setTexts] = useState<Partial<Record<LimitName, string>>>({});
   const [adopt, setAdopt] = useState(false);
+  /** The name whose conflicts the user has accepted. */
+  const [acceptedName, setAcceptedName] = useState<string>();
+  const acceptConflicts = adopt && acceptedName === name;
   const errors = useFieldErrors();
-  const typedAdmins = adminLines.split("\n").flatMap((line) => line.trim() || []);
+  const typedAdmins = splitLines(adminLines);
   const read = ({ name: limit, isRate }: (typeof LIMITS)[number]) => {
     const text = texts[limit] ?? String(tenant?.limits[limit] ?? "");
     return { text, value: text.trim() === "" ? null : isRate ? parseByteRate(text) : Number(text) };
@@ -180,11 +204,19 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
   const submit = () =>
     errors.submit([...(tenant ? [] : ["name"]), ...LIMITS.map((limit) => `limits.${limit.name}`)], async () => {
       const [admins, limits] = [typedAdmins.map(toPrincipal), Object.fromEntries(readChangedLimits())];
-      if (tenant === undefined) await api("/tenants", { body: { name: name.trim(), admins, limits, adopt } });
+      const [groups, clients] = [splitLines(groupLines), splitLines(clientLines)];
+      if (tenant === undefined) await api("/tenants", { body: { name: name.trim(), admins, groups, clients, limits, adopt, acceptConflicts } });
       else {
-        const addAdmins = admins.filter((admin) => !tenant.admins.includes(admin));
-        const removeAdmins = tenant.admins.filter((admin) => !admins.includes(admin));
-        await api(`/tenants/${name}`, { method: "PATCH", body: { addAdmins, removeAdmins, limits } });
+        const body = {
+          addAdmins: without(admins, tenant.admins),
+          removeAdmins: without(tenant.admins, admins),
+          addGroups: without(groups, tenant.groups),
+          removeGroups: without(tenant.groups, groups),
+          addClients: without(clients, tenant.clients),
+          removeClients: without(tenant.clients, clients),
+          limits,
+        };
+        await api(`/tenants/${name}`, { method: "PATCH", body });
       }
       onDone(`${tenant ? "Changed" : "Created"} ${name}`);
     });
@@ -217,7 +249,7 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
           label="Name"
           required
           mono
-          hint={`Lower-case letters and digits. Its topics, groups and users begin with "${prefix}". A tenant cannot be removed.`}
+          hint={`Lower-case letters and digits. Its topics, groups and users begin with "${prefix}".`}
           error={errors.at("name")}
           value={name}
           onChange={setName}
@@ -232,9 +264,21 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
         value={adminLines}
         onChange={setAdminLines}
       />
+      <div class="field-row">
+        <TextArea label="Groups of single sign-on" rows={2} mono hint="One a line, or PREFIX*. The tenant may grant roles to them." value={groupLines} onChange={setGroupLines} />
+        <TextArea label="OAuth clients" rows={2} mono hint="One id a line, or PREFIX*. Their service accounts are members." value={clientLines} onChange={setClientLines} />
+      </div>
       <div class="field-row">{LIMITS.slice(0, 2).map(showLimit)}</div>
-      <div class="field-row">{LIMITS.slice(2).map(showLimit)}</div>
+      <div class="field-row">{LIMITS.slice(2, 4).map(showLimit)}</div>
+      {LIMITS.slice(4).map(showLimit)}
       {tenant === undefined && <Checkbox label="Adopt topics and groups that have this prefix" value={adopt} onChange={setAdopt} />}
+      {adopt && name.trim() !== "" && (
+        <AdoptionPreview
+          body={{ name: name.trim(), adopt, limits: { partitions: read(LIMITS[0]!).value } }}
+          isAccepted={acceptConflicts}
+          onAccept={(isOn) => setAcceptedName(isOn ? name : undefined)}
+        />
+      )}
     </FormDialog>
   );
 }

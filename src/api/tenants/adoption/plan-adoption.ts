@@ -1,0 +1,137 @@
+/**
+ * Finds what a new tenant would adopt from the metadata log and the registry, and which stored names would change their meaning.
+ * Groups, transactions and connections are spread over the brokers, so `client/admin/tenant-adoption.ts` adds those.
+ */
+import { readTableMode, readTableName, TABLE_NAME_SETTING } from "../../../config/tables/topic-table.ts";
+import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
+import { findCopy } from "../../../metadata/links/link-maps.ts";
+import { TABLE_BINDINGS } from "../../../metadata/maps/table-bindings.ts";
+import { findNamePrefix, findTenantOfMember, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
+import { ConfigResourceType } from "../../../protocol/config-resource.ts";
+import { type AdoptionFinding, type AdoptionPlan, joinPlans, nameSome } from "../../../protocol/tenants/adoption.ts";
+import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "../../../security/acl.ts";
+import { readAcls } from "../../../security/acl-store.ts";
+import { AclResource } from "../../../security/authorizer.ts";
+import { readQuotas } from "../../../security/quota-entity.ts";
+import { NAME_SETTING } from "../../../share/dead-letters/letter-targets.ts";
+import type { ApiServices } from "../../services.ts";
+import { PLACEMENT_SETTING } from "../placement.ts";
+import { planSubjects } from "./plan-subjects.ts";
+
+type Part = Partial<AdoptionPlan>;
+
+const NAMED_RESOURCES: readonly number[] = [AclResource.TOPIC, AclResource.GROUP, AclResource.TRANSACTIONAL_ID];
+
+export async function planAdoption(services: ApiServices, tenant: Tenant): Promise<AdoptionPlan> {
+  const { image } = services.metadata;
+  const prefix = toTenantPrefix(tenant.name);
+  const topics = [...image.topics()].filter(({ name }) => name.startsWith(prefix));
+  return joinPlans([
+    planTopics(image, tenant, topics),
+    ...topics.map((topic) => planTable(image, tenant.name, topic)),
+    await planSubjects(services, tenant),
+    planGroupSettings(image, prefix),
+    planPermissions(image, prefix),
+  ]);
+}
+
+/** One finding for all `names`, or none. */
+function findingOf(code: string, names: readonly string[], what: string, remedy: string): AdoptionFinding[] {
+  return names.length === 0 ? [] : [{ code, message: `${what}: ${nameSome(names)}.`, remedy }];
+}
+
+function planTopics(image: ImageView, { name: tenant, limits }: Tenant, topics: readonly TopicView[]): Part {
+  const prefix = toTenantPrefix(tenant);
+  const deleted = new Set([...image.hiddenTopics()].map(({ name }) => name).filter((name) => name.startsWith(prefix)));
+  const count = image.countTenantPartitions(tenant);
+  const message = `The topics have ${count} partitions, and the limit is ${limits.partitions}. Nobody could add a topic, not even Kafka Streams or a link.`;
+  const namesOf = (isFound: (topic: TopicView) => boolean) => topics.filter(isFound).map(({ name }) => name);
+  return {
+    adopted: [
+      ...topics.map(({ name }) => ({ kind: "topic" as const, name })),
+      ...[...deleted].flatMap((name) => (image.getTopic(name) === undefined ? { kind: "deleted topic" as const, name } : [])),
+    ],
+    conflicts: count > (limits.partitions ?? count) ? [{ code: "partitions-over-limit", message, remedy: "Choose a higher limit." }] : [],
+    warnings: [
+      ...findingOf(
+        "topics-without-short-name",
+        namesOf(({ name }) => /^\.{0,2}$/.test(name.slice(prefix.length))),
+        "Members cannot name these topics, because the rest after the prefix is no valid name",
+        "Fork each under another name.",
+      ),
+      ...findingOf(
+        "topics-linked",
+        namesOf(({ topicId }) => findCopy(image, topicId) !== undefined),
+        `Links keep matching stored names, so the tenant also gets each new topic ${prefix}* that they copy, within its limit. They copy`,
+        "Exclude the topics that are not the tenant's from those links.",
+      ),
+      ...findingOf(
+        "topics-placed",
+        namesOf(({ configs }) => [...configs.keys()].some((setting) => PLACEMENT_SETTING.test(setting))),
+        "Setting weir.zone* or weir.balance will need ALTER_CONFIGS on the cluster, also for users who are no members. These topics have one",
+        "Let an operator change these settings.",
+      ),
+    ],
+  };
+}
+
+function planTable(image: ImageView, tenant: string, topic: TopicView): Part {
+  const bound = TABLE_BINDINGS.get(image, topic.topicId)?.name;
+  const name = readTableMode(topic.configs) === undefined ? bound : readTableName(topic);
+  if (name === undefined) return {};
+  const adopted = [{ kind: "table" as const, name }];
+  if (name.startsWith(`${tenant}_`)) return { adopted };
+  const lacks = `The table ${name} of the topic ${topic.name} does not begin with ${tenant}_`;
+  const finding = { code: "table-name-outside", remedy: `Set ${TABLE_NAME_SETTING} to a name that begins with ${tenant}_.` };
+  return name === bound
+    ? { adopted, warnings: [{ ...finding, message: `${lacks}. It continues, but cannot be rebuilt under that name after a drop.` }] }
+    : { adopted, conflicts: [{ ...finding, message: `${lacks}, so it would not be created.` }] };
+}
+
+/** Mirrors `share/dead-letters/letter-targets.ts`. */
+function planGroupSettings(image: ImageView, prefix: string): Part {
+  const groups = [...image.configuredResources(ConfigResourceType.GROUP)];
+  const conflicts = groups.flatMap((group): AdoptionFinding[] => {
+    const topic = image.getConfigs(ConfigResourceType.GROUP, group).get(NAME_SETTING) ?? "";
+    const [code, letters] = ["dead-letters-move", `The dead letters of the group ${group}`];
+    if (topic !== "" && group.startsWith(prefix)) {
+      const message = `${letters} would go to ${prefix}${topic} instead of ${topic}, with short names in their headers. They are dropped if that topic is missing, or if their source is outside the tenant.`;
+      const remedy = `Create ${prefix}${topic} with errors.deadletterqueue.group.enable=true, move its readers there, and accept the conflict.`;
+      return [{ code, message, remedy }];
+    }
+    // A group of another tenant has that tenant's prefix before this name.
+    if (!topic.startsWith(prefix) || findNamePrefix(image, group) !== "") return [];
+    const message = `${letters} would be dropped, because ${topic} would belong to the tenant and the group would not.`;
+    return [{ code: "dead-letters-dropped", message, remedy: `Set the group's ${NAME_SETTING} to a topic outside the tenant.` }];
+  });
+  return { adopted: groups.filter((name) => name.startsWith(prefix)).map((name) => ({ kind: "group", name })), conflicts };
+}
+
+function planPermissions(image: ImageView, prefix: string): Part {
+  const reaches = ({ resourceType, patternType, resourceName: name }: Acl): boolean =>
+    NAMED_RESOURCES.includes(resourceType) &&
+    (name.startsWith(prefix) || (patternType === PatternType.PREFIXED ? prefix.startsWith(name) : name === WILDCARD));
+  const acls = [...readAcls(image)].filter(reaches);
+  const allowed = acls.filter(({ permission }) => permission === Permission.ALLOW).map(({ principal }) => principal);
+  const denied = acls.filter(({ permission }) => permission === Permission.DENY).map(({ resourceName }) => resourceName);
+  const users = [...readQuotas(image)].flatMap(({ entity }) => entity.get("user") ?? []).filter((user) => user.startsWith(prefix));
+  const review = "Review them with `weir acl list`.";
+  return {
+    warnings: [
+      ...findingOf(
+        "acls-reach-in",
+        // The boundary keeps the members of other tenants out.
+        allowed.filter((principal) => findTenantOfMember(image, principal) === undefined),
+        `These principals keep their ACLs inside the tenant, without its rates${allowed.includes(EVERY_USER) ? `, and ${EVERY_USER} includes all members` : ""}`,
+        review,
+      ),
+      ...findingOf("acls-deny", denied, "The DENY rules for these names will not apply to the tenant's administrators", review),
+      ...findingOf(
+        "quota-users",
+        users,
+        "These users have quotas. If they exist, they become members, and their clients' names get the prefix",
+        "Check that no certificate, token or JAAS file has such a user.",
+      ),
+    ],
+  };
+}

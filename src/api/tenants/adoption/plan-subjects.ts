@@ -1,0 +1,153 @@
+/** The registry's part of an adoption: the subjects that a new tenant gets, and the settings and aliases that would find other schemas. */
+import { readSchemaChoice, readTableMode, TABLE_PARTS, toSchemaSetting } from "../../../config/tables/topic-table.ts";
+import { findSubjectStrategy, SCHEMA_CHECK_SETTING } from "../../../config/topic-settings.ts";
+import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
+import type { ResourceSource } from "../../../metadata/maps/metadata-map.ts";
+import { TENANTS, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
+import { OwnResourceType } from "../../../metadata/own-resources.ts";
+import { SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
+import { type AdoptionFinding, type AdoptionPlan, nameSome } from "../../../protocol/tenants/adoption.ts";
+import { TenantSubjects, toTenantContext } from "../../../registry/tenant-subjects.ts";
+import { qualify, trySplitVersion } from "../../../schema/subject-names.ts";
+import { PatternType } from "../../../security/acl.ts";
+import { readAcls } from "../../../security/acl-store.ts";
+import { AclResource } from "../../../security/authorizer.ts";
+import type { ApiServices } from "../../services.ts";
+
+/** An entry of `GET /schemas`. */
+interface Listed {
+  readonly subject: string;
+  readonly id: number;
+  readonly guid: string;
+  readonly aliases?: readonly string[];
+}
+
+const UNAVAILABLE: AdoptionFinding = {
+  code: "subjects-unknown",
+  message: "The schema registry cannot list the subjects with the prefix, so they are not checked.",
+  remedy: "Try again.",
+};
+
+export async function planSubjects(services: ApiServices, tenant: Tenant): Promise<Partial<AdoptionPlan>> {
+  const { image } = services.metadata;
+  const [prefix, scope] = [toTenantPrefix(tenant.name), qualify("", toTenantContext(tenant.name))];
+  const [before, after] = [new TenantSubjects(image, "broker"), new TenantSubjects(withTenant(image, tenant), "broker")];
+  const ofSettings = [...image.topics()].flatMap((topic) => [
+    ...checkChoices(topic, before, after),
+    ...(topic.name.startsWith(prefix) ? checkStrategies(topic, scope) : []),
+  ]);
+  const listed = await tryListVersions(services, [scope, prefix]);
+  if (listed === undefined) return { conflicts: [...ofSettings, UNAVAILABLE] };
+  const isOwn = (subject: string): boolean => after.findTenant(subject) === tenant.name;
+  const own = listed.filter(({ subject }) => isOwn(subject));
+  const subjects = new Set(own.map(({ subject }) => subject));
+  const outside = listed.map(({ subject }) => subject).filter((subject) => subject.startsWith(prefix) && !isOwn(subject));
+  const warning = {
+    code: "subjects-stay-outside",
+    message: `These subjects stay outside the tenant, so members can neither read nor write their schemas: ${nameSome(outside)}.`,
+    remedy: `Before applications become members, register these schemas in the context ${toTenantContext(tenant.name)} with their ids.`,
+  };
+  return {
+    adopted: [...subjects].map((name) => ({ kind: "subject", name })),
+    conflicts: [...ofSettings, ...checkVersions(own, isOwn, prefix, scope), ...checkAcls(image, subjects, after)],
+    warnings: outside.length === 0 ? [] : [warning],
+  };
+}
+
+/** The metadata as it would be after the creation. */
+function withTenant(image: ImageView, tenant: Tenant): ResourceSource {
+  const entry = new Map([[TENANTS.layout.name(tenant.name), TENANTS.layout.codec.format(tenant)]]);
+  return {
+    getConfigs: (type, name) => (type === OwnResourceType.TENANT && name === tenant.name ? entry : image.getConfigs(type, name)),
+    configuredResources: (type) => [...image.configuredResources(type), ...(type === OwnResourceType.TENANT ? [tenant.name] : [])],
+  };
+}
+
+/** Soft-deleted versions count, because their ids are still in records. */
+async function tryListVersions({ metadata, config, registry }: ApiServices, prefixes: readonly string[]): Promise<Listed[] | undefined> {
+  if (metadata.image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return [];
+  const lists: Listed[][] = [];
+  for (const prefix of prefixes) {
+    const target = `/schemas?deleted=true&aliases=true&subjectPrefix=${prefix}`;
+    const { status, body } = await registry.ask({ method: "GET", target, body: new Uint8Array() }, "broker");
+    if (status !== 200) return undefined;
+    lists.push(JSON.parse(Buffer.from(body).toString()));
+  }
+  return lists.flat();
+}
+
+function checkChoices({ name, configs }: TopicView, before: TenantSubjects, after: TenantSubjects): AdoptionFinding[] {
+  return TABLE_PARTS.flatMap((part) => {
+    const written = trySplitVersion(readSchemaChoice(configs, part)?.schema ?? "")?.subject;
+    if (!written) return [];
+    const [was, would] = [before.readForTopic(name, written), after.readForTopic(name, written)];
+    if (was === would) return [];
+    const outcome = would === undefined ? "which the topic could no longer use" : `which would mean ${would}`;
+    const message = `The topic ${name} has ${toSchemaSetting(part)}=${written}, ${outcome}. Its table would stop, or get another schema.`;
+    const remedy = `Register the schema as ${name}-${part}, and choose that subject.`;
+    return [{ code: "table-schema-changes", message, remedy }];
+  });
+}
+
+/** A tenant's topic looks for the subjects of RecordNameStrategy in the tenant's context. Nothing says which ones its producers use. */
+function checkStrategies({ name, configs }: TopicView, scope: string): AdoptionFinding[] {
+  const read = (setting: string): string => configs.get(setting)?.trim() ?? "";
+  return TABLE_PARTS.flatMap((part) => {
+    if (findSubjectStrategy(read(`confluent.${part}.subject.name.strategy`)) !== "RecordNameStrategy") return [];
+    const check = part === "value" ? read(SCHEMA_CHECK_SETTING) : "";
+    const effects = [
+      ...(read(`confluent.${part}.schema.validation`).toLowerCase() === "true" || check === "refuse" ? ["its producers are rejected"] : []),
+      ...(check === "warn" ? ["its values are reported as invalid"] : []),
+      ...(readTableMode(configs) === undefined ? [] : ["its table cannot decode them"]),
+    ];
+    if (effects.length === 0) return [];
+    const message = `The topic ${name} has RecordNameStrategy for its ${part}s, and would look for their subjects under ${scope}NAME. Without those, ${effects.join(", and ")}.`;
+    const remedy = `For each record type NAME, send {"alias": ":.:NAME"} to the registry's PUT /config/${scope}NAME. Then accept the conflict.`;
+    return [{ code: "record-subjects-move", message, remedy }];
+  });
+}
+
+function checkVersions(own: readonly Listed[], isOwn: (subject: string) => boolean, prefix: string, scope: string): AdoptionFinding[] {
+  const bySubject = Map.groupBy(own, ({ subject }) => subject);
+  const ofSubjects = [...bySubject].flatMap(([subject, versions]) => {
+    const twin = scope + subject.slice(prefix.length);
+    const aliases = versions[0]!.aliases?.filter((alias) => !isOwn(alias)) ?? [];
+    const ofTwin = {
+      code: "subjects-collide",
+      message: `The subjects ${subject} and ${twin} would both be those of one topic. Members, tables and checks would prefer ${twin}.`,
+      remedy: "Delete one of them permanently, or choose another name for the tenant.",
+    };
+    const ofAliases = {
+      code: "alias-into-tenant",
+      message: `Topics outside the tenant could no longer validate or decode with ${subject}, which has the aliases ${nameSome(aliases)}.`,
+      remedy: "Replace each alias by a subject that has the schemas.",
+    };
+    return [...(subject.startsWith(prefix) && bySubject.has(twin) ? [ofTwin] : []), ...(aliases.length > 0 ? [ofAliases] : [])];
+  });
+  const ofIds = [...Map.groupBy(own, ({ id }) => id)]
+    .filter(([, versions]) => versions.some(({ guid }) => guid !== versions[0]!.guid))
+    .map(([id, versions]) => ({
+      code: "schema-ids-collide",
+      message: `The id ${id} would stand for different schemas in the tenant: ${nameSome(versions.map(({ subject }) => subject))}.`,
+      remedy: "Delete one of them permanently, or choose another name for the tenant.",
+    }));
+  return [...ofSubjects, ...ofIds];
+}
+
+/** A subject of the context follows the ACLs of `subject::.shop:NAME` now, and those of a name with the tenant's prefix afterwards. */
+function checkAcls(image: ImageView, subjects: ReadonlySet<string>, after: TenantSubjects): AdoptionFinding[] {
+  const acls = [...readAcls(image)].filter(({ resourceType }) => resourceType === AclResource.TOPIC);
+  const before = new TenantSubjects(image, "broker");
+  return [...subjects].flatMap((subject) => {
+    const [was, would] = [before.toResourceName(subject), after.toResourceName(subject)];
+    if (was === would) return [];
+    const lost = acls.filter(({ patternType, resourceName: name }) =>
+      patternType === PatternType.PREFIXED ? was.startsWith(name) && !would.startsWith(name) : was === name,
+    );
+    if (lost.length === 0) return [];
+    const message = `The subject ${subject} would follow the ACLs of ${would}, and no longer those of ${nameSome(lost.map(({ principal }) => principal))} on ${was}.`;
+    return [
+      { code: "subject-acls-change", message, remedy: `Add the same ACLs for the topic resource ${would}, and remove the former ones.` },
+    ];
+  });
+}

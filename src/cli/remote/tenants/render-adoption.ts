@@ -1,0 +1,17 @@
+/** The text of `weir tenant create --dry-run`. */
+import type { AdoptionFinding, AdoptionPlan } from "../../../protocol/tenants/adoption.ts";
+import { renderTable } from "../../output.ts";
+
+/** The names in a finding come from clients, and must not control the terminal. */
+export const renderFinding = ({ code, message, remedy }: AdoptionFinding): string =>
+  `${message} ${remedy} (${code})`.replace(/\p{Cc}/gu, "?");
+
+export function renderAdoption({ adopted, conflicts, warnings }: AdoptionPlan): string {
+  const rows = adopted.map(({ kind, name }) => [kind, name]);
+  const lines = [
+    ...warnings.map((each) => `warning: ${renderFinding(each)}`),
+    ...conflicts.map((each) => `conflict: ${renderFinding(each)}`),
+    `dry run: nothing was changed. Names to adopt: ${adopted.length}. Conflicts: ${conflicts.length}.`,
+  ];
+  return `${rows.length === 0 ? "" : renderTable(["adopts", "name"], rows)}${lines.join("\n")}\n`;
+}
