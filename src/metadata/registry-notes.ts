@@ -4,6 +4,10 @@ import { type ConfigSource, MetadataMap, NUMBER } from "./maps/metadata-map.ts";
 import { OwnResourceType } from "./own-resources.ts";
 
 export const SCHEMAS_TOPIC = "_schemas";
+/** The copy of its source's `_schemas` that a link with a tenant makes. */
+export const toTenantSchemasTopic = (tenant: string): string => `${tenant}.${SCHEMAS_TOPIC}`;
+/** A lost source may have assigned ids that were not copied, and records carry them. */
+export const IDS_SKIPPED_AT_FAILOVER = 10_000;
 /** The topic setting by which `_schemas` belongs to Weir's registry. */
 export const REGISTRY_SETTING = "weir.schema.registry";
 

@@ -4,7 +4,8 @@
  * Neighbours: `cluster/forwarding.ts` takes a request to the owner of `_schemas`, and `cluster/owner.ts` answers it there.
  */
 import { findCopy } from "../metadata/links/link-maps.ts";
-import { SCHEMAS_TOPIC } from "../metadata/registry-notes.ts";
+import { findTenantOfMember, tryReadTenantName } from "../metadata/maps/tenants.ts";
+import { SCHEMAS_TOPIC, toTenantSchemasTopic } from "../metadata/registry-notes.ts";
 import { answerError, type RegistryAnswer, RegistryErrorCodes, type RegistryRequest } from "../protocol/registry-request.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { Forwarding } from "./cluster/forwarding.ts";
@@ -20,6 +21,8 @@ export interface RegistryPort {
 const DISABLED = "the schema registry is off, because this broker has schema.registry.enable=false";
 const COPY_BEHIND = `This schema is not known yet, and the link that copies ${SCHEMAS_TOPIC} is behind its source. Try again.`;
 const BY_ID = /\/(?:schemas\/(?:ids|guids)|validation)\//;
+/** A link imports the schemas of a tenant every 5 s. */
+const IMPORT_WAIT = { looks: 12, pauseMs: 1_000 } as const;
 
 export class Registry implements RegistryPort {
   /** Set by the links. Resolves with true when the copy of `_schemas` has all that its source had at the call. */
@@ -49,7 +52,7 @@ export class Registry implements RegistryPort {
     if (!this.#options.config.getBoolean("schema.registry.enable")) return answerError(RegistryErrorCodes.FORBIDDEN, DISABLED);
     let answer = await this.#load().forwarding.ask(request, caller);
     if (answer.status === 404 && request.method === "GET" && BY_ID.test(request.target))
-      answer = (await this.#askAfterCopy(request, caller)) ?? answer;
+      answer = (await this.#askAfterCopy(request, caller)) ?? (await this.#askAfterImport(request, caller)) ?? answer;
     this.#requests.get(Math.floor(answer.status / 100))?.add(1);
     return answer;
   }
@@ -69,6 +72,21 @@ export class Registry implements RegistryPort {
     if (this.catchUpCopy === undefined || !isCopied()) return undefined;
     if (!(await this.catchUpCopy(topicId)) && isCopied()) return answerError(RegistryErrorCodes.TIMEOUT, COPY_BEHIND);
     return this.#load().forwarding.ask(request, caller);
+  }
+
+  /** The same for a link with a tenant. Undefined: the schema is still unknown. */
+  async #askAfterImport(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer | undefined> {
+    const { clock, metadata } = this.#options;
+    const member = caller === "broker" ? undefined : findTenantOfMember(metadata.image, caller.principal)?.name;
+    const tenant = member ?? tryReadTenantName(/[?&](?:topic|subject)=([^&]*)/.exec(request.target)?.[1] ?? "");
+    if (tenant === undefined) return undefined;
+    const topicId = metadata.image.getTopic(toTenantSchemasTopic(tenant))?.topicId ?? "";
+    for (let look = 0; look < IMPORT_WAIT.looks && !this.#isClosed && findCopy(metadata.image, topicId) !== undefined; look++) {
+      await clock.sleep(IMPORT_WAIT.pauseMs);
+      const answer = await this.#load().forwarding.ask(request, caller);
+      if (answer.status !== 404) return answer;
+    }
+    return undefined;
   }
 
   #load(): { readonly owner: Owner; readonly forwarding: Forwarding } {

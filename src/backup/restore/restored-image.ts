@@ -4,7 +4,6 @@
  * All partitions belong to one registration that has signed off with an empty WAL, so the first broker that starts takes them.
  */
 import { readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
-import { IDS_SKIPPED_AT_FAILOVER } from "../../controller/links/adopt-schemas.ts";
 import { failOverAndDeleteLinks, noteLostWal } from "../../controller/links/link-rules.ts";
 import { forgetBroker, forgetWal, type RecordEditor } from "../../controller/removal-rules.ts";
 import { hasLeft, RESTORE_WAL_ID } from "../../metadata/broker-status.ts";
@@ -13,7 +12,7 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import { ImageDraft } from "../../metadata/image-draft.ts";
 import { EMPTY_WAL_NOTES } from "../../metadata/maps/broker-notes.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
-import { isRegistryTopic, REGISTRY_NOTES } from "../../metadata/registry-notes.ts";
+import { IDS_SKIPPED_AT_FAILOVER, isRegistryTopic, REGISTRY_NOTES } from "../../metadata/registry-notes.ts";
 import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 
 export interface NewCluster {

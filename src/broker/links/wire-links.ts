@@ -14,6 +14,7 @@ import { Forwarder } from "../../link/forward/forwarder.ts";
 import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
 import { PermissionsTask } from "../../link/permissions/permissions-task.ts";
 import { Resync } from "../../link/resync/resync-command.ts";
+import { SchemasTask } from "../../link/schemas/schemas-task.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import { findKeepingObstacle } from "../../metadata/undelete/kept-tables.ts";
 import type { Registry } from "../../registry/registry.ts";
@@ -53,11 +54,12 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   const findsEarlyBroker = () => findsEarlyRelease(inputs);
   const resync = new Resync({ ...common, peers, sources, loadTable: inputs.tables.loadOwn, findsEarlyBroker });
   wireSchemas(registry, clusterCopies);
+  const schemas = new SchemasTask({ ...common, registry });
   const ports: LinkPorts = {
     sources,
-    tasks: [followingTimes, groups, permissions, resync],
+    tasks: [followingTimes, groups, permissions, resync, schemas],
     clusterCopies,
-    switchedGroups: groups,
+    switchedGroups: schemas.extend(groups),
     plan: wirePlan(inputs, sources),
     resync: (link, patterns, acceptsLoss) => resync.run(link, patterns, acceptsLoss),
     prepareUndelete: (topicIds) => prepareUndelete(inputs, topicIds),

@@ -1,10 +1,7 @@
 /** When a cluster link stops copying `_schemas`, the same metadata log entry gives it to Weir's registry, so no crash comes between. */
 import type { LinkedState } from "../../metadata/links/link-maps.ts";
-import { REGISTRY_NOTES, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { IDS_SKIPPED_AT_FAILOVER, REGISTRY_NOTES, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { RecordEditor } from "../removal-rules.ts";
-
-/** A lost source may have assigned ids that were not copied, and records carry them. */
-export const IDS_SKIPPED_AT_FAILOVER = 10_000;
 
 export function adoptSchemas(editor: RecordEditor, topicId: string, state: LinkedState): void {
   const topic = editor.draft.getTopic(topicId);

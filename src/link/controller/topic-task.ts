@@ -19,6 +19,7 @@ import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-rep
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { EDIT_DEADLINE_MS, type LinkTask, type TaskReport } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
+import { findRegistryRefusal } from "../schemas/whole-registry.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import type { UnlinkedTopic } from "./controller-call.ts";
 import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied-settings.ts";
@@ -115,7 +116,10 @@ export class TopicTask implements LinkTask {
     for (let first = 0; first < waiting.length && !signal.aborted; first += NEW_TOPICS) {
       const names = waiting.slice(first, first + NEW_TOPICS).map(({ topic }) => topic);
       const settings = await readSourceSettings(source, names);
-      await Promise.all(names.map((name) => this.#add(link, listed.get(name)!, settings.get(name)!)));
+      const refusal = names.includes(SCHEMAS_TOPIC) ? await findRegistryRefusal(source, this.#options.metadata.image) : undefined;
+      if (refusal !== undefined) this.#refusals.set(SCHEMAS_TOPIC, refusal);
+      const added = names.filter((name) => refusal === undefined || name !== SCHEMAS_TOPIC);
+      await Promise.all(added.map((name) => this.#add(link, listed.get(name)!, settings.get(name)!)));
     }
     return { problems, warnings: this.#listWarnings(link) };
   }

@@ -1,0 +1,110 @@
+/**
+ * Copies the schemas of a link with a tenant. The link copies the source's `_schemas` like any topic, as `TENANT._schemas`, which the
+ * registry does not read. While that topic is a copy, this task imports the source's schemas into the tenant's context, and keeps that
+ * context in the mode IMPORT. After the topic's switch, the mode shows that the last step is still to do.
+ */
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { RegistryClient } from "../../client/registry/registry-client.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { isCopy, LINKED_TOPICS, type Link, type LinkedTopic } from "../../metadata/links/link-maps.ts";
+import { IDS_SKIPPED_AT_FAILOVER, REGISTRY_NOTES, SCHEMAS_TOPIC, toTenantSchemasTopic } from "../../metadata/registry-notes.ts";
+import type { RegistryPort } from "../../registry/registry.ts";
+import { EDIT_DEADLINE_MS, type LinkTask, type SwitchedGroups, type TaskReport } from "../link-ports.ts";
+import type { SourceSchemas, SourceSchemasOptions } from "./source-schemas.ts";
+
+export interface SchemasTaskOptions extends SourceSchemasOptions {
+  readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs">;
+  readonly registry: RegistryPort;
+}
+
+type TenantLink = Link & { readonly tenant?: string | undefined };
+
+const MAX_WARNINGS = 10;
+
+const toScope = ({ tenant }: TenantLink): string => `:.${tenant}:`;
+
+export class SchemasTask implements LinkTask {
+  readonly #options: SchemasTaskOptions;
+  /** By the signal of a link's polls, which ends with the link or with this broker's time as the controller. */
+  readonly #sources = new WeakMap<AbortSignal, SourceSchemas>();
+
+  constructor(options: SchemasTaskOptions) {
+    this.#options = options;
+  }
+
+  async poll(link: TenantLink, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
+    const entry = this.#findEntry(link);
+    if (isCopy(entry)) {
+      if (!this.#sources.has(signal)) this.#sources.set(signal, this.#openSource());
+      return this.#copy(link, source, this.#sources.get(signal)!, () => signal.aborted || !isCopy(this.#findEntry(link)));
+    }
+    this.#sources.delete(signal);
+    return this.#finish(link, source, false);
+  }
+
+  /** With these, a command does the last step itself, because the link may be deleted before its next poll. */
+  extend(groups: SwitchedGroups): SwitchedGroups {
+    const has = ({ tenant }: TenantLink, topics: readonly string[]) =>
+      tenant !== undefined && topics.includes(toTenantSchemasTopic(tenant));
+    return {
+      findReaders: (...all) => groups.findReaders(...all),
+      afterReturn: (...all) => groups.afterReturn(...all),
+      afterSwitch: async (link, source, promoted) => {
+        await Promise.all([groups.afterSwitch(link, source, promoted), this.#finish(link, source, has(link, promoted))]);
+      },
+      beforeDeletion: async (link, deleted) => {
+        await groups.beforeDeletion(link, deleted);
+        if (has(link, deleted)) await this.#openTarget().reset("mode", toScope(link));
+      },
+    };
+  }
+
+  #findEntry({ name, tenant }: TenantLink): LinkedTopic | undefined {
+    const { config, metadata } = this.#options;
+    if (tenant === undefined || !config.getBoolean("schema.registry.enable")) return undefined;
+    const entry = LINKED_TOPICS.get(metadata.image, metadata.image.getTopic(toTenantSchemasTopic(tenant))?.topicId ?? "");
+    return entry?.link === name ? entry : undefined;
+  }
+
+  /** `isJustPromoted`: no poll may have begun the import yet. */
+  async #finish(link: TenantLink, source: KafkaClient | undefined, isJustPromoted: boolean): Promise<TaskReport> {
+    const state = this.#findEntry(link)?.state;
+    if (state !== "promoted" && state !== "failed-over") return {};
+    const target = this.#openTarget();
+    if (!isJustPromoted && (await target.readMode(toScope(link))) !== "IMPORT") return {};
+    if (state === "promoted") return source === undefined ? {} : this.#copy(link, source, this.#openSource(), () => false);
+    const { metadata } = this.#options;
+    const note = REGISTRY_NOTES.change(metadata.image, SCHEMAS_TOPIC, [["ids-to-skip", IDS_SKIPPED_AT_FAILOVER]]);
+    if ((await metadata.alterConfigs([note], EDIT_DEADLINE_MS))[0] === "done") await target.reset("mode", toScope(link));
+    return {};
+  }
+
+  async #copy(link: TenantLink, source: KafkaClient, schemas: SourceSchemas, isStopped: () => boolean): Promise<TaskReport> {
+    const { tenant = "" } = link;
+    const destination = { target: this.#openTarget(), tenant, staysInImport: isCopy(this.#findEntry(link)) };
+    const { conflicts, warnings } = await schemas.copy(source, destination, isStopped);
+    const topic = toTenantSchemasTopic(tenant);
+    return {
+      warnings: warnings.slice(0, MAX_WARNINGS).map((message) => ({ code: "link-schemas-differ", message, topic })),
+      problems: conflicts.slice(0, 1).map(({ subject, version, reason }) => ({
+        code: "link-schemas-conflict",
+        message: `version ${version} of ${subject} is not copied: ${reason}. Versions with a conflict: ${conflicts.length}`,
+        remedy: `\`weir schema import --tenant ${tenant} --dry-run\` lists them. Delete one side of each conflict permanently`,
+        topic,
+      })),
+    };
+  }
+
+  /** The code of the registry is loaded only if it is used. */
+  #openTarget(): RegistryClient {
+    const {
+      RegistryClient,
+    }: typeof import("../../client/registry/registry-client.ts") = require("../../client/registry/registry-client.ts");
+    return new RegistryClient((request) => this.#options.registry.ask(request, "broker"));
+  }
+
+  #openSource(): SourceSchemas {
+    const { SourceSchemas }: typeof import("./source-schemas.ts") = require("./source-schemas.ts");
+    return new SourceSchemas(this.#options);
+  }
+}

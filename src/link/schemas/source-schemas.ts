@@ -1,0 +1,95 @@
+/** Replays the `_schemas` of a link's source, and imports the result into a tenant as `weir schema import --tenant` does. */
+import type { Clock } from "../../base/clock.ts";
+import { nonRetryable } from "../../base/trouble.ts";
+import { Turns } from "../../base/turns.ts";
+import { expectNone } from "../../client/client-troubles.ts";
+import { byLeader, EARLIEST, fetchFrom, LATEST, listBatches, readOffsets } from "../../client/consumer.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { ImportPlan } from "../../client/registry/import/plan-import.ts";
+import { listScopes, type RegistryCopy } from "../../client/registry/import/read-registry.ts";
+import { type ImportOptions, prepareImport, runImport } from "../../client/registry/import/registry-import.ts";
+import type { Config } from "../../config/config.ts";
+import { replayRecords } from "../../coordinator/replay-records.ts";
+import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
+import type { Decompress } from "../../partition/batch/batch-validation.ts";
+import { RegistryState } from "../../registry/state/registry-state.ts";
+import { getConfig, showSetting } from "../../registry/state/settings.ts";
+
+export interface SourceSchemasOptions {
+  readonly clock: Clock;
+  readonly config: Config;
+  readonly decompress: Decompress;
+}
+
+type Destination = Pick<ImportOptions, "target" | "tenant" | "staysInImport">;
+
+const FETCH_BYTES = 1024 ** 2;
+
+export class SourceSchemas {
+  readonly #options: SourceSchemasOptions;
+  readonly #state = new RegistryState();
+  /** The records below it are replayed. */
+  #offset = 0n;
+  /** The last import, if it ended without a conflict. */
+  #imported: { readonly offset: bigint; readonly plan: ImportPlan } | undefined;
+
+  constructor(options: SourceSchemasOptions) {
+    this.#options = options;
+  }
+
+  /** Versions with a conflict are left out. Rejects with a Trouble. */
+  async copy(source: KafkaClient, destination: Destination, isStopped: () => boolean): Promise<ImportPlan> {
+    await this.#read(source);
+    if (this.#imported?.offset === this.#offset && destination.staysInImport) return this.#imported.plan;
+    const options = { ...destination, source: this.#toCopy(), progress: () => {} };
+    const prepared = await prepareImport(options);
+    const { plan } = prepared;
+    await runImport(options, prepared, isStopped);
+    this.#imported = plan.conflicts.length === 0 ? { offset: this.#offset, plan } : undefined;
+    return plan;
+  }
+
+  async #read(source: KafkaClient): Promise<void> {
+    const { clock, config, decompress } = this.#options;
+    const topic = (await source.topics([SCHEMAS_TOPIC]))[0]!;
+    const [leaderId = -1] = byLeader(topic, (partition) => partition === 0).keys();
+    const readEnd = async (which: bigint): Promise<bigint> => (await readOffsets(source, topic, which)).get(0) ?? 0n;
+    const [startOffset, endOffset] = [await readEnd(EARLIEST), await readEnd(LATEST)];
+    if (this.#offset < startOffset || this.#offset > endOffset) this.#offset = startOffset;
+    const turns = new Turns(clock, "the schema registry");
+    const ask = { topic: SCHEMAS_TOPIC, maxWaitMs: 0, maxBytes: FETCH_BYTES, partitionMaxBytes: FETCH_BYTES, isCommitted: false };
+    while (this.#offset < endOffset) {
+      if (this.#state.sizeBytes > config.getNumber("schema.registry.max.bytes"))
+        throw nonRetryable("link-schemas-too-large", "the source has too many schemas", "raise schema.registry.max.bytes on all brokers");
+      const { partitions } = await fetchFrom(source, leaderId, { ...ask, offsets: [[0, this.#offset]] });
+      for (const { errorCode } of partitions) expectNone(errorCode, `reading ${SCHEMAS_TOPIC} of the source`);
+      const batches = partitions.flatMap(listBatches).filter(({ nextOffset }) => nextOffset > this.#offset);
+      // Log compaction or a lost WAL has left no record before the end.
+      if (batches.length === 0) return;
+      for (const { bytes, nextOffset, isHidden } of batches) {
+        if (turns.isOver) await turns.next();
+        // The source's registry skips an unreadable record too.
+        const options = { fromOffset: Number(this.#offset), decompress, replay: this.#state.replay.bind(this.#state), setAside: () => {} };
+        if (!isHidden) replayRecords(bytes, readStoredBatch(viewOf(bytes), 0), options);
+        this.#offset = nextOffset;
+      }
+    }
+  }
+
+  #toCopy(): RegistryCopy {
+    const state = this.#state;
+    const versions = state
+      .listSubjects()
+      .flatMap((subject) => state.getVersions(subject))
+      .map(({ subject, version, id, guid, isDeleted, content: { type, text, references, metadata, ruleSet } }) => {
+        return { subject, version, id, guid, isDeleted, schemaType: type, schema: text, references, metadata, ruleSet };
+      });
+    const readSettings = (scope: string) => {
+      const { mode } = showSetting(state.getSetting("MODE", scope));
+      const config = scope === "" ? getConfig(state, scope) : showSetting(state.getSetting("CONFIG", scope));
+      return { config, mode: typeof mode === "string" ? mode : undefined };
+    };
+    return { versions, settings: new Map(listScopes(versions).map((scope) => [scope, readSettings(scope)])) };
+  }
+}
