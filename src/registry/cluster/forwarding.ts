@@ -39,6 +39,9 @@ const ROOM_GROWTH = 16;
  */
 const QUEUE_BYTES = { GET: 48 * FIRST_ROOM_BYTES, other: 48 * FIRST_ROOM_BYTES, large: MAX_REGISTRY_ANSWER_BYTES } as const;
 type Queue = keyof typeof QUEUE_BYTES;
+/** The leader parses one schema and runs one change at a time. So one tenant must not fill its queues, or those of this broker. */
+export const MAX_TENANT_CALLS = 4;
+const PARSING_READ = /[?&](?:format|findTags|maps)=[^&]/;
 /** Another registry that writes the topic deletes schemas without a note in the metadata log. */
 const TRUSTED_MS = 60_000;
 const MAX_TARGET_LENGTH = 16 * 1024;
@@ -59,6 +62,8 @@ export class Forwarding {
   readonly #owner: Owner;
   readonly #lasting = new LruCache<LastingAnswer>(MAX_CACHED_BYTES);
   readonly #takenBytes = { GET: 0, other: 0, large: 0 };
+  /** By tenant: its calls under way that may parse or change something. */
+  readonly #tenantCalls = new Map<string, number>();
   #lastingVersion = "";
   #isClosed = false;
 
@@ -84,10 +89,12 @@ export class Forwarding {
     // The response to a registration repeats its schema.
     let roomBytes = Math.max(FIRST_ROOM_BYTES, Math.ceil(1.25 * body.length));
     let queue: Queue = method === "GET" ? "GET" : "other";
+    const tenant = method !== "GET" || PARSING_READ.test(target) ? names.member : undefined;
     for (;;) {
       const withinMs = Math.ceil(startedMs + (known === undefined ? ANSWER_WITHIN_MS : LOOK_EVERY_MS) - clock.monotonicMs());
       try {
-        const { status, body: answered } = await this.#askOnce({ ...request, withinMs, roomBytes }, queue);
+        const ask = () => this.#askOnce({ ...request, withinMs, roomBytes }, queue);
+        const { status, body: answered } = await (tenant === undefined ? ask() : this.#forTenant(tenant, ask));
         if (status !== RegistryErrorCodes.TOO_LARGE || roomBytes === MAX_REGISTRY_ANSWER_BYTES) return { status, body: answered };
         roomBytes = Math.min(ROOM_GROWTH * roomBytes, MAX_REGISTRY_ANSWER_BYTES);
         queue = "large";
@@ -120,9 +127,10 @@ export class Forwarding {
     return this.#lasting;
   }
 
-  /** The same target has another answer in each tenant. */
+  /** The same target has another answer in each tenant, and for the readers of shared topics. */
   #toKey({ target, caller, hasStoredNames = false }: Pick<RegistryCall, "target" | "caller" | "hasStoredNames">): string {
-    return `${new TenantSubjects(this.#options.metadata.image, caller).home} ${hasStoredNames} ${target}`;
+    const { home, owners } = new TenantSubjects(this.#options.metadata.image, caller);
+    return `${home} ${owners} ${hasStoredNames} ${target}`;
   }
 
   /** Undefined: there is no topic. -1: it has no owner. */
@@ -151,6 +159,17 @@ export class Forwarding {
       this.#getLasting().set(key, { answer, subject, keptAtMs: clock.monotonicMs() }, sizeBytes);
     } else if (call.method === "GET" && reply.status === 404) this.#lasting.delete(this.#toKey(call));
     return reply;
+  }
+
+  async #forTenant(tenant: string, ask: () => Promise<RegistryReply>): Promise<RegistryReply> {
+    const count = this.#tenantCalls.get(tenant) ?? 0;
+    if (count >= MAX_TENANT_CALLS) throw notNow(`too many requests of the tenant ${tenant} are waiting`);
+    this.#tenantCalls.set(tenant, count + 1);
+    try {
+      return await ask();
+    } finally {
+      this.#tenantCalls.set(tenant, this.#tenantCalls.get(tenant)! - 1);
+    }
   }
 
   async #inQueue(queue: Queue, { roomBytes }: RegistryCall, ask: () => Promise<RegistryReply>): Promise<RegistryReply> {

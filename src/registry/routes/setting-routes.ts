@@ -10,6 +10,7 @@ import { getConfig, getMode, showSetting } from "../state/settings.ts";
 import type { SettingKind } from "../state/stored-records.ts";
 import { expectWritable, isLive, subjectNotFound } from "../work/asked.ts";
 import { checkContractPart } from "../work/contract-shapes.ts";
+import { expectTenantNotFull } from "../work/room.ts";
 import { getFlag, parseBody, type RouteRequest, type Routes, translatesReferences } from "./route.ts";
 
 const toUpperCase = (value: unknown): unknown => (typeof value === "string" ? value.toUpperCase() : value);
@@ -73,6 +74,7 @@ function readAlias(request: RouteRequest, written: string): string {
   const { names, permissions, state, subject } = request;
   const alias = translatesReferences(request, subject) ? names.readReference(subject, written, state) : written;
   const target = qualify(alias, getContext(subject));
+  permissions.demandInside(target);
   if (names.findTenant(target) !== names.findTenant(subject)) permissions.demand("read", target);
   return alias;
 }
@@ -107,6 +109,9 @@ function putConfig(request: RouteRequest): Promise<JsonObject> {
     expectWritable(state, subject);
     const value = { ...state.getSetting("CONFIG", subject), ...changes };
     for (const name of Object.keys(changes)) if (changes[name] === null) delete value[name];
+    // The settings of a context are one record, and must stay changeable.
+    const isGrowing = JSON.stringify(value).length > JSON.stringify(state.getSetting("CONFIG", subject) ?? {}).length;
+    if (isGrowing && !isContext(subject)) expectTenantNotFull(request, subject);
     await write([{ kind: "CONFIG", subject, value: Object.keys(showSetting(value)).length === 0 ? null : value }]);
     request.report(`set ${Object.keys(changes).join(", ")} of ${nameScope(subject)}${level ? ` (${level})` : ""}`);
     return showSetting({ compatibility: level ?? null, ...rest });
@@ -130,6 +135,7 @@ function putMode(request: RouteRequest): Promise<JsonObject> {
         );
       }
     }
+    if (mode !== null && !isContext(subject) && state.getSetting("MODE", subject) === undefined) expectTenantNotFull(request, subject);
     await write([{ kind: "MODE", subject, value: mode && { ...state.getSetting("MODE", subject), mode } }]);
     request.report(mode === null ? `reset the mode of ${nameScope(subject)}` : `set the mode of ${nameScope(subject)} to ${mode}`);
     return showSetting({ mode });

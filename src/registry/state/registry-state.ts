@@ -6,6 +6,7 @@
 import { findFirstIndex } from "../../base/collections/lists.ts";
 import type { JsonObject } from "../../base/text/json.ts";
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
+import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../../schema/subject-names.ts";
 import { computeContentGuid, digestContent } from "./guids.ts";
@@ -79,6 +80,9 @@ export class RegistryState {
   versionCount = 0;
   /** The size of all versions. */
   sizeBytes = 0;
+  settingBytes = 0;
+  /** Of versions and settings, by the tenant that their subjects would belong to, if it existed. */
+  readonly #tenantBytes = new Map<string, number>();
   /** Sorted by version. No list is empty. */
   readonly #subjects = new Map<string, readonly Version[]>();
   /** Sorted at the first need, and then kept in order. */
@@ -152,6 +156,10 @@ export class RegistryState {
     return [...this.#settings[kind].keys()];
   }
 
+  getTenantBytes(tenant: string): number {
+    return this.#tenantBytes.get(tenant) ?? 0;
+  }
+
   /** The records that store `record`. A deletion has one for each form of its key, or log compaction would let an older value return. */
   encode(record: StoredRecord): PlainRecord[] {
     const [key, value] = [formatKey(record), formatValue(record)];
@@ -174,9 +182,28 @@ export class RegistryState {
       const ownKey = formatKey({ ...record, subject });
       if (ownKey !== keyText && record.value !== null) this.#noteKey(ownKey, asBuffer(key).toString("latin1"));
       if (record.kind === "SCHEMA") this.#replayVersion(subject, record.version, record.value, value?.length ?? 0);
-      else if (record.value === null) this.#settings[record.kind].delete(subject);
-      else this.#settings[record.kind].set(subject, record.value);
+      else this.#replaySetting(record.kind, subject, record.value);
     }
+  }
+
+  #replaySetting(kind: SettingKind, subject: string, value: JsonObject | null): void {
+    const measure = (setting: JsonObject | null | undefined): number =>
+      setting ? subject.length + JSON.stringify(setting).length + VERSION_OVERHEAD_BYTES : 0;
+    const growthBytes = measure(value) - measure(this.getSetting(kind, subject));
+    this.settingBytes += growthBytes;
+    this.#countForTenant(subject, growthBytes);
+    if (value === null) this.#settings[kind].delete(subject);
+    else this.#settings[kind].set(subject, value);
+  }
+
+  #countForTenant(subject: string, growthBytes: number): void {
+    const context = getContext(subject);
+    const tenant =
+      context !== DEFAULT_CONTEXT ? context.slice(1) : /-(?:key|value)$/.test(subject) ? tryReadTenantName(subject) : undefined;
+    if (tenant === undefined) return;
+    const bytes = this.getTenantBytes(tenant) + growthBytes;
+    if (bytes === 0) this.#tenantBytes.delete(tenant);
+    else this.#tenantBytes.set(tenant, bytes);
   }
 
   #noteKey(ownKey: string, other: string): void {
@@ -246,6 +273,7 @@ export class RegistryState {
   #index(change: "add" | "delete", version: Version): void {
     this.versionCount += change === "add" ? 1 : -1;
     this.sizeBytes += change === "add" ? version.sizeBytes : -version.sizeBytes;
+    this.#countForTenant(version.subject, change === "add" ? version.sizeBytes : -version.sizeBytes);
     this.#byId[change](version.id, version);
     this.#byGuid[change](version.digest, version);
     if (version.guid !== version.digest) this.#byGuid[change](version.guid, version);

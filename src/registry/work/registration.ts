@@ -11,6 +11,7 @@ import { Candidate, checkSize } from "./candidate.ts";
 import { checkCompatibility, describeProblem } from "./compatibility.ts";
 import { mergeContract, withVersionProperty } from "./contracts.ts";
 import { findVersion } from "./look-up.ts";
+import { expectNotFull } from "./room.ts";
 import { invalidSchema, missingReference } from "./sources.ts";
 
 export interface Registration {
@@ -59,7 +60,7 @@ export async function register(asked: Asked, registration: Registration): Promis
 async function addVersion(asked: Asked, change: Change, candidate: Candidate, version: number, isNumbered: boolean): Promise<Version> {
   const { state } = asked;
   const { subject } = candidate;
-  expectNotFull(asked);
+  expectNotFull(asked, subject);
   const content = withVersionProperty(await candidate.toContent(), version, isNumbered);
   // It may have been deleted since the schema was parsed.
   const missing = content.references.find((reference) => state.findReferenced(subject, reference)?.isDeleted !== false);
@@ -107,23 +108,12 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
       throw notPermitted(`Version ${version} of subject ${quote(subject)} exists, and has the id ${existing.id}.`);
     }
     if (existing?.isDeleted === false) return existing;
-    expectNotFull(asked);
+    expectNotFull(asked, subject);
     const value = { id, guid, content, isDeleted: false, unknownFields: existing?.unknownFields };
     await write([{ kind: "SCHEMA", subject, version, value }]);
     asked.report(`imported version ${version} of subject ${quote(subject)} with id ${id}`);
     return expectVersion(state, subject, version, true);
   });
-}
-
-/** A producer that makes a schema for each record would otherwise exhaust the memory of one owner after the other. */
-function expectNotFull({ state, config, names }: Asked): void {
-  const maxBytes = config.getNumber("schema.registry.max.bytes");
-  if (state.sizeBytes < maxBytes) return;
-  const count = names.member === undefined ? `${state.versionCount} ` : "";
-  throw notPermitted(
-    `The registry is full. Its ${count}versions have reached ${maxBytes} bytes. ` +
-      "Delete unused schemas permanently, or raise schema.registry.max.bytes on all brokers.",
-  );
 }
 
 function getNextVersion(state: RegistryState, subject: string): number {

@@ -1,0 +1,31 @@
+/** The limits of the registry's size. A producer that makes a schema for each record would otherwise exhaust the memory of one owner after the other. */
+import { RegistryError } from "../registry-error.ts";
+import type { Asked } from "./asked.ts";
+
+const RAISE = "raise schema.registry.max.bytes on all brokers";
+
+/** Before a new version. Throws a RegistryError. */
+export function expectNotFull(asked: Asked, subject: string): void {
+  const { state, config, names } = asked;
+  const maxBytes = config.getNumber("schema.registry.max.bytes");
+  if (state.sizeBytes >= maxBytes) {
+    const [count, who] = names.member === undefined ? [`${state.versionCount} `, ""] : ["", "ask an operator to "];
+    const message = `The registry is full. Its ${count}versions have reached ${maxBytes} bytes.`;
+    throw new RegistryError("OPERATION_NOT_PERMITTED", `${message} Delete unused schemas permanently, or ${who}${RAISE}.`);
+  }
+  expectTenantNotFull(asked, subject);
+}
+
+/**
+ * A tenant grows only while more is free than it has. So it takes at most half of what all others leave: 256 MiB of an empty registry of
+ * 512 MiB, and a second tenant then 128 MiB. Throws a RegistryError.
+ */
+export function expectTenantNotFull({ state, config, names }: Asked, subject: string): void {
+  const tenant = names.findTenant(subject);
+  if (tenant === undefined) return;
+  const ownBytes = state.getTenantBytes(tenant);
+  if (ownBytes < config.getNumber("schema.registry.max.bytes") - state.sizeBytes - state.settingBytes) return;
+  const message = `The tenant ${tenant} has used up its share of the registry, with ${ownBytes} bytes of schemas and settings.`;
+  const remedy = `Delete unused ones permanently with \`weir schema delete --permanent\`, or ask an operator to ${RAISE}.`;
+  throw new RegistryError("OPERATION_NOT_PERMITTED", `${message} ${remedy}`);
+}
