@@ -2,11 +2,12 @@
 import type { Context, Hono } from "hono";
 import { Trouble } from "../../base/trouble.ts";
 import { readConfigs, topicResource } from "../../client/admin/configs.ts";
-import type { KafkaClient, TopicInfo, TopicPartitionInfo } from "../../client/kafka-client.ts";
+import type { TopicInfo, TopicPartitionInfo } from "../../client/kafka-client.ts";
 import { readConsoleUrl } from "../../config/security/console-url.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { findOwnUrl } from "../own-url.ts";
 import { findPartitionError, type ProxyCall } from "./proxy-call.ts";
+import { readTopicName, showTopicName } from "./topic-names.ts";
 
 export interface ProxyEnv {
   readonly Bindings: ProxyCall;
@@ -14,13 +15,16 @@ export interface ProxyEnv {
 
 export const V3_ROOTS = ["/v3", "/kafka/v3"] as const;
 
-async function readTopic(kafka: KafkaClient, name: string): Promise<TopicInfo> {
-  return (await kafka.retrying(() => kafka.topics([name])))[0]!;
+async function readTopic(call: ProxyCall, name: string): Promise<TopicInfo> {
+  const [{ kafka }, { storedName }] = [call, readTopicName(call, name)];
+  return (await kafka.retrying(() => kafka.topics([storedName])))[0]!;
 }
 
-async function listTopics(kafka: KafkaClient) {
+async function listTopics(call: ProxyCall) {
+  const { kafka } = call;
   const { topics } = await kafka.retrying(() => kafka.metadata(null));
-  return topics.filter(({ errorCode, isInternal }) => errorCode === ErrorCodes.NONE && !isInternal);
+  const listed = topics.filter(({ errorCode, isInternal }) => errorCode === ErrorCodes.NONE && !isInternal);
+  return listed.map(({ name, partitions }) => ({ name: showTopicName(call, name ?? ""), partitions }));
 }
 
 const toPartition = ({ partition, leaderId, replicas, isr }: TopicPartitionInfo) => ({
@@ -31,21 +35,21 @@ const toPartition = ({ partition, leaderId, replicas, isr }: TopicPartitionInfo)
 
 export function addMetadataRoutes(app: Hono<ProxyEnv>): void {
   app.get("/brokers", async ({ env: { kafka } }) => Response.json({ brokers: await kafka.retrying(() => kafka.listBrokers()) }));
-  app.get("/topics", async ({ env }) => Response.json((await listTopics(env.kafka)).map(({ name }) => name)));
-  app.get("/topics/:topic", async ({ env: { kafka }, req }) => {
-    const { name, partitions } = await readTopic(kafka, req.param("topic"));
+  app.get("/topics", async ({ env }) => Response.json((await listTopics(env)).map(({ name }) => name)));
+  app.get("/topics/:topic", async ({ env, req }) => {
+    const { name, partitions } = await readTopic(env, req.param("topic"));
     // A producer need not have DESCRIBE_CONFIGS.
-    const settings = await readConfigs(kafka, topicResource(name)).catch((error: unknown) =>
+    const settings = await readConfigs(env.kafka, topicResource(name)).catch((error: unknown) =>
       error instanceof Trouble && error.code === "topic-authorization-failed" ? [] : Promise.reject(error),
     );
     const configs = Object.fromEntries(settings.map((setting) => [setting.name, setting.value]));
-    return Response.json({ name, configs, partitions: partitions.map(toPartition) });
+    return Response.json({ name: req.param("topic"), configs, partitions: partitions.map(toPartition) });
   });
   app.get("/topics/:topic/partitions", async ({ env, req }) =>
-    Response.json((await readTopic(env.kafka, req.param("topic"))).partitions.map(toPartition)),
+    Response.json((await readTopic(env, req.param("topic"))).partitions.map(toPartition)),
   );
   app.get("/topics/:topic/partitions/:partition{\\d+}", async ({ env, req }) => {
-    const [topic, partition] = [await readTopic(env.kafka, req.param("topic")), Number(req.param("partition"))];
+    const [topic, partition] = [await readTopic(env, req.param("topic")), Number(req.param("partition"))];
     const missing = findPartitionError(topic, partition);
     if (missing !== undefined) throw missing;
     return Response.json(toPartition(topic.partitions[partition]!));
@@ -83,12 +87,13 @@ function addV3Routes(app: Hono<ProxyEnv>, clusters: `${(typeof V3_ROOTS)[number]
   app.get(`${clusters}/:cluster`, (context) => Response.json(open(context).cluster));
   app.get(`${clusters}/:cluster/topics`, async (context) => {
     const { toList, toTopic } = open(context);
-    const topics = await listTopics(context.env.kafka);
-    const data = topics.map(({ name, partitions }) => toTopic(name ?? "", false, partitions.length, partitions[0]?.replicaNodes.length));
+    const topics = await listTopics(context.env);
+    const data = topics.map(({ name, partitions }) => toTopic(name, false, partitions.length, partitions[0]?.replicaNodes.length));
     return toList("KafkaTopicList", "/topics", data);
   });
   app.get(`${clusters}/:cluster/topics/:topic`, async (context) => {
-    const { name, isInternal, partitions } = await readTopic(context.env.kafka, context.req.param("topic"));
+    const name = context.req.param("topic");
+    const { isInternal, partitions } = await readTopic(context.env, name);
     return Response.json(open(context).toTopic(name, isInternal, partitions.length, partitions[0]?.replicas.length));
   });
 }

@@ -9,6 +9,7 @@ import { printKey } from "./key-json.ts";
 import { chargeRecords, findPartitionError, MAX_BODY_RECORDS, openTopic, type ProxyCall, writeRecords } from "./proxy-call.ts";
 import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
 import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS } from "./proxy-schemas.ts";
+import type { NamedTopic } from "./topic-names.ts";
 
 const PARTS = ["key", "value"] as const;
 const SCHEMA_FIELDS = PARTS.flatMap((part) => [`${part}_schema`, `${part}_schema_id`]);
@@ -17,8 +18,7 @@ const CONTENT_TYPE = /^application\/(?:json|octet-stream|vnd\.kafka(?:\.(binary|
 /** A string is JSON that a schema will encode. */
 type Draft = Record<RecordPart, Uint8Array | string | null> & { readonly name: string; readonly partition: number | undefined };
 
-export interface RequestV2 {
-  readonly topic: string;
+export interface RequestV2 extends NamedTopic {
   readonly partition: number | undefined;
   readonly contentType: string;
   readonly body: Buffer;
@@ -30,7 +30,7 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
   const { body, items } = await splitBody(clock, request.body, "records", SCHEMA_FIELDS, MAX_BODY_RECORDS);
   chargeRecords(call, items.length);
   const drafts: Draft[] = [];
-  const maxJsonBytes = getMaxJsonBytes(call, request.topic, format in SCHEMA_FORMATS);
+  const maxJsonBytes = getMaxJsonBytes(call, request.storedName, format in SCHEMA_FORMATS);
   // A record that is too large fails alone.
   const tooLarge = new Map<number, ProxyError>();
   const turns = new Turns(clock, "an import");
@@ -45,14 +45,14 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
     drafts.push(readRecord(item, name, format, request.partition));
   }
   const named = PARTS.flatMap((part) => readSchema(body, part, format, drafts) ?? []);
-  const topic = await openTopic(call, request.topic);
+  const topic = await openTopic(call, request.storedName);
   const missing = drafts
     .values()
     .map(({ partition }) => findPartitionError(topic, partition))
     .find(Boolean);
   if (missing !== undefined) throw missing;
   const ids = { key_schema_id: null as number | null, value_schema_id: null as number | null };
-  for (const schema of named) ids[`${schema.part}_schema_id`] = await encodePart(new ProxySchemas(call, topic.name), schema, drafts);
+  for (const schema of named) ids[`${schema.part}_schema_id`] = await encodePart(new ProxySchemas(call, request), schema, drafts);
 
   const records = drafts.map(({ key, value, partition }) => ({
     key: key as Uint8Array | null,

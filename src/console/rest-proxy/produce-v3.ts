@@ -24,6 +24,7 @@ import {
 } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
 import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS, STRATEGIES, toFormat } from "./proxy-schemas.ts";
+import type { NamedTopic } from "./topic-names.ts";
 
 const RECORD_FIELDS = ["partition_id", "headers", "key", "value", "timestamp"];
 const SCHEMA_FIELDS = ["subject", "subject_name_strategy", "schema_id", "schema_version", "schema"];
@@ -32,10 +33,9 @@ const Timestamp = z.iso.datetime({ offset: true });
 /** The end of the range of a Date. */
 const MAX_TIME_MS = 8.64e15;
 
-export interface Target {
+export interface Target extends NamedTopic {
   /** It is not checked, so that producers keep the id of their former cluster. */
   readonly clusterId: string;
-  readonly topic: string;
 }
 
 /** A key or a value. With a schema, `bytes` and `format` are set when `pending` is encoded. */
@@ -76,7 +76,7 @@ export async function produceV3(call: ProxyCall, target: Target, body: Buffer): 
 
 export async function produceObjects(call: ProxyCall, target: Target, objects: readonly Buffer[]): Promise<Report[]> {
   const { clock } = call.services;
-  const maxJsonBytes = getMaxJsonBytes(call, target.topic, true);
+  const maxJsonBytes = getMaxJsonBytes(call, target.storedName, true);
   const turns = new Turns(clock, "an import");
   const drafts: (Draft | ProxyError)[] = [];
   for (const json of objects) {
@@ -95,7 +95,7 @@ export async function produceObjects(call: ProxyCall, target: Target, objects: r
 export async function produceBatch(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
   const { clock } = call.services;
   const { items } = await splitBody(clock, body, "entries", [], MAX_RECORDS);
-  const maxJsonBytes = getMaxJsonBytes(call, target.topic, true);
+  const maxJsonBytes = getMaxJsonBytes(call, target.storedName, true);
   const turns = new Turns(clock, "an import");
   // Parsed JSON takes up to a hundred times its size, so only the drafts are kept.
   const entries = new Map<string, Draft | ProxyError>();
@@ -136,9 +136,9 @@ async function produce(call: ProxyCall, target: Target, all: readonly (Draft | P
   const listOpen = (): Draft[] => drafts.filter(({ outcome }) => outcome === undefined);
   try {
     if (drafts.length > 0) {
-      const topic = await openTopic(call, target.topic);
+      const topic = await openTopic(call, target.storedName);
       for (const draft of drafts) draft.outcome = findPartitionError(topic, draft.partition);
-      for (const part of ["key", "value"] as const) await encodeParts(call, topic.name, part, listOpen());
+      for (const part of ["key", "value"] as const) await encodeParts(call, target, part, listOpen());
       const valid = listOpen();
       const records = valid.map((draft) => ({ ...draft, key: draft.key?.bytes ?? null, value: draft.value?.bytes ?? null }));
       for (const [at, outcome] of (await writeRecords(call, topic, records)).entries()) valid[at]!.outcome = outcome;
@@ -167,7 +167,7 @@ function toReport({ clusterId, topic }: Target, { key, value }: Draft, { partiti
   };
 }
 
-async function encodeParts(call: ProxyCall, topic: string, part: RecordPart, drafts: readonly Draft[]): Promise<void> {
+async function encodeParts(call: ProxyCall, topic: NamedTopic, part: RecordPart, drafts: readonly Draft[]): Promise<void> {
   const pending = drafts.filter((draft) => draft[part]?.pending !== undefined);
   for (const group of Map.groupBy(pending, (draft) => JSON.stringify(draft[part]!.pending!.schema)).values()) {
     try {

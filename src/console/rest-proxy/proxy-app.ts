@@ -23,6 +23,7 @@ import { produceV2 } from "./produce-v2.ts";
 import { produceBatch, produceV3 } from "./produce-v3.ts";
 import type { ProxyCall } from "./proxy-call.ts";
 import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
+import { readTopicName } from "./topic-names.ts";
 
 const TURN_WITHIN_MS = 9000;
 const NO_CONSUMERS =
@@ -129,17 +130,22 @@ function makeRoutes(services: ConsoleServices): Hono<Env> {
   for (const path of ["/topics/:topic", "/topics/:topic/partitions/:partition{\\d+}"]) {
     app.post(path, async (context) => {
       const { topic, partition } = context.req.param() as { topic: string; partition?: string };
-      const request = { topic, partition: partition === undefined ? undefined : Number(partition), contentType: readContentType(context) };
+      const request = {
+        ...readTopicName(context.env, topic),
+        partition: partition === undefined ? undefined : Number(partition),
+        contentType: readContentType(context),
+      };
       return produceV2(context.env, { ...request, body: await context.env.readBody() });
     });
   }
   for (const root of V3_ROOTS) {
     app.post(`${root}/clusters/:clusterId/topics/:topic/:route`, async (context) => {
       const { env, req } = context;
-      const { route, ...target } = req.param();
+      const { route, clusterId, topic } = req.param();
       if (route !== "records" && route !== "records:batch") throw new ProxyError(404, NO_ROUTE);
       if (readContentType(context) !== "application/json")
         throw new ProxyError(ProxyCodes.UNSUPPORTED_TYPE, "the Content-Type must be application/json");
+      const target = { clusterId, ...readTopicName(env, topic) };
       if (route === "records:batch") return produceBatch(env, target, await env.readBody());
       if (req.header("content-length") !== undefined || req.raw.body === null) return produceV3(env, target, await env.readBody());
       return produceStream(env, target, req.raw.body, env.openStream());

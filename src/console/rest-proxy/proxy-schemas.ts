@@ -11,6 +11,7 @@ import { askAsUser } from "../api/schemas/user-registry.ts";
 import { rewriteKey } from "./key-json.ts";
 import type { ProxyCall } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
+import type { NamedTopic } from "./topic-names.ts";
 
 /** The registry's type for each format that has schemas. */
 export const SCHEMA_FORMATS: Readonly<Record<string, SchemaType>> = { AVRO: "AVRO", PROTOBUF: "PROTOBUF", JSONSCHEMA: "JSON" };
@@ -48,10 +49,10 @@ export class ProxySchemas {
   readonly #registry: RegistryClient;
   readonly #schemas: SchemaCache;
 
-  constructor(call: ProxyCall, topic: string) {
+  constructor(call: ProxyCall, { topic, storedName }: NamedTopic) {
     this.#call = call;
     this.#topic = topic;
-    this.#registry = new RegistryClient(askAsUser(call));
+    this.#registry = new RegistryClient(askAsUser(call, topic === storedName));
     this.#schemas = new SchemaCache(this.#registry);
   }
 

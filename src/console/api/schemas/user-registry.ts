@@ -19,7 +19,7 @@ export function makePermissions({ services, user }: UserScope) {
   };
 }
 
-export function askAsUser(scope: UserScope): AskRegistry {
+export function askAsUser(scope: UserScope, hasStoredNames = true): AskRegistry {
   const caller = toWho(scope.user);
-  return (request) => scope.services.registry.ask({ ...request, hasStoredNames: true }, caller);
+  return (request) => scope.services.registry.ask({ ...request, hasStoredNames }, caller);
 }

@@ -319,7 +319,7 @@ testIf(hasWeir, weirMissing)(
     const post = (topic: string, value: object) => send(v3Path(topic), { value }, as(MEMBER));
     expect((await post("shop.orders", { schema_id, data: { id: 2 } })).body.error_code).toBe(200);
     expect(await readDecoded("shop.orders")).toEqual(['{"id":1}', '{"id":2}']);
-    for (const topic of ["secret", "not-there"]) {
+    for (const topic of ["__tenant.bank.secret", "__tenant.bank.not-there"]) {
       expect(await v2(topic, "avro", own, as(MEMBER))).toMatchObject(failure(403, 40301));
       expect(await post(topic, { type: "JSON", data: 1 })).toMatchObject(failure(403, 40301));
       expect(await send(`/topics/${topic}`, undefined, as(MEMBER))).toMatchObject(failure(403, 40301));
@@ -327,8 +327,24 @@ testIf(hasWeir, weirMissing)(
     expect((await v2("shop.orders", "avro", { value_schema_id: outside, records: [{ value: "s" }] }, as(MEMBER))).status).not.toBe(200);
     for (const subject of ["secret-value", ":.:secret-value"])
       expect((await post("shop.orders", { subject, data: "s" })).body.error_code).not.toBe(200);
-    expect((await send("/topics", undefined, as(MEMBER))).body).toEqual(["shop.orders"]);
-    expect((await send("/v3/clusters/any/topics", undefined, as(MEMBER))).body.data).toMatchObject([{ topic_name: "shop.orders" }]);
+    expect((await send("/topics", undefined, as(MEMBER))).body).toEqual(["orders"]);
+    expect((await send("/v3/clusters/any/topics", undefined, as(MEMBER))).body.data).toMatchObject([{ topic_name: "orders" }]);
+
+    const get = async (path: string) => (await send(path, undefined, as(MEMBER))).body;
+    expect((await v2("orders/partitions/0", "avro", own, as(MEMBER))).body.value_schema_id).toBe(schema_id);
+    expect((await post("orders", { data: { id: 3 } })).body).toMatchObject({ topic_name: "orders", value: { subject: "orders-value" } });
+    expect(await readDecoded("shop.orders")).toHaveLength(4);
+    expect([(await get("/topics/orders")).name, (await get("/topics/orders/partitions/0")).partition]).toEqual(["orders", 0]);
+    expect((await get("/v3/clusters/any/topics/orders")).topic_name).toBe("orders");
+    // The name of a topic outside the tenant is a short name too.
+    await v2("secret", "avro", own, as(MEMBER));
+    expect([await readDecoded("secret"), await readDecoded("shop.secret")]).toEqual([['"s"'], ['{"id":1}']]);
+    await create("shop.shop.items");
+    await v2("shop.items", "avro", own, as(MEMBER));
+    expect(await readDecoded("shop.shop.items")).toEqual(['{"id":1}']);
+    await create("shop.items");
+    expect(await v2("shop.items", "avro", own, as(MEMBER))).toMatchObject(failure(422, 422, "Write items for the first"));
+    expect((await get("/topics")).sort()).toEqual(["items", "orders", "secret", "shop.shop.items"]);
   },
   300_000,
 );

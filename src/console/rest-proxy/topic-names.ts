@@ -1,0 +1,42 @@
+/**
+ * The names of topics for a member of a tenant. The member of `shop` calls the topic `shop.orders` by its short name `orders`, as its Kafka
+ * clients do, or by its stored name. So `shop.orders` can also be the short name of `shop.shop.orders`.
+ */
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
+import { toShortName, toStoredName } from "../../protocol/tenants/name-prefix.ts";
+import { Operation } from "../../security/authorizer.ts";
+import { mayOnTopic, type UserScope } from "../api/scope.ts";
+import { toWho } from "../users/http-user.ts";
+import { invalid } from "./proxy-errors.ts";
+
+export interface NamedTopic {
+  /** As the request has it. Responses repeat it. */
+  readonly topic: string;
+  readonly storedName: string;
+}
+
+/** Empty: the user is no member. */
+function getPrefix({ services, user }: UserScope): string {
+  const tenant = services.authorizer.findTenant(toWho(user));
+  return tenant === undefined ? "" : toTenantPrefix(tenant.name);
+}
+
+const isSeen = (scope: UserScope, storedName: string): boolean =>
+  scope.services.metadata.image.getTopic(storedName) !== undefined && mayOnTopic(scope, Operation.DESCRIBE, storedName);
+
+/** Throws a ProxyError if the name stands for two topics. */
+export function readTopicName(scope: UserScope, topic: string): NamedTopic {
+  const prefix = getPrefix(scope);
+  if (prefix === "" || !topic.startsWith(prefix)) return { topic, storedName: toStoredName(prefix, topic) };
+  if (!isSeen(scope, prefix + topic)) return { topic, storedName: topic };
+  if (!isSeen(scope, topic)) return { topic, storedName: prefix + topic };
+  const remedy = `Write ${topic.slice(prefix.length)} for the first, or ${prefix}${topic} for the second`;
+  throw invalid(`${topic} is the stored name of one topic, and the short name of another. ${remedy}`);
+}
+
+/** For a list: the short name, unless `readTopicName` would take it for another topic. */
+export function showTopicName(scope: UserScope, storedName: string): string {
+  const prefix = getPrefix(scope);
+  const short = toShortName(prefix, storedName);
+  return prefix !== "" && short.startsWith(prefix) && isSeen(scope, short) ? storedName : short;
+}
