@@ -16,6 +16,7 @@ import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
 import { nameLink } from "../metadata/links/copy-refusals.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
+import { describeRestoring, isRestoring } from "../metadata/restoring-topics.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { type ApiError, errorFieldsOf } from "./answers.ts";
@@ -128,6 +129,7 @@ function plan(services: ApiServices, context: RequestContext, { resource, edit }
   const resourceError = findResourceError(services, resource);
   if (resourceError !== undefined) return resourceError;
   const topic = resourceType === ConfigResourceType.TOPIC ? image.getTopic(resourceName) : undefined;
+  if (isRestoring(topic)) return { code: ErrorCodes.POLICY_VIOLATION, message: describeRestoring(resourceName) };
   const stored = resourceType === ConfigResourceType.TOPIC ? (topic?.configs ?? new Map()) : image.getConfigs(resourceType, resourceName);
   const current = resourceType === ConfigResourceType.BROKER ? fromStoredNames(stored) : stored;
   const wanted = edit(current, resourceType);

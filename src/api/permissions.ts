@@ -13,7 +13,7 @@
 import { assert } from "../base/assert.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
-import { AclResource, type Authorizer, CLUSTER_NAME, Operation, type Who } from "../security/authorizer.ts";
+import { AclResource, type Authorizer, CLUSTER_NAME, isOutsideTenant, Operation, type Who } from "../security/authorizer.ts";
 import type { ApiError } from "./answers.ts";
 import { type ApiHandler, factsOf } from "./handler.ts";
 
@@ -22,6 +22,8 @@ export interface Right {
   readonly type: AclResource;
   readonly operation: Operation;
   readonly refusal: number;
+  /** A member does not have it on a topic that another tenant shares. */
+  readonly isNeverShared?: boolean;
 }
 
 interface ApiPermissions {
@@ -40,6 +42,7 @@ const rightTo =
   (type: AclResource, refusal: number) =>
   (operation: Operation): Right => ({ type, operation, refusal });
 const topic = rightTo(AclResource.TOPIC, ErrorCodes.TOPIC_AUTHORIZATION_FAILED);
+const unsharedTopic = (operation: Operation): Right => ({ ...topic(operation), isNeverShared: true });
 const group = rightTo(AclResource.GROUP, ErrorCodes.GROUP_AUTHORIZATION_FAILED);
 const cluster = rightTo(AclResource.CLUSTER, ErrorCodes.CLUSTER_AUTHORIZATION_FAILED);
 const transaction = rightTo(AclResource.TRANSACTIONAL_ID, ErrorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
@@ -51,12 +54,17 @@ export const CHANGE_LINKS = cluster(ALTER);
 
 /** For every command of `weir tenant` except the list. */
 export const CHANGE_TENANTS = cluster(ALTER);
+/** For `weir restore --topic`, whose batches pass none of the checks that a producer meets. */
+export const RESTORE_TOPICS = cluster(ALTER);
 
 /** For the zone, the relays and the replicas of a tenant's topic, besides the permission on that topic. */
 export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);
 
 /** A table shows the topic's records. So its settings need this besides their own permission, and so do its columns and errors. */
-export const READ_TABLE = topic(READ);
+export const READ_TABLE = unsharedTopic(READ);
+
+/** For a topic's table and its deleted namesakes. */
+export const DESCRIBE_UNSHARED = unsharedTopic(DESCRIBE);
 
 /** By API key. */
 export const PERMISSIONS = {
@@ -100,7 +108,7 @@ export const PERMISSIONS = {
     any: cluster(CREATE),
     configs: topic(DESCRIBE_CONFIGS),
     colliding: topic(DESCRIBE),
-    forked: topic(READ),
+    forked: unsharedTopic(READ),
   },
   /** DeleteTopics. DELETE on the cluster is enough for every topic. */
   20: { upTo: 6, topic: topic(DELETE), any: cluster(DELETE), name: topic(DESCRIBE) },
@@ -252,11 +260,13 @@ interface Asker {
 export function isAllowed(
   { authorizer }: Asked,
   { connection, apiName }: Asker,
-  { type, operation }: Right,
+  { type, operation, isNeverShared }: Right,
   name: string,
   isQuiet = false,
 ): boolean {
-  return !authorizer.isEnabled || authorizer.isAllowed(connection, operation, type, name, isQuiet, apiName);
+  if (!authorizer.isEnabled) return true;
+  if (!authorizer.isAllowed(connection, operation, type, name, isQuiet, apiName)) return false;
+  return isNeverShared !== true || !isOutsideTenant(authorizer, connection, name);
 }
 
 export function isAllowedOnCluster(asked: Asked, context: Asker, right: Right, isQuiet = false): boolean {

@@ -1,6 +1,7 @@
 /** Finds or opens the log of a partition that this broker leads, or returns the Kafka error code that says why it cannot. */
 import { messageOf } from "../base/trouble.ts";
 import type { ClusterMetadata, ImageView, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
+import { isRestoring } from "../metadata/restoring-topics.ts";
 import { PartitionLog } from "../partition/partition-log.ts";
 import type { Unavailable } from "../partition/partition-registry.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
@@ -71,6 +72,7 @@ export async function findServedLog(
   isAppending = false,
 ): Promise<PartitionLog | NotServed> {
   if (topic === undefined) return { errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, isTrouble: false };
+  if (isRestoring(topic)) return { errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER, isTrouble: false };
   try {
     const open = isAppending ? partitions.findForAppend(topic.topicId, partition) : partitions.find(topic.topicId, partition);
     const found = open ?? (await partitions.open(topic.topicId, partition));

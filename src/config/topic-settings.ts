@@ -23,6 +23,8 @@ export function findSubjectStrategy(text: string): SubjectStrategy | undefined {
 
 export const SCHEMA_CHECK_SETTING = "weir.schema.check";
 
+export const RESTORE_SETTING = "weir.restore";
+
 export const RECORD_PARTS = ["key", "value"] as const;
 
 const SCHEMA_SETTINGS = RECORD_PARTS.flatMap((part): TopicSetting[] => [
@@ -392,6 +394,15 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
     check: oneOf(["off", "warn", "refuse"]),
     synonyms: [],
     doc: "With refuse, a batch is rejected if a value does not match its schema. With warn, it is stored, counted and logged.",
+  },
+  {
+    name: RESTORE_SETTING,
+    type: "string",
+    defaultValue: "",
+    isInternal: true,
+    check: () => "Only `weir restore --topic` sets it",
+    synonyms: [],
+    doc: "Marks a topic whose restore from a backup is unfinished. Clients cannot use such a topic, or set this.",
   },
   ...TOPIC_TABLE_SETTINGS,
   ...SCHEMA_SETTINGS,

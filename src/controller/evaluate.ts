@@ -24,6 +24,7 @@ import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../meta
 import type { MetadataRecord } from "../metadata/records.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../metadata/registry-notes.ts";
 import { ASSIGNMENTS, assignmentRecords } from "../metadata/replica-assignments.ts";
+import { describeRestoring, findRestoreMark, isRestoring } from "../metadata/restoring-topics.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import { findKeptTable, keepTable, passTableOn } from "../metadata/undelete/kept-tables.ts";
 import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";
@@ -84,7 +85,8 @@ export class Evaluation implements DraftEditor {
       case "create-topic":
         return this.#createTopic(change, asker);
       case "delete-topic":
-        return this.#deleteTopic(change.topicId, change.hiddenAtMs);
+        // An unfinished restore is not kept, so that nobody undeletes half a topic.
+        return this.#deleteTopic(change.topicId, isRestoring(this.draft.getTopic(change.topicId)) ? undefined : change.hiddenAtMs);
       case "remove-hidden":
         return removeHidden(this, change.topicIds);
       case "note-retentions":
@@ -164,19 +166,23 @@ export class Evaluation implements DraftEditor {
     asker: BrokerState,
     isResync = false,
   ): ChangeOutcome {
-    const { name, partitionCount, replicationFactor, configs } = topic;
-    if (this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
+    const { name, partitionCount, replicationFactor, configs, fork } = topic;
+    const source = fork && this.draft.getTopic(fork.sourceTopicId);
+    // A restore ends when a fork takes the place of its topic.
+    const restored = isRestoring(source) ? source : undefined;
+    if (restored !== undefined && restored.name !== name) return topicOutcome("invalid-fork", describeRestoring(restored.name));
+    if (restored === undefined && this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
     if (this.draft.getTopicOrHidden(topicId) !== undefined) return refused("topic-id-taken", `topic id ${topicId} is taken`);
     if (partitionCount < 1) return topicOutcome("invalid-partitions", "Number of partitions was set to an invalid non-positive value.");
     if (partitionCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(partitionCount);
-    const excess = isResync ? undefined : findPartitionExcess(this.draft, name, partitionCount);
+    const excess = isResync || restored !== undefined ? undefined : findPartitionExcess(this.draft, name, partitionCount);
     if (excess !== undefined) return topicOutcome("limit-exceeded", excess);
-    const { fork } = topic;
     const forkError = fork === undefined ? undefined : findForkError(this.draft, fork, partitionCount);
     if (forkError !== undefined) return topicOutcome("invalid-fork", forkError);
     const isLiving = (id: string): boolean => this.draft.getTopic(id) !== undefined;
     const ofTable = fork?.takesTable ? passTableOn(this.draft, fork.sourceTopicId, { topicId, name, configs }, isLiving) : [];
     if (ofTable === "name-taken") return topicOutcome("invalid-fork", TABLE_NAME_TAKEN);
+    if (restored !== undefined) this.#deleteTopic(restored.topicId, 0);
     const isInternal = INTERNAL_TOPICS.has(name);
     const placements = this.#place(partitionCount, asker, getHomeZone(topic), topic.owners);
     this.add({ type: "topic-created", topicId, name, replicationFactor: Math.max(1, replicationFactor), isInternal, configs, placements });
@@ -188,6 +194,12 @@ export class Evaluation implements DraftEditor {
       for (const record of ofTable) this.add(record);
       for (const record of inheritHistory(this.draft, this.draft.getTopicOrHidden(sourceTopicId)!, topicId)) this.add(record);
       if (fork.hiddenSource === "removed" && findKeptTable(this.draft, sourceTopicId) === undefined) removeHidden(this, [sourceTopicId]);
+    }
+    if (restored !== undefined) removeHidden(this, [restored.topicId]);
+    const leaderEpoch = findRestoreMark(topic)?.leaderEpoch;
+    if (leaderEpoch !== undefined) {
+      for (const [partition, { nodeId, walId }] of placements.entries())
+        this.add({ type: "partition-owner", topicId, partition, nodeId, walId, leaderEpoch });
     }
     noteFirstRetention(this, topicId, retention);
     return topicOutcome("done");

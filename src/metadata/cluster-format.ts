@@ -49,6 +49,10 @@ export const FORMAT_LEVELS = {
   schemaCheck: 16,
   /** Topics that a tenant shares with another one. An older release would reject their readers, and would rename them wrongly. */
   sharedTopics: 17,
+  /** A tenant's groups, OAuth clients and connection limit, and its deletion. An older release would ignore them all. */
+  tenantLogins: 17,
+  /** A topic that is being restored from a backup. An older release would let clients read and write it. */
+  topicRestores: 17,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));

@@ -1,6 +1,7 @@
-/** What clients may not do with a topic that a feature of the broker owns. That is the `_schemas` of Weir's registry. */
+/** What clients may not do with a topic that a feature of the broker owns. That is the `_schemas` of Weir's registry, or one that is being restored. */
 import type { TopicView } from "./cluster-metadata.ts";
 import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "./registry-notes.ts";
+import { describeRestoring, isRestoring } from "./restoring-topics.ts";
 
 const HOLDS_SCHEMAS = `${SCHEMAS_TOPIC} holds the schemas of Weir's registry`;
 const RELEASE = `set ${REGISTRY_SETTING}=false on the topic first. The registry is then read-only.`;
@@ -22,5 +23,6 @@ export type TopicOperation = keyof typeof REGISTRY_REFUSALS;
 
 /** Returns the message for the user, or undefined if the operation is allowed. Produce calls it for every batch. */
 export function findTopicRefusal(topic: Pick<TopicView, "name" | "configs">, operation: TopicOperation): string | undefined {
+  if (isRestoring(topic)) return operation === "delete" ? undefined : describeRestoring(topic.name);
   return isRegistryTopic(topic) ? REGISTRY_REFUSALS[operation] : undefined;
 }

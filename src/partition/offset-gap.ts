@@ -8,6 +8,7 @@ import { countRecords, GAP_STEP, type Gap, type Gaps } from "../base/offset-gaps
 import type { PartitionView } from "../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-maps.ts";
+import { isRestoring } from "../metadata/restoring-topics.ts";
 import { SHORTEST_GAP } from "../protocol/lag/lag-report.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { CommittedRange } from "../storage/ports.ts";
@@ -22,8 +23,8 @@ export const SKIPPED_OFFSETS = SHORTEST_GAP;
 /** The length of the gap that a partition gets if its tail is lost now. */
 export function countSkippedOffsets(image: ClusterImage, topicId: string, partition: number): number {
   const entry = LINKED_TOPICS.get(image, topicId);
-  // A copy fetches the lost records again, at the same offsets.
-  if (hasOnlyCopies(entry)) return 0;
+  // A copy fetches the lost records again, at the same offsets. A restore sends them again.
+  if (hasOnlyCopies(entry) || isRestoring(image.getTopicById(topicId))) return 0;
   const { state, sourceEnds } = entry?.resync?.before ?? entry ?? {};
   if (state !== "failed-over") return SKIPPED_OFFSETS;
   // The WAL may have held copies up to the source's end, the gap of the failover, and records behind it.

@@ -312,7 +312,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   // --- while the topic is a copy (`copies/log-copy.ts`) ---
 
-  /** Only a link writes to it. */
+  /** Only a link or a restore writes to it. */
   get isCopy(): boolean {
     return this.#copy?.isFailingOver === false;
   }
@@ -592,9 +592,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#pace.require();
   }
 
-  /** A checkpoint at the log's end. */
-  encodeState(): Uint8Array {
-    const { logEndOffset: endOffset } = this;
+  /** A checkpoint at the log's end. A log without a stream must be told that offset. */
+  encodeState(endOffset = this.logEndOffset): Uint8Array {
+    if (this.#copy?.restoredState !== undefined) return encodeCheckpoint({ ...this.#copy.restoredState, endOffset }, this.#crc32c);
     const { entries: epochs } = this.#epochs;
     const { aborted } = this.#transactions;
     return encodeCheckpoint({ endOffset, leaderEpochs: epochs, producers: this.#producers.entries(), aborted }, this.#crc32c);

@@ -12,6 +12,7 @@
 
 import { messageOf } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import { isRestoring } from "../../metadata/restoring-topics.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -270,7 +271,7 @@ function findLog(services: ApiServices, image: ImageView, one: TargetRead, topic
   const { target } = one;
   one.topic = topic;
   target.topicName = topic.name;
-  const found = services.partitions.find(topic.topicId, target.partition);
+  const found = isRestoring(topic) ? "not-owner" : services.partitions.find(topic.topicId, target.partition);
   if (found instanceof PartitionLog) one.log = found;
   else if (found === "unknown-partition") one.errorCode = codeOfUnavailable(found);
   else if (found === "not-owner") {

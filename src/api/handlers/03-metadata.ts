@@ -12,6 +12,7 @@
 
 import { messageOf } from "../../base/trouble.ts";
 import type { ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
+import { isRestoring } from "../../metadata/restoring-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type MetadataRequest,
@@ -118,10 +119,13 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
 
   #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): MetadataResponseTopic {
     const route = OWNER_LISTING.read(request) === undefined ? routeReplicas(this.services, context, topic) : undefined;
+    // Without a leader, producers and consumers wait with their usual pauses.
+    const isWithheld = isRestoring(topic) && OWNER_LISTING.read(request) === undefined;
     const partitions: MetadataResponsePartition[] = [];
     for (let partitionIndex = 0; partitionIndex < topic.partitionCount; partitionIndex++) {
       const usual = replicas.describe(topic, partitionIndex);
-      const { leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = route?.(usual) ?? usual;
+      const { leaderId: listedId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = route?.(usual) ?? usual;
+      const leaderId = isWithheld ? -1 : listedId;
       const errorCode = leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
       partitions.push({ errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas });
     }

@@ -17,6 +17,7 @@ import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnService } from "./own-service.ts";
 import { PROFILE_SERVICE } from "./profile-request.ts";
 import { REGISTRY_SERVICE } from "./registry-request.ts";
+import { RESTORE_SERVICE } from "./restore-request.ts";
 import { STATS_SERVICE } from "./stats-report.ts";
 import { DROP_TABLE_SERVICE, RESUME_TABLE_SERVICE, TABLES_SERVICE } from "./table-request.ts";
 import { TENANT_COSTS_SERVICE } from "./tenant-costs.ts";
@@ -45,4 +46,5 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   TENANT_COSTS_SERVICE,
   CLIENTS_SERVICE,
   GAPS_SERVICE,
+  RESTORE_SERVICE,
 ];

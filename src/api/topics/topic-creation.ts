@@ -77,7 +77,10 @@ export function findTenantLimitError(image: ImageView, topic: string, addedCount
   return message === undefined ? undefined : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 
-function planConfigs(services: PlanSources, request: TopicRequest): ReadonlyMap<string, string> | ApiError {
+export function planConfigs(
+  services: PlanSources,
+  request: Pick<TopicRequest, "name" | "configs">,
+): ReadonlyMap<string, string> | ApiError {
   const configs = new Map<string, string>();
   const nulls: string[] = [];
   for (const { name, value } of request.configs) {

@@ -14,6 +14,7 @@ import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED, UNDELETE_PAST
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import type { ImageView, TopicFork, TopicView } from "../../metadata/cluster-metadata.ts";
 import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
+import { describeRestoring, isRestoring } from "../../metadata/restoring-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { findTopic } from "../served-log.ts";
@@ -67,6 +68,7 @@ export async function planFork(services: ApiServices, request: TopicRequest, opt
   const source = await findTopic(services.metadata, sourceName);
   if (source === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `There is no topic ${sourceName} to fork.` };
   if (source.isInternal) return refuse(`Topic ${sourceName} is internal and cannot be forked.`);
+  if (isRestoring(source)) return refuse(describeRestoring(sourceName));
   const ends = parseEnds(findSetting(request, FORK_AT) ?? "");
   if (ends?.length !== source.partitionCount) {
     return refuse(`${FORK_AT} must name an offset for each of the ${source.partitionCount} partitions of ${sourceName}, such as 120,98+`);

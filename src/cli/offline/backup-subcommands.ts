@@ -3,7 +3,16 @@ import type { Command } from "commander";
 import { invalidValue, usage } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
 import { parseOutput } from "../output.ts";
-import { type ConfigFlags, type Finish, parseDuration, toStartOptions, withConfigOptions } from "../remote/subcommand-options.ts";
+import type { BrokerFlags } from "../remote/broker-session.ts";
+import {
+  type ConfigFlags,
+  collect,
+  type Finish,
+  makeRunner,
+  parseDuration,
+  toStartOptions,
+  withConfigOptions,
+} from "../remote/subcommand-options.ts";
 import { warn } from "../terminal.ts";
 
 const BACKUP_EXAMPLES = `
@@ -20,8 +29,10 @@ Examples:
   weir restore --config /etc/weir/weir.properties    show what is lost; nothing is changed
   weir restore --config /etc/weir/weir.properties --accept-data-loss
   weir restore --from s3://vault/weir --at 2027-01-05T14:00Z --config new.properties --accept-data-loss
+  weir restore --from s3://vault/weir --topic orders --as orders-restored --with-group billing
 
-Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.`;
+Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.
+With --topic, one topic comes back into the running cluster of --bootstrap-server. Repeat the command to continue it.`;
 
 const AT_HELP =
   "a backup point's number, or the newest point at or before a time, such as 2027-01-05T14:00Z, 03:00 or -2h (default: the newest)";
@@ -31,6 +42,19 @@ interface PlaceFlags {
   readonly profile?: string;
   readonly buffer?: number;
   readonly output: string;
+}
+
+interface RestoreFlags extends PlaceFlags, ConfigFlags, BrokerFlags {
+  readonly from?: string;
+  readonly at?: string;
+  readonly acceptDataLoss: boolean;
+  readonly force: boolean;
+  readonly topic?: string;
+  readonly as?: string;
+  readonly set: readonly string[];
+  readonly withGroup: readonly string[];
+  readonly allGroups: boolean;
+  readonly offsetsOnly: boolean;
 }
 
 const load = () => import("./backup-command.ts");
@@ -108,8 +132,8 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
     });
 
   withCopyOptions(withConfigOptions(program.command("restore"), "the new broker"))
-    .description("restore a cluster from its bucket after its machines were lost, or from a backup")
-    .option("--from <url>", "a backup; it is copied to the empty object.store of the configuration")
+    .description("restore a cluster from its bucket after its machines were lost, or a cluster or one topic from a backup")
+    .option("--from <url>", "a backup; without --topic, it is copied to the empty object.store of the configuration")
     .option("--at <time>", `with --from: ${AT_HELP}`)
     .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
     .option(
@@ -117,8 +141,36 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
       "continue without proof that the brokers have stopped or that a WAL is gone; with --from, even if the backup lacks objects",
       false,
     )
+    .option("--topic <name>", "with --from: restore only this topic, into the running cluster")
+    .option("--as <name>", "with --topic: the name of the restored topic (default: its own)")
+    .option("--set <key=value>", "with --topic: a setting that replaces the topic's former one; can be repeated", collect, [])
+    .option("--with-group <group>", "with --topic: also restore this group's offsets of the topic; can be repeated", collect, [])
+    .option("--all-groups", "with --topic: also restore all groups' offsets of the topic", false)
+    .option("--offsets-only", "with --topic: restore only the groups' offsets, for a topic that was restored before", false)
+    .option("--bootstrap-server <host:port,...>", "with --topic: brokers to connect to first (default: 127.0.0.1:9092)")
+    .option("--command-config <file>", "with --topic: a properties file for the client")
+    .option("--command-property <key=value>", "with --topic: set one client property; can be repeated", collect, [])
     .addHelpText("after", RESTORE_EXAMPLES)
-    .action(async (flags: PlaceFlags & ConfigFlags & { from?: string; at?: string; acceptDataLoss: boolean; force: boolean }) => {
+    .action(async (flags: RestoreFlags, command: Command) => {
+      const findGiven = (names: readonly (keyof RestoreFlags)[]): string | undefined =>
+        names.find((name) => command.getOptionValueSource(name) === "cli")?.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+      if (flags.topic !== undefined) {
+        const foreign = findGiven(["config", "override", "force", "buffer"]);
+        const remedy = "name the running cluster with --bootstrap-server or --command-config, and settings of the topic with --set";
+        if (foreign !== undefined) throw usage(`--${foreign} is for the restore of a whole cluster, and not for --topic`, remedy);
+        return restoreTopic(flags, flags.topic, finish);
+      }
+      const ofTopic = findGiven([
+        "as",
+        "set",
+        "withGroup",
+        "allGroups",
+        "offsetsOnly",
+        "bootstrapServer",
+        "commandConfig",
+        "commandProperty",
+      ]);
+      if (ofTopic !== undefined) throw usage(`--${ofTopic} is for the restore of one topic`, "name it with --topic");
       const options = {
         ...toStartOptions(flags),
         isLossAccepted: flags.acceptDataLoss,
@@ -134,4 +186,15 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
       const { runRestore } = await import("./restore-command.ts");
       finish(await runRestore(options));
     });
+}
+
+async function restoreTopic(flags: RestoreFlags, topic: string, finish: Finish): Promise<void> {
+  const { from, at, set, withGroup, allGroups, offsetsOnly: isOffsetsOnly } = flags;
+  if (from === undefined) throw usage("--topic needs a backup", "name it with --from");
+  if (allGroups && withGroup.length > 0) throw usage("--all-groups and --with-group exclude each other", "give one of them");
+  if (isOffsetsOnly && !allGroups && withGroup.length === 0) throw usage("--offsets-only needs groups", "add --with-group or --all-groups");
+  if (isOffsetsOnly && set.length > 0) throw usage("--offsets-only changes no setting", "leave out --set");
+  const args = { topic, name: flags.as ?? topic, at, set, groups: allGroups ? undefined : withGroup, isOffsetsOnly };
+  const { runRestoreTopic } = await import("./restore-topic-command.ts");
+  await makeRunner(finish)(flags, (session) => runRestoreTopic(session, toPlace(from, flags), args));
 }

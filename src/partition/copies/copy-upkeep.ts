@@ -7,6 +7,7 @@ import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterMetadata, LogStart } from "../../metadata/cluster-metadata.ts";
 import { findCopy, isCopy, LINKED_TOPICS } from "../../metadata/links/link-maps.ts";
+import { findRestoreMark } from "../../metadata/restoring-topics.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { PartitionLog } from "../partition-log.ts";
@@ -61,13 +62,20 @@ export class CopyUpkeep {
 
   /** Before the log serves. */
   prepare(log: PartitionLog): void {
-    if (this.isLinked(log)) log.beginCopy(LINKED_TOPICS.get(this.#options.metadata.image, log.topicId)!.firstTerm);
+    const mark = this.#findRestoreMark(log);
+    if (mark !== undefined) log.beginCopy(mark.leaderEpoch);
+    else if (this.isLinked(log)) log.beginCopy(LINKED_TOPICS.get(this.#options.metadata.image, log.topicId)!.firstTerm);
+  }
+
+  /** The log of a restore is a copy until it is closed, and needs no upkeep. */
+  #findRestoreMark({ topicId }: PartitionLog) {
+    return findRestoreMark(this.#options.metadata.image.getTopicById(topicId));
   }
 
   /** The log has begun to serve. */
   add(log: PartitionLog): void {
     this.#noteLastStart(log);
-    if (log.copy === undefined) return;
+    if (log.copy === undefined || this.#findRestoreMark(log) !== undefined) return;
     this.#logs.add(log);
     this.#followState(log);
     if (this.#logs.size === 1) this.#following.wake();

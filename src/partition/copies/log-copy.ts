@@ -1,5 +1,5 @@
 /**
- * The behaviour of a partition log while a cluster link copies its topic from another cluster.
+ * The behaviour of a partition log while a cluster link copies its topic from another cluster, or while it is restored.
  *
  * A batch keeps its bytes, so also its offsets and its leader epoch. Storage needs entries without holes, and keeps their offsets apart from
  * their bytes. So an entry begins at the log's end, wherever its batch begins.
@@ -10,6 +10,7 @@ import type { Reservation } from "../../storage/types.ts";
 import { patchOffsetAndEpoch, readStoredBatch, type StoredBatch, viewOf } from "../batch/batch-layout.ts";
 import { makeMarker } from "../batch/control-batch.ts";
 import { type EmptyBatch, MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../batch/empty-batch.ts";
+import type { CheckpointInput } from "../checkpoint-format.ts";
 import type { EpochEnd, LeaderEpochs } from "../leader-epochs.ts";
 import type { OpenTransaction } from "../transaction-ports.ts";
 import { type CopiedBatch, type CopyRefusal, MAX_COPIED_OFFSET, refuseCopy, refuseOffset } from "./copied-batch.ts";
@@ -39,6 +40,8 @@ export interface CopyAccess {
 
 export class LogCopy {
   readonly readersAhead = new ReadersAhead();
+  /** Checkpoints have it instead of the state that the batches give (`restored-log.ts`). */
+  restoredState: Omit<CheckpointInput, "endOffset"> | undefined;
   readonly #log: CopiedLog;
   readonly #access: CopyAccess;
   /** This epoch and those above it are this cluster's. */

@@ -13,6 +13,7 @@ import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
 import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
 import { PROFILE_CALL } from "../../../../src/protocol/profile/profile-call.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
+import { RESTORE_CALL } from "../../../../src/protocol/restore-call.ts";
 import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
 import { DROP_TABLE_CALL, RESUME_TABLE_CALL, TABLES_CALL } from "../../../../src/protocol/tables/table-calls.ts";
 import { TENANT_CALL } from "../../../../src/protocol/tenants/tenant-call.ts";
@@ -66,6 +67,13 @@ export const CALL_RULES = [
   ofCall("events", EVENTS_CALL, "operators", () => [{}]),
   ofCall("bug report", REPORT_CALL, "operators", () => ["process", "metrics", "connectors"].map((part) => ({ part }))),
   ofCall("profile", PROFILE_CALL, "operators", () => [{ seconds: 1 }]),
+  ofCall("restore of a topic", RESTORE_CALL, "operators", (name, _group, topicId) => [
+    { verb: "describe" as const, name },
+    { verb: "begin" as const, name, source: "a point", leaderEpoch: 2, partitionCount: 1, replicationFactor: 1, settings: {} },
+    { verb: "append" as const, topicId, pieces: [] },
+    { verb: "checkpoint" as const, topicId, pieces: [] },
+    { verb: "finish" as const, topicId, endOffsets: [0], settings: {} },
+  ]),
   ofCall("links", LINK_CALL, "operators", () => [{ verb: "status", name: null }]),
   ofCall("drop of a table", DROP_TABLE_CALL, "inside", (topic) => [{ topic, isDryRun: false }]),
   ofCall("resumption of a table", RESUME_TABLE_CALL, "inside", (topic) => [{ topic, isDryRun: false }]),

@@ -1,0 +1,151 @@
+/**
+ * Sends one topic of a backup point to a running cluster: `weir restore --topic`. `api/own/restore-request.ts` is the brokers' part.
+ *
+ * A pass continues where the logs end. If a broker has lost batches that were not durable, another pass follows.
+ */
+import { groupBySize } from "../../base/collections/lists.ts";
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import { nonRetryable } from "../../base/trouble.ts";
+import type { RangeEntry } from "../../metadata/range-run.ts";
+import { findPurgedEnd } from "../../metadata/uncleaned.ts";
+import { readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
+import { PartitionLog } from "../../partition/partition-log.ts";
+import type { RestorePiece } from "../../protocol/restore-call.ts";
+import { listRanges, readCheckpoint, readFirstBatches, readTopic, type TopicSource } from "./topic-reader.ts";
+
+/** Sends the pieces to their leaders, and resolves with the end of each one's log. Rejects with a Trouble. */
+export type SendPieces = (verb: "append" | "checkpoint", pieces: readonly RestorePiece[]) => Promise<readonly number[]>;
+
+export interface PlannedPartition {
+  readonly partition: number;
+  readonly logStartOffset: number;
+  readonly endOffset: number;
+  /** Of the ranges from the log start on. */
+  readonly sizeBytes: number;
+  readonly ranges: readonly RangeEntry[];
+}
+
+const MAX_PASSES = 20;
+const PIECES_BYTES = 4 * 1024 * 1024;
+const PIECE_HEAD_BYTES = 8 * 1024;
+const NO_BYTES = new Uint8Array();
+
+export async function planPartitions(source: TopicSource): Promise<readonly PlannedPartition[]> {
+  const planned: PlannedPartition[] = [];
+  for (const [partition, { logStartOffset, committedEndOffset, checkpoint }] of source.topic.partitions.entries()) {
+    source.world.onProgress(() => `listing the objects of partition ${partition}`);
+    // The state of transactions may depend on batches below the log start. A fork's checkpoint may be cut below its stored end.
+    const ranges = await listRanges(
+      source,
+      partition,
+      source.topic.fork === undefined ? Math.min(checkpoint?.endOffset ?? 0, logStartOffset) : 0,
+    );
+    const kept = ranges.filter(({ endOffset }) => endOffset > logStartOffset);
+    // DeleteRecords may have moved the log start among records that were not uploaded.
+    const endOffset = Math.max(committedEndOffset, logStartOffset);
+    planned.push({ partition, logStartOffset, endOffset, sizeBytes: sumBytes(kept), ranges });
+  }
+  return planned;
+}
+
+/** Whether a partition begins with such a batch. The new topic's ranges are cut anew, so the times of the backup's ranges cannot deny it. */
+export async function hasOlderBatch(source: TopicSource, partitions: readonly PlannedPartition[], timeMs: number): Promise<boolean> {
+  const isOlder = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= 0 && maxTimestampMs < timeMs;
+  for (const { partition, logStartOffset, ranges } of partitions) {
+    const kept = ranges.filter(({ endOffset }) => endOffset > logStartOffset);
+    if (kept.some(isOlder)) return true;
+    const first = kept[0] && { ...kept[0], baseOffset: Math.max(kept[0].baseOffset, logStartOffset) };
+    const batches = first === undefined ? [] : await readFirstBatches(source, partition, first);
+    if (batches.some((bytes) => isOlder(readStoredBatch(viewOf(bytes), 0)))) return true;
+  }
+  return false;
+}
+
+/** Resolves when the cluster has uploaded all partitions with their checkpoints. Rejects with a Trouble. */
+export async function copyPartitions(source: TopicSource, partitions: readonly PlannedPartition[], send: SendPieces): Promise<void> {
+  for (let pass = 0; pass < MAX_PASSES; pass++) if (await tryCopy(source, partitions, send)) return;
+  const message = `the brokers have lost restored batches ${MAX_PASSES} times`;
+  throw nonRetryable("restore-unstable", message, "see `weir cluster events`, and repeat the command");
+}
+
+/** False: a log has fallen back. */
+async function tryCopy(source: TopicSource, partitions: readonly PlannedPartition[], send: SendPieces): Promise<boolean> {
+  const { point, topic, world } = source;
+  const sendAll = async (verb: Parameters<SendPieces>[0], pieces: readonly RestorePiece[]): Promise<readonly number[]> => {
+    const ends: number[] = [];
+    for (const group of groupBySize(pieces, PIECES_BYTES, ({ bytes }) => bytes.length + PIECE_HEAD_BYTES))
+      ends.push(...(await send(verb, group)));
+    return ends;
+  };
+  const isTaken = async (verb: Parameters<SendPieces>[0], pieces: readonly RestorePiece[]): Promise<boolean> =>
+    (await sendAll(verb, pieces)).every((end, at) => end >= pieces[at]!.endOffset);
+  const ends = [
+    ...(await sendAll(
+      "append",
+      partitions.map(({ partition }) => ({ partition, fromOffset: 0, endOffset: 0, bytes: NO_BYTES })),
+    )),
+  ];
+
+  const states: Awaited<ReturnType<typeof openState>>[] = [];
+  for (const planned of partitions) states.push(await openState(source, planned));
+  const wanted = partitions.map(({ partition, ranges, logStartOffset }) => {
+    const fromOffset = Math.min(Math.max(ends[partition]!, logStartOffset), states[partition]!.replayStart);
+    const rest = ranges.filter(({ endOffset }) => endOffset > fromOffset);
+    return rest.map((range) => ({ ...range, baseOffset: Math.max(range.baseOffset, fromOffset) }));
+  });
+  const totalBytes = partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  let doneBytes = Math.max(0, totalBytes - sumBytes(wanted.flat()));
+
+  for await (const blocks of readTopic(source, wanted)) {
+    const pieces: RestorePiece[] = [];
+    for (const { partition, batches, endOffset } of blocks) {
+      const { log, replayStart } = states[partition]!;
+      const fromOffset = ends[partition]!;
+      const firstOffset = Math.max(fromOffset, partitions[partition]!.logStartOffset);
+      const missing = batches.filter((bytes) => {
+        const batch = readStoredBatch(viewOf(bytes), 0);
+        if (batch.lastOffset >= replayStart) log.replayBatch(batch, bytes, point.timeMs);
+        doneBytes += bytes.length;
+        return batch.lastOffset >= firstOffset;
+      });
+      if (missing.length === 0) continue;
+      pieces.push({ partition, fromOffset, endOffset, bytes: Buffer.concat(missing) });
+      ends[partition] = endOffset;
+    }
+    if (!(await isTaken("append", pieces))) return false;
+    world.onProgress(() => `${renderBytes(Math.min(doneBytes, totalBytes))} of ${renderBytes(totalBytes)} restored`);
+  }
+
+  // Log compaction may have removed the last batches.
+  const rests = partitions.map(({ partition, endOffset }) => ({
+    partition,
+    fromOffset: Math.min(ends[partition]!, endOffset),
+    endOffset,
+    bytes: NO_BYTES,
+  }));
+  const checkpoints = partitions.map(({ partition, logStartOffset, endOffset }) => {
+    const { log } = states[partition]!;
+    log.forgetAborted(Math.max(logStartOffset, findPurgedEnd(topic.partitions[partition]!)));
+    log.leaveSource();
+    return { partition, fromOffset: logStartOffset, endOffset, bytes: log.encodeState(endOffset) };
+  });
+  return (await isTaken("append", rests)) && isTaken("checkpoint", checkpoints);
+}
+
+/** A log without a stream, which follows transactions and leader epochs. It begins as that of `partition/partition-registry.ts` does. */
+async function openState(source: TopicSource, { partition, logStartOffset, endOffset }: PlannedPartition) {
+  const { topic, world } = source;
+  const { leaderEpoch, ranges } = topic.partitions[partition]!;
+  const log = new PartitionLog({ topicId: topic.topicId, partition, leaderEpoch, logStartOffset, crc32c: world.crc32c });
+  const checkpoint = await readCheckpoint(source, partition);
+  const stateEnd = checkpoint?.endOffset ?? 0;
+  const isForkedWithoutState = checkpoint === undefined && topic.fork !== undefined;
+  const firstKept = isForkedWithoutState ? logStartOffset : (ranges.find(stateEnd)?.baseOffset ?? endOffset);
+  const replayStart = Math.max(stateEnd, Math.min(firstKept, logStartOffset));
+  if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);
+  return { log, replayStart };
+}
+
+function sumBytes(ranges: readonly RangeEntry[]): number {
+  return ranges.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}

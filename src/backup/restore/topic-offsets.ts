@@ -1,0 +1,71 @@
+/** Reads the offsets that consumer groups had committed for one topic at a backup point, by replaying its `__consumer_offsets`. */
+import { shardOfKey } from "../../coordinator/shard-of-key.ts";
+import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
+import { type RecordVisitor, replayBatches } from "../../group/group-records.ts";
+import type { CommittedOffset } from "../../group/group-types.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import type { RangeEntry } from "../../metadata/range-run.ts";
+import type { Decompress } from "../../partition/batch/batch-validation.ts";
+import { decompress } from "../../protocol/compression.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import { listRanges, readTopic, type TopicSource } from "./topic-reader.ts";
+
+export interface GroupOffset extends Pick<CommittedOffset, "offset" | "metadata"> {
+  readonly group: string;
+  readonly partition: number;
+}
+
+type Offsets = Map<string, GroupOffset & Pick<CommittedOffset, "topicId">>;
+
+/** `groups` undefined: all. Offsets of transactions that were not committed are left out. Rejects with a Trouble. */
+export async function readGroupOffsets(
+  source: TopicSource,
+  image: ClusterImage,
+  groups: readonly string[] | undefined,
+): Promise<readonly GroupOffset[]> {
+  const { topic, world } = source;
+  const groupLog = [...image.topics()].find(({ name }) => name === GROUPS_TOPIC);
+  if (groupLog === undefined) return [];
+  const log = { ...source, topic: groupLog };
+  const ranges: (readonly RangeEntry[])[] = [];
+  for (const [shard, { logStartOffset }] of groupLog.partitions.entries()) {
+    const isWanted = groups?.some((group) => shardOfKey(group, groupLog.partitions.length) === shard) ?? true;
+    ranges.push(isWanted ? await listRanges(log, shard, logStartOffset) : []);
+  }
+  const offsets: Offsets = new Map();
+  const visitors = ranges.map(() => makeVisitor(topic.name, offsets));
+  const unpack: Decompress = (codec, bytes, start, end, maxBytes) =>
+    decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
+  for await (const blocks of readTopic(log, ranges)) {
+    world.onProgress(() => "reading the offsets of groups");
+    for (const { partition, batches } of blocks)
+      for (const bytes of batches) replayBatches(bytes, groupLog.partitions[partition]!.logStartOffset, unpack, visitors[partition]!);
+  }
+  // An offset with another id is that of a deleted topic with the same name.
+  return [...offsets.values()].filter(
+    ({ group, topicId }) => [topic.topicId, ZERO_UUID].includes(topicId) && (groups?.includes(group) ?? true),
+  );
+}
+
+/** For one partition of the log. It follows the rules of `group/coordinator-shard.ts`. */
+function makeVisitor(topicName: string, offsets: Offsets): RecordVisitor {
+  const pending = new Map<number, Offsets>();
+  return {
+    onOffset(group, { topic, partition }, committed, producerId, isRestated) {
+      if (topic !== topicName) return;
+      const key = `${partition} ${group}`;
+      if (producerId === undefined && !isRestated) for (const ofProducer of pending.values()) ofProducer.delete(key);
+      const target = producerId === undefined ? offsets : pending.getOrInsertComputed(producerId, () => new Map());
+      if (committed === undefined) offsets.delete(key);
+      else target.set(key, { ...committed, group, partition });
+    },
+    onMarker(producerId, isCommit) {
+      if (isCommit) for (const [key, offset] of pending.get(producerId) ?? []) offsets.set(key, offset);
+      pending.delete(producerId);
+    },
+    onGroup() {},
+    onOther() {},
+    // The coordinator has skipped such records too.
+    onUnreadable() {},
+  };
+}

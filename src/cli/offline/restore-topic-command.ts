@@ -1,0 +1,223 @@
+/** `weir restore --from URL --topic NAME`: brings one topic from a backup into a running cluster (`backup/restore/restore-topic.ts`). */
+import { Backup } from "../../backup/backup.ts";
+import type { Point } from "../../backup/point-format.ts";
+import { copyPartitions, hasOlderBatch, type PlannedPartition, planPartitions } from "../../backup/restore/restore-topic.ts";
+import { type GroupOffset, readGroupOffsets } from "../../backup/restore/topic-offsets.ts";
+import type { TopicSource } from "../../backup/restore/topic-reader.ts";
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import { invalidValue, mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
+import { toKafkaValue } from "../../client/admin/setting-values.ts";
+import { TopicRestore } from "../../client/admin/topics/topic-restore.ts";
+import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
+import type { TopicState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
+import { isRestoring } from "../../metadata/restoring-topics.ts";
+import { type SendCall, type StoreCall, StoreDecorator } from "../../objectstore/store-decorator.ts";
+import type { RestoreAnswer, RestoredSettings } from "../../protocol/restore-call.ts";
+import { counted, renderJson, renderLines, renderTable } from "../output.ts";
+import type { BrokerSession } from "../remote/broker-session.ts";
+import { type BackupPlace, choosePoint, describePartial, showTime, withBackup } from "./backup-session.ts";
+import { readChosenTime } from "./point-choice.ts";
+import { describeSkippedInput } from "./skipped-input.ts";
+
+export interface RestoreTopicArguments {
+  readonly topic: string;
+  readonly name: string;
+  readonly at: string | undefined;
+  /** "KEY=VALUE" each. */
+  readonly set: readonly string[];
+  /** Undefined: all. */
+  readonly groups: readonly string[] | undefined;
+  readonly isOffsetsOnly: boolean;
+}
+
+/** Records that would expire so soon after the restore are kept too. */
+const RETENTION_MARGIN_MS = 3_600_000;
+
+/** Gives the exit code. Rejects with a Trouble. */
+export function runRestoreTopic(session: BrokerSession, where: BackupPlace, args: RestoreTopicArguments): Promise<number> {
+  const { name } = args;
+  const given = Object.fromEntries(args.set.map(parseSetting));
+  return withBackup(where, async ({ world, openBackup }) => {
+    const choice = choosePoint(args.at, world.clock.wallMs());
+    const store = new CountingStore(await openBackup(true));
+    const backup = await Backup.open(store, world);
+    const restore = new TopicRestore(session.client, name);
+    const existing = await restore.describe();
+    refuseTarget(existing, args);
+    const unfinished =
+      args.at === undefined ? await backup.tryRead(Number(/ point (\d+) /.exec(existing.source ?? "")?.[1] ?? 0)) : undefined;
+    const point = unfinished ?? (await backup.find(await readChosenTime(choice, backup)));
+    const image = await backup.loadImage(point);
+    const source = { backup, point, world, topic: findTopic(image, point, args.topic) };
+    if (existing.source !== undefined && existing.source !== describeSource(source)) {
+      const message = `topic ${name} is an unfinished restore of ${existing.source}`;
+      throw mistake("restore-unfinished", message, `continue it with that backup, point and topic, or run \`weir topic delete ${name}\``);
+    }
+    const offsets = args.groups?.length === 0 ? [] : await readGroupOffsets(source, image, args.groups);
+    const unknown = args.groups?.find((wanted) => !offsets.some(({ group }) => group === wanted));
+    if (unknown !== undefined) {
+      const message = `group ${unknown} has no committed offsets of topic ${args.topic} in point ${point.number}`;
+      throw mistake("no-offsets", message, "check its name; the progress of share groups is not restored");
+    }
+    const partitions = await planPartitions(source);
+    const warnings = args.isOffsetsOnly ? [] : await restoreRecords(restore, source, partitions, given);
+    if (!args.isOffsetsOnly && (await session.client.retrying(() => session.client.metadata([]))).clusterId !== backup.clusterId)
+      warnings.push(
+        "the backup is of another cluster, and no schema is restored; if the records have schema ids, check that these mean the same here",
+      );
+    for (const warning of warnings) session.warn(warning);
+    const { groups, failures } = await commitOffsets(restore, offsets, partitions);
+    await report(session, source, { args, partitions, groups, warnings, readBytes: store.readBytes, hasOffsets: offsets.length > 0 });
+    if (failures.length === 0) return 0;
+    const remedy = `stop their consumers, and repeat the command with --at ${point.number} --offsets-only and --with-group for each`;
+    throw nonRetryable("offsets-not-restored", `topic ${name} is restored, but these offsets are not: ${failures.join("; ")}`, remedy);
+  });
+}
+
+function parseSetting(text: string): readonly [string, string] {
+  const equals = text.indexOf("=");
+  if (equals <= 0) throw invalidValue("--set", text, "write KEY=VALUE");
+  const setting = text.slice(0, equals).trim();
+  return [setting, toKafkaValue(setting, text.slice(equals + 1))];
+}
+
+function refuseTarget({ topicId, source }: RestoreAnswer, { name, isOffsetsOnly }: RestoreTopicArguments): void {
+  const isWhole = topicId !== undefined && source === undefined;
+  if (isOffsetsOnly && !isWhole) throw mistake("unknown-topic", `topic ${name} is not restored yet`, "leave out --offsets-only");
+  if (isOffsetsOnly || !isWhole) return;
+  const remedy =
+    "choose another name with --as, or delete the topic first; if an earlier command has restored it, --offsets-only adds the offsets of groups";
+  throw mistake("topic-already-exists", `topic ${name} exists, and a restore overwrites nothing`, remedy);
+}
+
+function findTopic(image: ClusterImage, { number, timeMs }: Point, name: string): TopicState {
+  const topic = [...image.topics()].find((each) => each.name === name);
+  if (topic !== undefined && !isRestoring(topic)) return topic;
+  const message = `point ${number} of ${showTime(timeMs)} has ${topic === undefined ? "no topic" : "only an unfinished restore of topic"} ${name}`;
+  throw mistake(
+    "unknown-topic",
+    message,
+    "give the name with its tenant's prefix, or choose another point of `weir backup list` with --at",
+  );
+}
+
+/** The cluster stores it while the restore is unfinished. */
+function describeSource({ backup, point, topic }: TopicSource): string {
+  return `topic ${topic.name} in point ${point.number} of cluster ${backup.clusterId} as of ${showTime(point.timeMs)}`;
+}
+
+/** Resolves with warnings. */
+async function restoreRecords(
+  restore: TopicRestore,
+  source: TopicSource,
+  partitions: readonly PlannedPartition[],
+  given: RestoredSettings,
+): Promise<string[]> {
+  const { topic, world } = source;
+  const { name } = restore;
+  const inherited = [...topic.configs].filter(([setting]) => !isTableSetting(setting) && setting !== REGISTRY_SETTING);
+  const settings: Record<string, string> = { ...Object.fromEntries(inherited), ...given };
+  // A copy keeps the epoch below its own free, as for the gap of a link's failover.
+  const leaderEpoch = topic.partitions.reduce((most, each) => Math.max(most, each.leaderEpoch), 0) + 2;
+  const shape = { partitionCount: partitions.length, replicationFactor: topic.replicationFactor };
+  const retention = await restore.begin({ source: describeSource(source), leaderEpoch, ...shape, settings });
+  await copyPartitions(source, partitions, (verb, pieces) => restore.send(verb, pieces));
+
+  const warnings: string[] = [];
+  const expiredMs = world.clock.wallMs() + RETENTION_MARGIN_MS - retention.ms;
+  const limits = [
+    ["retention.ms", retention.ms, retention.ms >= 0 && (await hasOlderBatch(source, partitions, expiredMs))],
+    ["retention.bytes", retention.bytes, partitions.some(({ sizeBytes }) => sizeBytes > retention.bytes)],
+  ] as const;
+  for (const [setting, limit, isExceeded] of limits) {
+    if (limit < 0 || !isExceeded) continue;
+    const danger = `${setting}=${limit} deletes restored records within an hour`;
+    if (setting in given) warnings.push(danger);
+    else {
+      settings[setting] = "-1";
+      warnings.push(
+        `topic ${name} has ${setting}=-1, because ${danger}; to apply it, run \`weir config set topic ${name} ${setting}=${limit}\``,
+      );
+    }
+  }
+  await restore.finish(
+    partitions.map(({ endOffset }) => endOffset),
+    settings,
+  );
+  const mode = readTableMode(topic.configs);
+  if (mode !== undefined)
+    warnings.push(
+      `topic ${name} has no table, because the weir.table settings are not restored; to build one, set ${TABLE_SETTING}=${mode}`,
+    );
+  const demand = inherited.find(([setting, value]) =>
+    /^(?:confluent\..*\.validation true|weir\.schema\.check refuse)$/i.test(`${setting} ${value.trim()}`),
+  );
+  if (demand !== undefined && name !== topic.name)
+    warnings.push(
+      `topic ${topic.name} has ${demand.join("=")}, so producers of ${name} may need their schemas under the subjects of the new name`,
+    );
+  return warnings;
+}
+
+/** An offset beyond the restored end becomes that end, because the next records get those offsets. */
+async function commitOffsets(restore: TopicRestore, offsets: readonly GroupOffset[], partitions: readonly PlannedPartition[]) {
+  const groups: string[] = [];
+  const failures: string[] = [];
+  for (const [group, ofGroup] of Map.groupBy(offsets, (each) => each.group)) {
+    const kept = ofGroup.flatMap(({ partition, offset, metadata }) => {
+      const end = partitions[partition]?.endOffset;
+      return end === undefined ? [] : [{ partition, metadata, offset: offset < end ? offset : BigInt(end) }];
+    });
+    try {
+      await restore.commitOffsets(group, kept);
+      groups.push(group);
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      failures.push(error.message);
+    }
+  }
+  return { groups: groups.sort(), failures };
+}
+
+interface Result {
+  readonly args: RestoreTopicArguments;
+  readonly partitions: readonly PlannedPartition[];
+  readonly groups: readonly string[];
+  readonly hasOffsets: boolean;
+  readonly warnings: readonly string[];
+  readonly readBytes: number;
+}
+
+async function report({ output, print }: BrokerSession, { point, topic }: TopicSource, result: Result): Promise<void> {
+  const { args, groups, hasOffsets, warnings, readBytes } = result;
+  const time = showTime(point.timeMs);
+  const partitions = result.partitions.map(({ partition, logStartOffset, endOffset }) => ({ partition, logStartOffset, endOffset }));
+  const isOfTopic = (place: string): boolean => place.replace(/-\d+$/, "") === topic.name;
+  const partialTransactions = point.partialTransactions.filter((each) => each.partitions.length === 0 || each.partitions.some(isOfTopic));
+  if (output === "json") {
+    const facts = { topic: args.name, source: topic.name, point: point.number, time, readBytes };
+    await print(renderJson({ ...facts, partitions, groups, partialTransactions, warnings }));
+    return;
+  }
+  if (!args.isOffsetsOnly) {
+    const figures = `${counted(partitions.length, "partition")}, ${renderBytes(readBytes)} read from the backup`;
+    await print(renderLines([`restored topic ${topic.name} as ${args.name} from point ${point.number} of ${time}: ${figures}`]));
+    await print(renderTable(["partition", "start", "end"], partitions.map(Object.values)) + describePartial(partialTransactions));
+  }
+  await print(renderLines(groups.map((group) => `restored the offsets of group ${group}`)));
+  if (hasOffsets) await print(describeSkippedInput(point));
+  else if (args.groups === undefined) await print(renderLines([`no group has offsets of topic ${topic.name} in point ${point.number}`]));
+}
+
+class CountingStore extends StoreDecorator {
+  readBytes = 0;
+
+  protected override async pass<Answer>(_call: StoreCall, send: SendCall<Answer>): Promise<Answer> {
+    const answer = await send();
+    const bytes = answer instanceof Uint8Array ? answer : (answer as { bytes?: unknown } | undefined)?.bytes;
+    if (bytes instanceof Uint8Array) this.readBytes += bytes.length;
+    return answer;
+  }
+}

@@ -1,0 +1,94 @@
+/** The requests of `weir restore --topic` (`protocol/restore-call.ts`). Each method retries, and rejects with a Trouble. */
+import { nonRetryable } from "../../../base/trouble.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import {
+  newOffsetCommitRequest,
+  newOffsetCommitRequestPartition,
+  newOffsetCommitRequestTopic,
+  offsetCommitApi,
+} from "../../../protocol/messages/offset-commit.ts";
+import {
+  RESTORE_CALL,
+  type RestoreAnswer,
+  type RestoredSettings,
+  type RestorePiece,
+  type RestoreRequest,
+} from "../../../protocol/restore-call.ts";
+import type { ClientConnection } from "../../client-connection.ts";
+import { expectNone } from "../../client-troubles.ts";
+import { byLeader } from "../../consumer.ts";
+import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
+import { askBroker } from "../../own-calls.ts";
+
+type Beginning = Omit<Extract<RestoreRequest, { readonly verb: "begin" }>, "verb" | "name">;
+
+export class TopicRestore {
+  readonly name: string;
+  readonly #client: KafkaClient;
+  #topicId = "";
+  /** Forgotten after each failure. */
+  #owners: TopicInfo | undefined;
+
+  constructor(client: KafkaClient, name: string) {
+    this.#client = client;
+    this.name = name;
+  }
+
+  describe(): Promise<RestoreAnswer> {
+    return this.#askController({ verb: "describe", name: this.name });
+  }
+
+  async begin(beginning: Beginning): Promise<NonNullable<RestoreAnswer["retention"]>> {
+    const { topicId, retention } = await this.#askController({ verb: "begin", name: this.name, ...beginning });
+    this.#topicId = topicId!;
+    return retention!;
+  }
+
+  /** Resolves with the end of each piece's log. */
+  send(verb: "append" | "checkpoint", pieces: readonly RestorePiece[]): Promise<readonly number[]> {
+    const client = this.#client;
+    return client.retrying(async () => {
+      const owners = this.#owners ?? (await client.owners([this.name]))[0]!;
+      this.#owners = undefined;
+      const ends = new Map<RestorePiece, number>();
+      const isWanted = (partition: number): boolean => pieces.some((piece) => piece.partition === partition);
+      const requests = Array.from(byLeader(owners, isWanted), async ([leaderId, led]) => {
+        const own = pieces.filter(({ partition }) => led.includes(partition));
+        const { endOffsets } = await this.#ask(await client.broker(leaderId), { verb, topicId: this.#topicId, pieces: own });
+        for (const [at, piece] of own.entries()) ends.set(piece, endOffsets![at]!);
+      });
+      await Promise.all(requests);
+      this.#owners = owners;
+      return pieces.map((piece) => ends.get(piece) ?? 0);
+    });
+  }
+
+  async finish(endOffsets: readonly number[], settings: RestoredSettings): Promise<void> {
+    await this.#askController({ verb: "finish", topicId: this.#topicId, endOffsets, settings });
+  }
+
+  /** The group must have no members. */
+  commitOffsets(groupId: string, offsets: readonly { partition: number; offset: bigint; metadata: string }[]): Promise<void> {
+    const partitions = offsets.map(({ partition, offset, metadata }) =>
+      newOffsetCommitRequestPartition({ partitionIndex: partition, committedOffset: offset, committedMetadata: metadata }),
+    );
+    const request = newOffsetCommitRequest({ groupId, topics: [newOffsetCommitRequestTopic({ name: this.name, partitions })] });
+    return this.#client.retrying(async () => {
+      const answer = await (await this.#client.coordinator(groupId)).request(offsetCommitApi, request, { max: 9 });
+      for (const { errorCode } of answer.topics[0]?.partitions ?? []) {
+        if (errorCode === ErrorCodes.UNKNOWN_MEMBER_ID) throw nonRetryable("group-active", `group ${groupId} has members`);
+        expectNone(errorCode, `group ${groupId}`);
+      }
+    });
+  }
+
+  #askController(request: RestoreRequest): Promise<RestoreAnswer> {
+    return this.#client.retrying(async () => this.#ask(await this.#client.controller(), request));
+  }
+
+  async #ask(broker: ClientConnection, request: RestoreRequest): Promise<RestoreAnswer> {
+    const answer = await askBroker(broker, RESTORE_CALL, request, `topic ${this.name} was not restored`);
+    if (answer !== undefined) return answer;
+    throw nonRetryable("unsupported-version", "the broker cannot restore one topic", "it must be Weir 0.3.0 or later");
+  }
+}

@@ -1,0 +1,38 @@
+/**
+ * Marks a topic that `weir restore --topic` is still filling (`api/own/restore-request.ts`). No client reads or writes such a topic.
+ *
+ * The mark is the topic's setting `weir.restore`, as "LEADER-EPOCH SOURCE". The partitions begin with that leader epoch, which is above
+ * those of the restored batches. The source names the backup, the point and the topic. Only the command interprets it.
+ */
+import { RESTORE_SETTING } from "../config/topic-settings.ts";
+import type { TopicView } from "./cluster-metadata.ts";
+
+type Configured = Pick<TopicView, "configs">;
+
+export interface RestoreMark {
+  readonly leaderEpoch: number;
+  readonly source: string;
+}
+
+export function isRestoring(topic: Configured | undefined): boolean {
+  return topic?.configs.has(RESTORE_SETTING) === true;
+}
+
+export function findRestoreMark(topic: Configured | undefined): RestoreMark | undefined {
+  const text = topic?.configs.get(RESTORE_SETTING);
+  return text === undefined ? undefined : { leaderEpoch: Number.parseInt(text, 10), source: text.slice(text.indexOf(" ") + 1) };
+}
+
+/** All settings of a topic while it is restored. Neither retention nor log compaction touches it. */
+export function toRestoringConfigs({ leaderEpoch, source }: RestoreMark): ReadonlyMap<string, string> {
+  return new Map([
+    [RESTORE_SETTING, `${leaderEpoch} ${source}`],
+    ["cleanup.policy", "delete"],
+    ["retention.ms", "-1"],
+    ["retention.bytes", "-1"],
+  ]);
+}
+
+export function describeRestoring(name: string): string {
+  return `The topic ${name} is being restored from a backup. If \`weir restore --topic\` was interrupted, repeat it, or delete the topic.`;
+}

@@ -1,0 +1,133 @@
+/**
+ * Writes the partitions of a topic that is being restored from a backup (`api/own/restore-request.ts`). Each step may be repeated, also by
+ * two commands at once.
+ *
+ * The batches do not tell the outcome of every transaction. A fork may end before a commit marker, and log compaction removes markers. So
+ * the command sends the state, and it is stored as a checkpoint. Uploads take checkpoints only together with batches. Therefore an empty
+ * batch follows the restored ones, and the fork that finishes the restore leaves it out.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
+import { messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
+import type { Config } from "../../config/config.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
+import type { RestorePiece } from "../../protocol/restore-call.ts";
+import type { Storage } from "../../storage/storage.ts";
+import type { Reservation } from "../../storage/types.ts";
+import { decodeCheckpoint, type PartitionCheckpoint } from "../checkpoint-format.ts";
+import type { PartitionLog } from "../partition-log.ts";
+import { ProducerState } from "../producer-state.ts";
+import { checkCopiedBatch } from "./copied-batch.ts";
+import type { CopyOutcome } from "./log-copy.ts";
+
+export interface RestoreStep {
+  readonly storage: Pick<Storage, "tryReserve" | "reserve" | "flushToObjects" | "readCheckpoint">;
+  readonly metadata: Pick<ClusterMetadata, "advanceLogStarts">;
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly crc32c: Crc32c;
+  /** As in `Storage.reserve`. */
+  readonly sender: object;
+  readonly signal: AbortSignal;
+  readonly deadlineMs: number;
+}
+
+export interface RestoredPart extends RestorePiece {
+  readonly log: PartitionLog;
+}
+
+/** Other work has its turn after so many bytes. A batch counts with at least the second size. */
+const SHARE_BYTES = 1024 * 1024;
+const LEAST_BATCH_BYTES = 2_048;
+
+const refuse = (message: string): Trouble => nonRetryable("restore-refused", message);
+
+/** False: a log is closed or frozen. Rejects with Trouble "restore-refused", one of the WAL, or `signal.reason`. */
+export async function appendRestored(parts: readonly RestoredPart[], step: RestoreStep): Promise<boolean> {
+  const { clock, crc32c, config } = step;
+  const context = { crc32c, largestBatchBytes: config.sizeLimits.largestBatchBytes };
+  const nowMs = clock.latestWallMs();
+  let shareBytes = 0;
+  for (const { log, fromOffset, endOffset, bytes } of parts) {
+    // The log has lost batches with a broker's memory or WAL. An append would turn them into a gap.
+    if (log.logEndOffset < fromOffset) continue;
+    for (let at = 0; at < bytes.length; ) {
+      const batch = checkCopiedBatch(bytes, at, context);
+      if (batch === "incomplete") throw refuse("A batch is incomplete.");
+      if (batch.kind === "refused") throw refuse(batch.code === "batch-too-large" ? `${batch.message} ${batch.remedy}` : batch.message);
+      if (!(await store(batch.end - at, step, (room) => log.appendCopy(batch, room, nowMs)))) return false;
+      shareBytes += Math.max(batch.end - at, LEAST_BATCH_BYTES);
+      at = batch.end;
+      if (shareBytes < SHARE_BYTES) continue;
+      shareBytes = 0;
+      await clock.sleep(0);
+    }
+    if (log.logEndOffset < endOffset && !(await store(BATCH_HEADER_BYTES, step, (room) => log.skipCopyTo(endOffset, room)))) return false;
+  }
+  return true;
+}
+
+async function store(
+  sizeBytes: number,
+  { storage, sender, signal }: RestoreStep,
+  append: (room: Reservation) => CopyOutcome,
+): Promise<boolean> {
+  const room = storage.tryReserve(sizeBytes, 1, sender) ?? (await storage.reserve(sizeBytes, 1, signal, sender));
+  try {
+    const outcome = append(room);
+    if (typeof outcome === "object") throw refuse(outcome.message);
+    return outcome !== "not-owner";
+  } finally {
+    room.release();
+  }
+}
+
+/** Uploads each complete log with its checkpoint, and moves its log start. False, and rejects, as `appendRestored`. */
+export async function storeCheckpoints(all: readonly RestoredPart[], step: RestoreStep): Promise<boolean> {
+  const { storage, metadata, signal, deadlineMs } = step;
+  const parts = all.filter(({ log, endOffset }) => endOffset > 0 && log.logEndOffset >= endOffset);
+  for (const part of parts) {
+    const { log } = part;
+    const { leaderEpochs, aborted, producers: snapshots } = readState(part, step.crc32c);
+    const producers = new ProducerState();
+    for (const snapshot of snapshots) producers.restore(snapshot);
+    log.copy!.restoredState = { leaderEpochs, aborted, producers: [...producers.entries()] };
+    // Another command may have received its success. A further batch could then be recovered without this state.
+    if (await isStored(part, step)) continue;
+    const isAppended = await store(BATCH_HEADER_BYTES, step, (room) => {
+      log.requireCheckpoint();
+      return log.skipCopyTo(log.logEndOffset + 1, room);
+    });
+    if (!isAppended) return false;
+  }
+  if (parts.some(({ log }) => log.stream.committedEndOffset < log.logEndOffset)) await storage.flushToObjects(signal);
+  for (const part of parts) if (!(await isStored(part, step))) return false;
+  const starts = parts.flatMap(({ log: { topicId, partition, leaderEpoch, logStartOffset }, fromOffset: offset }) =>
+    offset > logStartOffset ? [{ topicId, partition, leaderEpoch, offset, releaseBelow: 0 }] : [],
+  );
+  if (starts.length > 0) await metadata.advanceLogStarts(starts, deadlineMs);
+  return parts.every(({ log, fromOffset }) => log.logStartOffset >= fromOffset);
+}
+
+async function isStored({ log, endOffset }: RestoredPart, { storage }: RestoreStep): Promise<boolean> {
+  if (log.logEndOffset === endOffset) return false;
+  const stored = await storage.readCheckpoint(log);
+  return log.isServing && stored !== undefined && Buffer.compare(stored, log.encodeState()) === 0;
+}
+
+/** A partition could not be opened with leader epochs that are out of order. */
+function readState({ log, bytes, endOffset }: RestoredPart, crc32c: Crc32c): PartitionCheckpoint {
+  let state: PartitionCheckpoint;
+  try {
+    state = decodeCheckpoint(bytes, crc32c);
+  } catch (error) {
+    throw refuse(messageOf(error));
+  }
+  const epochs = [...state.leaderEpochs, { epoch: log.leaderEpoch, startOffset: endOffset }];
+  const isOrdered = epochs
+    .slice(1)
+    .every(({ epoch, startOffset }, at) => epoch > epochs[at]!.epoch && startOffset >= epochs[at]!.startOffset);
+  if (state.endOffset !== endOffset || !isOrdered) throw refuse("A checkpoint does not fit its partition.");
+  return state;
+}
