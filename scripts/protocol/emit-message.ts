@@ -11,7 +11,7 @@ import {
   type Primitive,
   type StructDefinition,
 } from "./definitions.ts";
-import { isName } from "./name-fields.ts";
+import { isApiName } from "./name-fields.ts";
 
 const TS_TYPE: Record<Primitive, string> = {
   bool: "boolean",
@@ -204,7 +204,7 @@ function readExpression(context: Context, field: FieldDefinition, version: numbe
   const compact = flexible ? "Compact" : "";
   const quoted = JSON.stringify(field.name);
   const type = field.type;
-  const isRenamed = context.message.kind === "request" && isName(context.message, field);
+  const isRenamed = isApiName(context.message, field);
   const stored = (method: string, read: string): string => (isRenamed ? `r.${method}(${read})` : read);
   if (type.kind === "array") {
     const length = `r.read${compact}${nullable ? "Nullable" : ""}ArrayLength(${quoted})`;
@@ -307,7 +307,7 @@ function writeStatement(context: Context, field: FieldDefinition, version: numbe
   const label = JSON.stringify(`${context.struct.name}.${field.name}`);
   const raw = `m.${field.name}`;
   const value = !nullable && isNullable(context, field) ? `requireNonNull(${raw}, ${label})` : raw;
-  const isRenamed = context.message.kind === "response" && isName(context.message, field);
+  const isRenamed = isApiName(context.message, field);
   const short = (text: string): string => (isRenamed ? `w.toShortName(${text})` : text);
   if (type.kind === "array") {
     const elements = (array: string): string =>

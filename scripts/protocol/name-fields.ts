@@ -74,8 +74,13 @@ const HARMLESS: Fields = {
 const lists = (list: string | undefined, { name }: FieldDefinition): boolean => list?.split(/\s+/).includes(name) === true;
 const apiOf = ({ name }: MessageDefinition): string => name.replace(/(Request|Response)$/, "");
 
-export function isName(message: MessageDefinition, field: FieldDefinition): boolean {
+function isName(message: MessageDefinition, field: FieldDefinition): boolean {
   return NAME_ENTITIES.includes(field.entityType ?? "") || lists(UNMARKED_NAMES[apiOf(message)], field);
+}
+
+/** A broker renames the requests that it reads and the responses that it writes. A link's client renames those of the other direction. */
+export function isApiName(message: MessageDefinition, field: FieldDefinition): boolean {
+  return (message.kind === "request" || message.kind === "response") && isName(message, field);
 }
 
 export function requireDecidedStrings(message: MessageDefinition): void {

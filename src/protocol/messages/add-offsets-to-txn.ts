@@ -41,12 +41,12 @@ export function readAddOffsetsToTxnRequest(r: Reader, v: number): AddOffsetsToTx
 }
 
 export function writeAddOffsetsToTxnRequest(w: Writer, m: AddOffsetsToTxnRequest, v: number): void {
-  if (v >= 3) { w.writeCompactString(m.transactionalId, "AddOffsetsToTxnRequest.transactionalId"); }
-  else { w.writeString(m.transactionalId, "AddOffsetsToTxnRequest.transactionalId"); }
+  if (v >= 3) { w.writeCompactString(w.toShortName(m.transactionalId), "AddOffsetsToTxnRequest.transactionalId"); }
+  else { w.writeString(w.toShortName(m.transactionalId), "AddOffsetsToTxnRequest.transactionalId"); }
   w.writeInt64(m.producerId);
   w.writeInt16(m.producerEpoch);
-  if (v >= 3) { w.writeCompactString(m.groupId, "AddOffsetsToTxnRequest.groupId"); }
-  else { w.writeString(m.groupId, "AddOffsetsToTxnRequest.groupId"); }
+  if (v >= 3) { w.writeCompactString(w.toShortName(m.groupId), "AddOffsetsToTxnRequest.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "AddOffsetsToTxnRequest.groupId"); }
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("AddOffsetsToTxnRequest.unknownTaggedFields", v); }
 }

@@ -48,8 +48,8 @@ export function writeAddPartitionsToTxnRequest(w: Writer, m: AddPartitionsToTxnR
   if (v >= 4) { w.writeCompactArrayLength(m.transactions.length); for (const e of m.transactions) writeAddPartitionsToTxnTransaction(w, e, v); }
   else { if (m.transactions.length !== 0) throw unsupportedField("AddPartitionsToTxnRequest.transactions", v); }
   if (v >= 4) { if (m.v3AndBelowTransactionalId !== "") throw unsupportedField("AddPartitionsToTxnRequest.v3AndBelowTransactionalId", v); }
-  else if (v >= 3) { w.writeCompactString(m.v3AndBelowTransactionalId, "AddPartitionsToTxnRequest.v3AndBelowTransactionalId"); }
-  else { w.writeString(m.v3AndBelowTransactionalId, "AddPartitionsToTxnRequest.v3AndBelowTransactionalId"); }
+  else if (v >= 3) { w.writeCompactString(w.toShortName(m.v3AndBelowTransactionalId), "AddPartitionsToTxnRequest.v3AndBelowTransactionalId"); }
+  else { w.writeString(w.toShortName(m.v3AndBelowTransactionalId), "AddPartitionsToTxnRequest.v3AndBelowTransactionalId"); }
   if (v >= 4) { if (m.v3AndBelowProducerId !== 0n) throw unsupportedField("AddPartitionsToTxnRequest.v3AndBelowProducerId", v); }
   else { w.writeInt64(m.v3AndBelowProducerId); }
   if (v >= 4) { if (m.v3AndBelowProducerEpoch !== 0) throw unsupportedField("AddPartitionsToTxnRequest.v3AndBelowProducerEpoch", v); }
@@ -108,7 +108,7 @@ function readAddPartitionsToTxnTransactionArray(r: Reader, v: number, length: nu
 }
 
 export function writeAddPartitionsToTxnTransaction(w: Writer, m: AddPartitionsToTxnTransaction, v: number): void {
-  w.writeCompactString(m.transactionalId, "AddPartitionsToTxnTransaction.transactionalId");
+  w.writeCompactString(w.toShortName(m.transactionalId), "AddPartitionsToTxnTransaction.transactionalId");
   w.writeInt64(m.producerId);
   w.writeInt16(m.producerEpoch);
   w.writeBool(m.verifyOnly);
@@ -150,8 +150,8 @@ function readAddPartitionsToTxnTopicArray(r: Reader, v: number, length: number):
 }
 
 export function writeAddPartitionsToTxnTopic(w: Writer, m: AddPartitionsToTxnTopic, v: number): void {
-  if (v >= 3) { w.writeCompactString(m.name, "AddPartitionsToTxnTopic.name"); }
-  else { w.writeString(m.name, "AddPartitionsToTxnTopic.name"); }
+  if (v >= 3) { w.writeCompactString(w.toShortName(m.name), "AddPartitionsToTxnTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "AddPartitionsToTxnTopic.name"); }
   if (v >= 3) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }
@@ -226,7 +226,7 @@ export function newAddPartitionsToTxnResult(fields: Partial<AddPartitionsToTxnRe
 
 export function readAddPartitionsToTxnResult(r: Reader, v: number): AddPartitionsToTxnResult {
   const m: AddPartitionsToTxnResult = {
-    transactionalId: r.readCompactString("transactionalId"),
+    transactionalId: r.toStoredName(r.readCompactString("transactionalId")),
     topicResults: readAddPartitionsToTxnTopicResultArray(r, v, r.readCompactArrayLength("topicResults")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -265,7 +265,7 @@ export function newAddPartitionsToTxnTopicResult(fields: Partial<AddPartitionsTo
 
 export function readAddPartitionsToTxnTopicResult(r: Reader, v: number): AddPartitionsToTxnTopicResult {
   const m: AddPartitionsToTxnTopicResult = {
-    name: v >= 3 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 3 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     resultsByPartition: v >= 3 ? readAddPartitionsToTxnPartitionResultArray(r, v, r.readCompactArrayLength("resultsByPartition")) : readAddPartitionsToTxnPartitionResultArray(r, v, r.readArrayLength("resultsByPartition")),
   };
   if (v >= 3) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }

@@ -79,7 +79,7 @@ function readReassignableTopicArray(r: Reader, v: number, length: number): Reass
 }
 
 export function writeReassignableTopic(w: Writer, m: ReassignableTopic, v: number): void {
-  w.writeCompactString(m.name, "ReassignableTopic.name");
+  w.writeCompactString(w.toShortName(m.name), "ReassignableTopic.name");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeReassignablePartition(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -194,7 +194,7 @@ export function newReassignableTopicResponse(fields: Partial<ReassignableTopicRe
 
 export function readReassignableTopicResponse(r: Reader, v: number): ReassignableTopicResponse {
   const m: ReassignableTopicResponse = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitions: readReassignablePartitionResponseArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

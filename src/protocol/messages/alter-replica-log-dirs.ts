@@ -113,8 +113,8 @@ function readAlterReplicaLogDirTopicArray(r: Reader, v: number, length: number):
 }
 
 export function writeAlterReplicaLogDirTopic(w: Writer, m: AlterReplicaLogDirTopic, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.name, "AlterReplicaLogDirTopic.name"); }
-  else { w.writeString(m.name, "AlterReplicaLogDirTopic.name"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.name), "AlterReplicaLogDirTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "AlterReplicaLogDirTopic.name"); }
   if (v >= 2) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
@@ -177,7 +177,7 @@ export function newAlterReplicaLogDirTopicResult(fields: Partial<AlterReplicaLog
 
 export function readAlterReplicaLogDirTopicResult(r: Reader, v: number): AlterReplicaLogDirTopicResult {
   const m: AlterReplicaLogDirTopicResult = {
-    topicName: v >= 2 ? r.readCompactString("topicName") : r.readString("topicName"),
+    topicName: v >= 2 ? r.toStoredName(r.readCompactString("topicName")) : r.toStoredName(r.readString("topicName")),
     partitions: v >= 2 ? readAlterReplicaLogDirPartitionResultArray(r, v, r.readCompactArrayLength("partitions")) : readAlterReplicaLogDirPartitionResultArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }

@@ -32,7 +32,7 @@ export function readAlterShareGroupOffsetsRequest(r: Reader, v: number): AlterSh
 }
 
 export function writeAlterShareGroupOffsetsRequest(w: Writer, m: AlterShareGroupOffsetsRequest, v: number): void {
-  w.writeCompactString(m.groupId, "AlterShareGroupOffsetsRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "AlterShareGroupOffsetsRequest.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeAlterShareGroupOffsetsRequestTopic(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -72,7 +72,7 @@ function readAlterShareGroupOffsetsRequestTopicArray(r: Reader, v: number, lengt
 }
 
 export function writeAlterShareGroupOffsetsRequestTopic(w: Writer, m: AlterShareGroupOffsetsRequestTopic, v: number): void {
-  w.writeCompactString(m.topicName, "AlterShareGroupOffsetsRequestTopic.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "AlterShareGroupOffsetsRequestTopic.topicName");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeAlterShareGroupOffsetsRequestPartition(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -183,7 +183,7 @@ export function newAlterShareGroupOffsetsResponseTopic(fields: Partial<AlterShar
 
 export function readAlterShareGroupOffsetsResponseTopic(r: Reader, v: number): AlterShareGroupOffsetsResponseTopic {
   const m: AlterShareGroupOffsetsResponseTopic = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     topicId: r.readUuid(),
     partitions: readAlterShareGroupOffsetsResponsePartitionArray(r, v, r.readCompactArrayLength("partitions")),
   };

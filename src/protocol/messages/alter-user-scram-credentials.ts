@@ -84,7 +84,7 @@ function readScramCredentialUpsertionArray(r: Reader, v: number, length: number)
 }
 
 export function writeScramCredentialUpsertion(w: Writer, m: ScramCredentialUpsertion, _v: number): void {
-  w.writeCompactString(m.name, "ScramCredentialUpsertion.name");
+  w.writeCompactString(w.toShortName(m.name), "ScramCredentialUpsertion.name");
   w.writeInt8(m.mechanism);
   w.writeInt32(m.iterations);
   w.writeCompactBytes(m.salt);
@@ -127,7 +127,7 @@ function readScramCredentialDeletionArray(r: Reader, v: number, length: number):
 }
 
 export function writeScramCredentialDeletion(w: Writer, m: ScramCredentialDeletion, _v: number): void {
-  w.writeCompactString(m.name, "ScramCredentialDeletion.name");
+  w.writeCompactString(w.toShortName(m.name), "ScramCredentialDeletion.name");
   w.writeInt8(m.mechanism);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -189,7 +189,7 @@ export function newAlterUserScramCredentialsResult(fields: Partial<AlterUserScra
 
 export function readAlterUserScramCredentialsResult(r: Reader, _v: number): AlterUserScramCredentialsResult {
   const m: AlterUserScramCredentialsResult = {
-    user: r.readCompactString("user"),
+    user: r.toStoredName(r.readCompactString("user")),
     errorCode: r.readInt16(),
     errorMessage: r.readCompactNullableString("errorMessage"),
   };

@@ -66,13 +66,13 @@ export function readConsumerGroupHeartbeatRequest(r: Reader, v: number): Consume
 }
 
 export function writeConsumerGroupHeartbeatRequest(w: Writer, m: ConsumerGroupHeartbeatRequest, v: number): void {
-  w.writeCompactString(m.groupId, "ConsumerGroupHeartbeatRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "ConsumerGroupHeartbeatRequest.groupId");
   w.writeCompactString(m.memberId, "ConsumerGroupHeartbeatRequest.memberId");
   w.writeInt32(m.memberEpoch);
   w.writeCompactNullableString(m.instanceId, "ConsumerGroupHeartbeatRequest.instanceId");
   w.writeCompactNullableString(m.rackId, "ConsumerGroupHeartbeatRequest.rackId");
   w.writeInt32(m.rebalanceTimeoutMs);
-  if (m.subscribedTopicNames === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.subscribedTopicNames.length); for (const e of m.subscribedTopicNames) w.writeCompactString(e, "ConsumerGroupHeartbeatRequest.subscribedTopicNames"); }
+  if (m.subscribedTopicNames === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.subscribedTopicNames.length); for (const e of m.subscribedTopicNames) w.writeCompactString(w.toShortName(e), "ConsumerGroupHeartbeatRequest.subscribedTopicNames"); }
   if (v >= 1) { w.writeCompactNullableString(m.subscribedTopicRegex, "ConsumerGroupHeartbeatRequest.subscribedTopicRegex"); }
   else { if (m.subscribedTopicRegex !== null) throw unsupportedField("ConsumerGroupHeartbeatRequest.subscribedTopicRegex", v); }
   w.writeCompactNullableString(m.serverAssignor, "ConsumerGroupHeartbeatRequest.serverAssignor");

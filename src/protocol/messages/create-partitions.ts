@@ -85,8 +85,8 @@ function readCreatePartitionsTopicArray(r: Reader, v: number, length: number): C
 }
 
 export function writeCreatePartitionsTopic(w: Writer, m: CreatePartitionsTopic, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.name, "CreatePartitionsTopic.name"); }
-  else { w.writeString(m.name, "CreatePartitionsTopic.name"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.name), "CreatePartitionsTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "CreatePartitionsTopic.name"); }
   w.writeInt32(m.count);
   if (v >= 2) { if (m.assignments === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.assignments.length); for (const e of m.assignments) writeCreatePartitionsAssignment(w, e, v); } }
   else { if (m.assignments === null) w.writeArrayLength(-1); else { w.writeArrayLength(m.assignments.length); for (const e of m.assignments) writeCreatePartitionsAssignment(w, e, v); } }
@@ -190,7 +190,7 @@ export function newCreatePartitionsTopicResult(fields: Partial<CreatePartitionsT
 
 export function readCreatePartitionsTopicResult(r: Reader, v: number): CreatePartitionsTopicResult {
   const m: CreatePartitionsTopicResult = {
-    name: v >= 2 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 2 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     errorCode: r.readInt16(),
     errorMessage: v >= 2 ? r.readCompactNullableString("errorMessage") : r.readNullableString("errorMessage"),
   };

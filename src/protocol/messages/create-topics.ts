@@ -92,8 +92,8 @@ function readCreatableTopicArray(r: Reader, v: number, length: number): Creatabl
 }
 
 export function writeCreatableTopic(w: Writer, m: CreatableTopic, v: number): void {
-  if (v >= 5) { w.writeCompactString(m.name, "CreatableTopic.name"); }
-  else { w.writeString(m.name, "CreatableTopic.name"); }
+  if (v >= 5) { w.writeCompactString(w.toShortName(m.name), "CreatableTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "CreatableTopic.name"); }
   w.writeInt32(m.numPartitions);
   w.writeInt16(m.replicationFactor);
   if (v >= 5) { w.writeCompactArrayLength(m.assignments.length); for (const e of m.assignments) writeCreatableReplicaAssignment(w, e, v); }
@@ -264,7 +264,7 @@ export function newCreatableTopicResult(fields: Partial<CreatableTopicResult> = 
 export function readCreatableTopicResult(r: Reader, v: number): CreatableTopicResult {
   let n: number;
   const m: CreatableTopicResult = {
-    name: v >= 5 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 5 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 7 ? r.readUuid() : ZERO_UUID,
     errorCode: r.readInt16(),
     errorMessage: v >= 5 ? r.readCompactNullableString("errorMessage") : r.readNullableString("errorMessage"),

@@ -29,8 +29,8 @@ export function readDeleteGroupsRequest(r: Reader, v: number): DeleteGroupsReque
 }
 
 export function writeDeleteGroupsRequest(w: Writer, m: DeleteGroupsRequest, v: number): void {
-  if (v >= 2) { w.writeCompactArrayLength(m.groupsNames.length); for (const e of m.groupsNames) w.writeCompactString(e, "DeleteGroupsRequest.groupsNames"); }
-  else { w.writeArrayLength(m.groupsNames.length); for (const e of m.groupsNames) w.writeString(e, "DeleteGroupsRequest.groupsNames"); }
+  if (v >= 2) { w.writeCompactArrayLength(m.groupsNames.length); for (const e of m.groupsNames) w.writeCompactString(w.toShortName(e), "DeleteGroupsRequest.groupsNames"); }
+  else { w.writeArrayLength(m.groupsNames.length); for (const e of m.groupsNames) w.writeString(w.toShortName(e), "DeleteGroupsRequest.groupsNames"); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("DeleteGroupsRequest.unknownTaggedFields", v); }
 }
@@ -94,7 +94,7 @@ export function newDeletableGroupResult(fields: Partial<DeletableGroupResult> = 
 
 export function readDeletableGroupResult(r: Reader, v: number): DeletableGroupResult {
   const m: DeletableGroupResult = {
-    groupId: v >= 2 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 2 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     errorCode: r.readInt16(),
     errorMessage: v >= 3 ? r.readCompactNullableString("errorMessage") : null,
   };

@@ -75,8 +75,8 @@ function readDeleteRecordsTopicArray(r: Reader, v: number, length: number): Dele
 }
 
 export function writeDeleteRecordsTopic(w: Writer, m: DeleteRecordsTopic, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.name, "DeleteRecordsTopic.name"); }
-  else { w.writeString(m.name, "DeleteRecordsTopic.name"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.name), "DeleteRecordsTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "DeleteRecordsTopic.name"); }
   if (v >= 2) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeDeleteRecordsPartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeDeleteRecordsPartition(w, e, v); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
@@ -180,7 +180,7 @@ export function newDeleteRecordsTopicResult(fields: Partial<DeleteRecordsTopicRe
 
 export function readDeleteRecordsTopicResult(r: Reader, v: number): DeleteRecordsTopicResult {
   const m: DeleteRecordsTopicResult = {
-    name: v >= 2 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 2 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitions: v >= 2 ? readDeleteRecordsPartitionResultArray(r, v, r.readCompactArrayLength("partitions")) : readDeleteRecordsPartitionResultArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }

@@ -32,7 +32,7 @@ export function readDeleteShareGroupOffsetsRequest(r: Reader, v: number): Delete
 }
 
 export function writeDeleteShareGroupOffsetsRequest(w: Writer, m: DeleteShareGroupOffsetsRequest, v: number): void {
-  w.writeCompactString(m.groupId, "DeleteShareGroupOffsetsRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "DeleteShareGroupOffsetsRequest.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeDeleteShareGroupOffsetsRequestTopic(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -68,7 +68,7 @@ function readDeleteShareGroupOffsetsRequestTopicArray(r: Reader, v: number, leng
 }
 
 export function writeDeleteShareGroupOffsetsRequestTopic(w: Writer, m: DeleteShareGroupOffsetsRequestTopic, _v: number): void {
-  w.writeCompactString(m.topicName, "DeleteShareGroupOffsetsRequestTopic.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "DeleteShareGroupOffsetsRequestTopic.topicName");
   w.writeTagSection(m.unknownTaggedFields);
 }
 
@@ -142,7 +142,7 @@ export function newDeleteShareGroupOffsetsResponseTopic(fields: Partial<DeleteSh
 
 export function readDeleteShareGroupOffsetsResponseTopic(r: Reader, _v: number): DeleteShareGroupOffsetsResponseTopic {
   const m: DeleteShareGroupOffsetsResponseTopic = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     topicId: r.readUuid(),
     errorCode: r.readInt16(),
     errorMessage: r.readCompactNullableString("errorMessage"),

@@ -32,7 +32,7 @@ export function readDeleteShareGroupStateRequest(r: Reader, v: number): DeleteSh
 }
 
 export function writeDeleteShareGroupStateRequest(w: Writer, m: DeleteShareGroupStateRequest, v: number): void {
-  w.writeCompactString(m.groupId, "DeleteShareGroupStateRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "DeleteShareGroupStateRequest.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeDeleteStateData(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

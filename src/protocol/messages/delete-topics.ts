@@ -39,8 +39,8 @@ export function readDeleteTopicsRequest(r: Reader, v: number): DeleteTopicsReque
 export function writeDeleteTopicsRequest(w: Writer, m: DeleteTopicsRequest, v: number): void {
   if (v >= 6) { w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeDeleteTopicState(w, e, v); }
   else { if (m.topics.length !== 0) throw unsupportedField("DeleteTopicsRequest.topics", v); }
-  if (v >= 4 && v < 6) { w.writeCompactArrayLength(m.topicNames.length); for (const e of m.topicNames) w.writeCompactString(e, "DeleteTopicsRequest.topicNames"); }
-  else if (v < 4) { w.writeArrayLength(m.topicNames.length); for (const e of m.topicNames) w.writeString(e, "DeleteTopicsRequest.topicNames"); }
+  if (v >= 4 && v < 6) { w.writeCompactArrayLength(m.topicNames.length); for (const e of m.topicNames) w.writeCompactString(w.toShortName(e), "DeleteTopicsRequest.topicNames"); }
+  else if (v < 4) { w.writeArrayLength(m.topicNames.length); for (const e of m.topicNames) w.writeString(w.toShortName(e), "DeleteTopicsRequest.topicNames"); }
   w.writeInt32(m.timeoutMs);
   if (v >= 4) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("DeleteTopicsRequest.unknownTaggedFields", v); }
@@ -81,7 +81,7 @@ function readDeleteTopicStateArray(r: Reader, v: number, length: number): Delete
 }
 
 export function writeDeleteTopicState(w: Writer, m: DeleteTopicState, _v: number): void {
-  w.writeCompactNullableString(m.name, "DeleteTopicState.name");
+  w.writeCompactNullableString(w.toShortName(m.name), "DeleteTopicState.name");
   w.writeUuid(m.topicId);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -148,7 +148,7 @@ export function newDeletableTopicResult(fields: Partial<DeletableTopicResult> = 
 
 export function readDeletableTopicResult(r: Reader, v: number): DeletableTopicResult {
   const m: DeletableTopicResult = {
-    name: v >= 6 ? r.readCompactNullableString("name") : v >= 4 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 6 ? r.toStoredName(r.readCompactNullableString("name")) : v >= 4 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 6 ? r.readUuid() : ZERO_UUID,
     errorCode: r.readInt16(),
     errorMessage: v >= 5 ? r.readCompactNullableString("errorMessage") : null,

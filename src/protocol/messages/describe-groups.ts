@@ -33,8 +33,8 @@ export function readDescribeGroupsRequest(r: Reader, v: number): DescribeGroupsR
 }
 
 export function writeDescribeGroupsRequest(w: Writer, m: DescribeGroupsRequest, v: number): void {
-  if (v >= 5) { w.writeCompactArrayLength(m.groups.length); for (const e of m.groups) w.writeCompactString(e, "DescribeGroupsRequest.groups"); }
-  else { w.writeArrayLength(m.groups.length); for (const e of m.groups) w.writeString(e, "DescribeGroupsRequest.groups"); }
+  if (v >= 5) { w.writeCompactArrayLength(m.groups.length); for (const e of m.groups) w.writeCompactString(w.toShortName(e), "DescribeGroupsRequest.groups"); }
+  else { w.writeArrayLength(m.groups.length); for (const e of m.groups) w.writeString(w.toShortName(e), "DescribeGroupsRequest.groups"); }
   if (v >= 3) { w.writeBool(m.includeAuthorizedOperations); }
   else { if (m.includeAuthorizedOperations) throw unsupportedField("DescribeGroupsRequest.includeAuthorizedOperations", v); }
   if (v >= 5) { w.writeTagSection(m.unknownTaggedFields); }
@@ -117,7 +117,7 @@ export function readDescribedGroup(r: Reader, v: number): DescribedGroup {
   const m: DescribedGroup = {
     errorCode: r.readInt16(),
     errorMessage: v >= 6 ? r.readCompactNullableString("errorMessage") : null,
-    groupId: v >= 5 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 5 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     groupState: v >= 5 ? r.readCompactString("groupState") : r.readString("groupState"),
     protocolType: v >= 5 ? r.readCompactString("protocolType") : r.readString("protocolType"),
     protocolData: v >= 5 ? r.readCompactString("protocolData") : r.readString("protocolData"),

@@ -71,8 +71,8 @@ function readDescribableLogDirTopicArray(r: Reader, v: number, length: number): 
 }
 
 export function writeDescribableLogDirTopic(w: Writer, m: DescribableLogDirTopic, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.topic, "DescribableLogDirTopic.topic"); }
-  else { w.writeString(m.topic, "DescribableLogDirTopic.topic"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.topic), "DescribableLogDirTopic.topic"); }
+  else { w.writeString(w.toShortName(m.topic), "DescribableLogDirTopic.topic"); }
   if (v >= 2) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
@@ -203,7 +203,7 @@ export function newDescribeLogDirsTopic(fields: Partial<DescribeLogDirsTopic> = 
 
 export function readDescribeLogDirsTopic(r: Reader, v: number): DescribeLogDirsTopic {
   const m: DescribeLogDirsTopic = {
-    name: v >= 2 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 2 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitions: v >= 2 ? readDescribeLogDirsPartitionArray(r, v, r.readCompactArrayLength("partitions")) : readDescribeLogDirsPartitionArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }

@@ -67,7 +67,7 @@ function readTopicRequestArray(r: Reader, v: number, length: number): TopicReque
 }
 
 export function writeTopicRequest(w: Writer, m: TopicRequest, _v: number): void {
-  w.writeCompactString(m.name, "TopicRequest.name");
+  w.writeCompactString(w.toShortName(m.name), "TopicRequest.name");
   w.writeCompactArrayLength(m.partitionIndexes.length); for (const e of m.partitionIndexes) w.writeInt32(e);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -126,7 +126,7 @@ export function newTopicResponse(fields: Partial<TopicResponse> = {}): TopicResp
 
 export function readTopicResponse(r: Reader, v: number): TopicResponse {
   const m: TopicResponse = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitions: readPartitionResponseArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

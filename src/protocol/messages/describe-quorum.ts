@@ -68,7 +68,7 @@ function readDescribeQuorumRequestTopicDataArray(r: Reader, v: number, length: n
 }
 
 export function writeDescribeQuorumRequestTopicData(w: Writer, m: DescribeQuorumRequestTopicData, v: number): void {
-  w.writeCompactString(m.topicName, "DescribeQuorumRequestTopicData.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "DescribeQuorumRequestTopicData.topicName");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeDescribeQuorumRequestPartitionData(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -258,7 +258,7 @@ export function newDescribeQuorumResponseTopicData(fields: Partial<DescribeQuoru
 
 export function readDescribeQuorumResponseTopicData(r: Reader, v: number): DescribeQuorumResponseTopicData {
   const m: DescribeQuorumResponseTopicData = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     partitions: readDescribeQuorumResponsePartitionDataArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

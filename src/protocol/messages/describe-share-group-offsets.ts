@@ -68,7 +68,7 @@ function readDescribeShareGroupOffsetsRequestGroupArray(r: Reader, v: number, le
 }
 
 export function writeDescribeShareGroupOffsetsRequestGroup(w: Writer, m: DescribeShareGroupOffsetsRequestGroup, v: number): void {
-  w.writeCompactString(m.groupId, "DescribeShareGroupOffsetsRequestGroup.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "DescribeShareGroupOffsetsRequestGroup.groupId");
   if (m.topics === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeDescribeShareGroupOffsetsRequestTopic(w, e, v); }
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -108,7 +108,7 @@ function readDescribeShareGroupOffsetsRequestTopicArray(r: Reader, v: number, le
 }
 
 export function writeDescribeShareGroupOffsetsRequestTopic(w: Writer, m: DescribeShareGroupOffsetsRequestTopic, _v: number): void {
-  w.writeCompactString(m.topicName, "DescribeShareGroupOffsetsRequestTopic.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "DescribeShareGroupOffsetsRequestTopic.topicName");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -173,7 +173,7 @@ export function newDescribeShareGroupOffsetsResponseGroup(fields: Partial<Descri
 
 export function readDescribeShareGroupOffsetsResponseGroup(r: Reader, v: number): DescribeShareGroupOffsetsResponseGroup {
   const m: DescribeShareGroupOffsetsResponseGroup = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readDescribeShareGroupOffsetsResponseTopicArray(r, v, r.readCompactArrayLength("topics")),
     errorCode: r.readInt16(),
     errorMessage: r.readCompactNullableString("errorMessage"),
@@ -219,7 +219,7 @@ export function newDescribeShareGroupOffsetsResponseTopic(fields: Partial<Descri
 
 export function readDescribeShareGroupOffsetsResponseTopic(r: Reader, v: number): DescribeShareGroupOffsetsResponseTopic {
   const m: DescribeShareGroupOffsetsResponseTopic = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     topicId: r.readUuid(),
     partitions: readDescribeShareGroupOffsetsResponsePartitionArray(r, v, r.readCompactArrayLength("partitions")),
   };

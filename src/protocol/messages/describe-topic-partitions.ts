@@ -71,7 +71,7 @@ export function readDescribeTopicPartitionsRequestCursor(r: Reader, _v: number):
 }
 
 export function writeDescribeTopicPartitionsRequestCursor(w: Writer, m: DescribeTopicPartitionsRequestCursor, _v: number): void {
-  w.writeCompactString(m.topicName, "DescribeTopicPartitionsRequestCursor.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "DescribeTopicPartitionsRequestCursor.topicName");
   w.writeInt32(m.partitionIndex);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -107,7 +107,7 @@ function readTopicRequestArray(r: Reader, v: number, length: number): TopicReque
 }
 
 export function writeTopicRequest(w: Writer, m: TopicRequest, _v: number): void {
-  w.writeCompactString(m.name, "TopicRequest.name");
+  w.writeCompactString(w.toShortName(m.name), "TopicRequest.name");
   w.writeTagSection(m.unknownTaggedFields);
 }
 
@@ -170,7 +170,7 @@ export function newDescribeTopicPartitionsResponseCursor(fields: Partial<Describ
 
 export function readDescribeTopicPartitionsResponseCursor(r: Reader, _v: number): DescribeTopicPartitionsResponseCursor {
   const m: DescribeTopicPartitionsResponseCursor = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     partitionIndex: r.readInt32(),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -217,7 +217,7 @@ export function newDescribeTopicPartitionsResponseTopic(fields: Partial<Describe
 export function readDescribeTopicPartitionsResponseTopic(r: Reader, v: number): DescribeTopicPartitionsResponseTopic {
   const m: DescribeTopicPartitionsResponseTopic = {
     errorCode: r.readInt16(),
-    name: r.readCompactNullableString("name"),
+    name: r.toStoredName(r.readCompactNullableString("name")),
     topicId: r.readUuid(),
     isInternal: r.readBool(),
     partitions: readDescribeTopicPartitionsResponsePartitionArray(r, v, r.readCompactArrayLength("partitions")),

@@ -28,7 +28,7 @@ export function readDescribeTransactionsRequest(r: Reader, _v: number): Describe
 }
 
 export function writeDescribeTransactionsRequest(w: Writer, m: DescribeTransactionsRequest, _v: number): void {
-  w.writeCompactArrayLength(m.transactionalIds.length); for (const e of m.transactionalIds) w.writeCompactString(e, "DescribeTransactionsRequest.transactionalIds");
+  w.writeCompactArrayLength(m.transactionalIds.length); for (const e of m.transactionalIds) w.writeCompactString(w.toShortName(e), "DescribeTransactionsRequest.transactionalIds");
   w.writeTagSection(m.unknownTaggedFields);
 }
 
@@ -105,7 +105,7 @@ export function newTransactionState(fields: Partial<TransactionState> = {}): Tra
 export function readTransactionState(r: Reader, v: number): TransactionState {
   const m: TransactionState = {
     errorCode: r.readInt16(),
-    transactionalId: r.readCompactString("transactionalId"),
+    transactionalId: r.toStoredName(r.readCompactString("transactionalId")),
     transactionState: r.readCompactString("transactionState"),
     transactionTimeoutMs: r.readInt32(),
     transactionStartTimeMs: r.readInt64(),
@@ -156,7 +156,7 @@ export function newTopicData(fields: Partial<TopicData> = {}): TopicData {
 
 export function readTopicData(r: Reader, _v: number): TopicData {
   const m: TopicData = {
-    topic: r.readCompactString("topic"),
+    topic: r.toStoredName(r.readCompactString("topic")),
     partitions: r.readInt32Array(r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

@@ -64,7 +64,7 @@ function readUserNameArray(r: Reader, v: number, length: number): UserName[] {
 }
 
 export function writeUserName(w: Writer, m: UserName, _v: number): void {
-  w.writeCompactString(m.name, "UserName.name");
+  w.writeCompactString(w.toShortName(m.name), "UserName.name");
   w.writeTagSection(m.unknownTaggedFields);
 }
 
@@ -138,7 +138,7 @@ export function newDescribeUserScramCredentialsResult(fields: Partial<DescribeUs
 
 export function readDescribeUserScramCredentialsResult(r: Reader, v: number): DescribeUserScramCredentialsResult {
   const m: DescribeUserScramCredentialsResult = {
-    user: r.readCompactString("user"),
+    user: r.toStoredName(r.readCompactString("user")),
     errorCode: r.readInt16(),
     errorMessage: r.readCompactNullableString("errorMessage"),
     credentialInfos: readCredentialInfoArray(r, v, r.readCompactArrayLength("credentialInfos")),

@@ -82,8 +82,8 @@ function readTopicPartitionsArray(r: Reader, v: number, length: number): TopicPa
 }
 
 export function writeTopicPartitions(w: Writer, m: TopicPartitions, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.topic, "TopicPartitions.topic"); }
-  else { w.writeString(m.topic, "TopicPartitions.topic"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.topic), "TopicPartitions.topic"); }
+  else { w.writeString(w.toShortName(m.topic), "TopicPartitions.topic"); }
   if (v >= 2) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }
@@ -152,7 +152,7 @@ export function newReplicaElectionResult(fields: Partial<ReplicaElectionResult> 
 
 export function readReplicaElectionResult(r: Reader, v: number): ReplicaElectionResult {
   const m: ReplicaElectionResult = {
-    topic: v >= 2 ? r.readCompactString("topic") : r.readString("topic"),
+    topic: v >= 2 ? r.toStoredName(r.readCompactString("topic")) : r.toStoredName(r.readString("topic")),
     partitionResult: v >= 2 ? readPartitionResultArray(r, v, r.readCompactArrayLength("partitionResult")) : readPartitionResultArray(r, v, r.readArrayLength("partitionResult")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }

@@ -41,8 +41,8 @@ export function readEndTxnRequest(r: Reader, v: number): EndTxnRequest {
 }
 
 export function writeEndTxnRequest(w: Writer, m: EndTxnRequest, v: number): void {
-  if (v >= 3) { w.writeCompactString(m.transactionalId, "EndTxnRequest.transactionalId"); }
-  else { w.writeString(m.transactionalId, "EndTxnRequest.transactionalId"); }
+  if (v >= 3) { w.writeCompactString(w.toShortName(m.transactionalId), "EndTxnRequest.transactionalId"); }
+  else { w.writeString(w.toShortName(m.transactionalId), "EndTxnRequest.transactionalId"); }
   w.writeInt64(m.producerId);
   w.writeInt16(m.producerEpoch);
   w.writeBool(m.committed);

@@ -145,8 +145,8 @@ function readForgottenTopicArray(r: Reader, v: number, length: number): Forgotte
 }
 
 export function writeForgottenTopic(w: Writer, m: ForgottenTopic, v: number): void {
-  if (v >= 12 && v < 13) { w.writeCompactString(m.topic, "ForgottenTopic.topic"); }
-  else if (v < 12) { w.writeString(m.topic, "ForgottenTopic.topic"); }
+  if (v >= 12 && v < 13) { w.writeCompactString(w.toShortName(m.topic), "ForgottenTopic.topic"); }
+  else if (v < 12) { w.writeString(w.toShortName(m.topic), "ForgottenTopic.topic"); }
   if (v >= 13) { w.writeUuid(m.topicId); }
   if (v >= 12) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e); }
@@ -193,8 +193,8 @@ function readFetchTopicArray(r: Reader, v: number, length: number): FetchTopic[]
 }
 
 export function writeFetchTopic(w: Writer, m: FetchTopic, v: number): void {
-  if (v >= 12 && v < 13) { w.writeCompactString(m.topic, "FetchTopic.topic"); }
-  else if (v < 12) { w.writeString(m.topic, "FetchTopic.topic"); }
+  if (v >= 12 && v < 13) { w.writeCompactString(w.toShortName(m.topic), "FetchTopic.topic"); }
+  else if (v < 12) { w.writeString(w.toShortName(m.topic), "FetchTopic.topic"); }
   if (v >= 13) { w.writeUuid(m.topicId); }
   if (v >= 12) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeFetchPartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeFetchPartition(w, e, v); }
@@ -458,7 +458,7 @@ export function newFetchableTopicResponse(fields: Partial<FetchableTopicResponse
 
 export function readFetchableTopicResponse(r: Reader, v: number): FetchableTopicResponse {
   const m: FetchableTopicResponse = {
-    topic: v >= 13 ? "" : v >= 12 ? r.readCompactString("topic") : r.readString("topic"),
+    topic: v >= 13 ? "" : v >= 12 ? r.toStoredName(r.readCompactString("topic")) : r.toStoredName(r.readString("topic")),
     topicId: v >= 13 ? r.readUuid() : ZERO_UUID,
     partitions: v >= 12 ? readPartitionDataArray(r, v, r.readCompactArrayLength("partitions")) : readPartitionDataArray(r, v, r.readArrayLength("partitions")),
   };

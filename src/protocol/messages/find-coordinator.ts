@@ -38,11 +38,11 @@ export function readFindCoordinatorRequest(r: Reader, v: number): FindCoordinato
 
 export function writeFindCoordinatorRequest(w: Writer, m: FindCoordinatorRequest, v: number): void {
   if (v >= 4) { if (m.key !== "") throw unsupportedField("FindCoordinatorRequest.key", v); }
-  else if (v >= 3) { w.writeCompactString(m.key, "FindCoordinatorRequest.key"); }
-  else { w.writeString(m.key, "FindCoordinatorRequest.key"); }
+  else if (v >= 3) { w.writeCompactString(w.toShortName(m.key), "FindCoordinatorRequest.key"); }
+  else { w.writeString(w.toShortName(m.key), "FindCoordinatorRequest.key"); }
   if (v >= 1) { w.writeInt8(m.keyType); }
   else { if (m.keyType !== 0) throw unsupportedField("FindCoordinatorRequest.keyType", v); }
-  if (v >= 4) { w.writeCompactArrayLength(m.coordinatorKeys.length); for (const e of m.coordinatorKeys) w.writeCompactString(e, "FindCoordinatorRequest.coordinatorKeys"); }
+  if (v >= 4) { w.writeCompactArrayLength(m.coordinatorKeys.length); for (const e of m.coordinatorKeys) w.writeCompactString(w.toShortName(e), "FindCoordinatorRequest.coordinatorKeys"); }
   else { if (m.coordinatorKeys.length !== 0) throw unsupportedField("FindCoordinatorRequest.coordinatorKeys", v); }
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("FindCoordinatorRequest.unknownTaggedFields", v); }
@@ -147,7 +147,7 @@ export function newCoordinator(fields: Partial<Coordinator> = {}): Coordinator {
 
 export function readCoordinator(r: Reader, _v: number): Coordinator {
   const m: Coordinator = {
-    key: r.readCompactString("key"),
+    key: r.toStoredName(r.readCompactString("key")),
     nodeId: r.readInt32(),
     host: r.readCompactString("host"),
     port: r.readInt32(),

@@ -41,8 +41,8 @@ export function readHeartbeatRequest(r: Reader, v: number): HeartbeatRequest {
 }
 
 export function writeHeartbeatRequest(w: Writer, m: HeartbeatRequest, v: number): void {
-  if (v >= 4) { w.writeCompactString(m.groupId, "HeartbeatRequest.groupId"); }
-  else { w.writeString(m.groupId, "HeartbeatRequest.groupId"); }
+  if (v >= 4) { w.writeCompactString(w.toShortName(m.groupId), "HeartbeatRequest.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "HeartbeatRequest.groupId"); }
   w.writeInt32(m.generationId);
   if (v >= 4) { w.writeCompactString(m.memberId, "HeartbeatRequest.memberId"); }
   else { w.writeString(m.memberId, "HeartbeatRequest.memberId"); }

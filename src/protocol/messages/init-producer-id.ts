@@ -49,8 +49,8 @@ export function readInitProducerIdRequest(r: Reader, v: number): InitProducerIdR
 }
 
 export function writeInitProducerIdRequest(w: Writer, m: InitProducerIdRequest, v: number): void {
-  if (v >= 2) { w.writeCompactNullableString(m.transactionalId, "InitProducerIdRequest.transactionalId"); }
-  else { w.writeNullableString(m.transactionalId, "InitProducerIdRequest.transactionalId"); }
+  if (v >= 2) { w.writeCompactNullableString(w.toShortName(m.transactionalId), "InitProducerIdRequest.transactionalId"); }
+  else { w.writeNullableString(w.toShortName(m.transactionalId), "InitProducerIdRequest.transactionalId"); }
   w.writeInt32(m.transactionTimeoutMs);
   if (v >= 3) { w.writeInt64(m.producerId); }
   else { if (m.producerId !== -1n) throw unsupportedField("InitProducerIdRequest.producerId", v); }

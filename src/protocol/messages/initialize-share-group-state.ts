@@ -32,7 +32,7 @@ export function readInitializeShareGroupStateRequest(r: Reader, v: number): Init
 }
 
 export function writeInitializeShareGroupStateRequest(w: Writer, m: InitializeShareGroupStateRequest, v: number): void {
-  w.writeCompactString(m.groupId, "InitializeShareGroupStateRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "InitializeShareGroupStateRequest.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeInitializeStateData(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -57,8 +57,8 @@ export function readJoinGroupRequest(r: Reader, v: number): JoinGroupRequest {
 }
 
 export function writeJoinGroupRequest(w: Writer, m: JoinGroupRequest, v: number): void {
-  if (v >= 6) { w.writeCompactString(m.groupId, "JoinGroupRequest.groupId"); }
-  else { w.writeString(m.groupId, "JoinGroupRequest.groupId"); }
+  if (v >= 6) { w.writeCompactString(w.toShortName(m.groupId), "JoinGroupRequest.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "JoinGroupRequest.groupId"); }
   w.writeInt32(m.sessionTimeoutMs);
   if (v >= 1) { w.writeInt32(m.rebalanceTimeoutMs); }
   if (v >= 6) { w.writeCompactString(m.memberId, "JoinGroupRequest.memberId"); }

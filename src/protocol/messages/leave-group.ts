@@ -37,8 +37,8 @@ export function readLeaveGroupRequest(r: Reader, v: number): LeaveGroupRequest {
 }
 
 export function writeLeaveGroupRequest(w: Writer, m: LeaveGroupRequest, v: number): void {
-  if (v >= 4) { w.writeCompactString(m.groupId, "LeaveGroupRequest.groupId"); }
-  else { w.writeString(m.groupId, "LeaveGroupRequest.groupId"); }
+  if (v >= 4) { w.writeCompactString(w.toShortName(m.groupId), "LeaveGroupRequest.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "LeaveGroupRequest.groupId"); }
   if (v >= 3) { if (m.memberId !== "") throw unsupportedField("LeaveGroupRequest.memberId", v); }
   else { w.writeString(m.memberId, "LeaveGroupRequest.memberId"); }
   if (v >= 4) { w.writeCompactArrayLength(m.members.length); for (const e of m.members) writeMemberIdentity(w, e, v); }

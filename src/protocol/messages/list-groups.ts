@@ -108,7 +108,7 @@ export function newListedGroup(fields: Partial<ListedGroup> = {}): ListedGroup {
 
 export function readListedGroup(r: Reader, v: number): ListedGroup {
   const m: ListedGroup = {
-    groupId: v >= 3 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 3 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     protocolType: v >= 3 ? r.readCompactString("protocolType") : r.readString("protocolType"),
     groupState: v >= 4 ? r.readCompactString("groupState") : "",
     groupType: v >= 5 ? r.readCompactString("groupType") : "",

@@ -86,8 +86,8 @@ function readListOffsetsTopicArray(r: Reader, v: number, length: number): ListOf
 }
 
 export function writeListOffsetsTopic(w: Writer, m: ListOffsetsTopic, v: number): void {
-  if (v >= 6) { w.writeCompactString(m.name, "ListOffsetsTopic.name"); }
-  else { w.writeString(m.name, "ListOffsetsTopic.name"); }
+  if (v >= 6) { w.writeCompactString(w.toShortName(m.name), "ListOffsetsTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "ListOffsetsTopic.name"); }
   if (v >= 6) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeListOffsetsPartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeListOffsetsPartition(w, e, v); }
   if (v >= 6) { w.writeTagSection(m.unknownTaggedFields); }
@@ -196,7 +196,7 @@ export function newListOffsetsTopicResponse(fields: Partial<ListOffsetsTopicResp
 
 export function readListOffsetsTopicResponse(r: Reader, v: number): ListOffsetsTopicResponse {
   const m: ListOffsetsTopicResponse = {
-    name: v >= 6 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 6 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitions: v >= 6 ? readListOffsetsPartitionResponseArray(r, v, r.readCompactArrayLength("partitions")) : readListOffsetsPartitionResponseArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 6) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }

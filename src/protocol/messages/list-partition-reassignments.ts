@@ -73,7 +73,7 @@ function readListPartitionReassignmentsTopicsArray(r: Reader, v: number, length:
 }
 
 export function writeListPartitionReassignmentsTopics(w: Writer, m: ListPartitionReassignmentsTopics, _v: number): void {
-  w.writeCompactString(m.name, "ListPartitionReassignmentsTopics.name");
+  w.writeCompactString(w.toShortName(m.name), "ListPartitionReassignmentsTopics.name");
   w.writeCompactArrayLength(m.partitionIndexes.length); for (const e of m.partitionIndexes) w.writeInt32(e);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -142,7 +142,7 @@ export function newOngoingTopicReassignment(fields: Partial<OngoingTopicReassign
 
 export function readOngoingTopicReassignment(r: Reader, v: number): OngoingTopicReassignment {
   const m: OngoingTopicReassignment = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitions: readOngoingPartitionReassignmentArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

@@ -117,7 +117,7 @@ export function newTransactionState(fields: Partial<TransactionState> = {}): Tra
 
 export function readTransactionState(r: Reader, _v: number): TransactionState {
   const m: TransactionState = {
-    transactionalId: r.readCompactString("transactionalId"),
+    transactionalId: r.toStoredName(r.readCompactString("transactionalId")),
     producerId: r.readInt64(),
     transactionState: r.readCompactString("transactionState"),
   };

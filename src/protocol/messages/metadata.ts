@@ -92,9 +92,9 @@ function readMetadataRequestTopicArray(r: Reader, v: number, length: number): Me
 
 export function writeMetadataRequestTopic(w: Writer, m: MetadataRequestTopic, v: number): void {
   if (v >= 10) { w.writeUuid(m.topicId); }
-  if (v >= 10) { w.writeCompactNullableString(m.name, "MetadataRequestTopic.name"); }
-  else if (v >= 9) { w.writeCompactString(requireNonNull(m.name, "MetadataRequestTopic.name"), "MetadataRequestTopic.name"); }
-  else { w.writeString(requireNonNull(m.name, "MetadataRequestTopic.name"), "MetadataRequestTopic.name"); }
+  if (v >= 10) { w.writeCompactNullableString(w.toShortName(m.name), "MetadataRequestTopic.name"); }
+  else if (v >= 9) { w.writeCompactString(w.toShortName(requireNonNull(m.name, "MetadataRequestTopic.name")), "MetadataRequestTopic.name"); }
+  else { w.writeString(w.toShortName(requireNonNull(m.name, "MetadataRequestTopic.name")), "MetadataRequestTopic.name"); }
   if (v >= 9) { w.writeTagSection(m.unknownTaggedFields); }
   else { if (m.unknownTaggedFields !== undefined && m.unknownTaggedFields.length > 0) throw unsupportedField("MetadataRequestTopic.unknownTaggedFields", v); }
 }
@@ -197,7 +197,7 @@ export function newMetadataResponseTopic(fields: Partial<MetadataResponseTopic> 
 export function readMetadataResponseTopic(r: Reader, v: number): MetadataResponseTopic {
   const m: MetadataResponseTopic = {
     errorCode: r.readInt16(),
-    name: v >= 12 ? r.readCompactNullableString("name") : v >= 9 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 12 ? r.toStoredName(r.readCompactNullableString("name")) : v >= 9 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 10 ? r.readUuid() : ZERO_UUID,
     isInternal: v >= 1 ? r.readBool() : false,
     partitions: v >= 9 ? readMetadataResponsePartitionArray(r, v, r.readCompactArrayLength("partitions")) : readMetadataResponsePartitionArray(r, v, r.readArrayLength("partitions")),

@@ -49,8 +49,8 @@ export function readOffsetCommitRequest(r: Reader, v: number): OffsetCommitReque
 }
 
 export function writeOffsetCommitRequest(w: Writer, m: OffsetCommitRequest, v: number): void {
-  if (v >= 8) { w.writeCompactString(m.groupId, "OffsetCommitRequest.groupId"); }
-  else { w.writeString(m.groupId, "OffsetCommitRequest.groupId"); }
+  if (v >= 8) { w.writeCompactString(w.toShortName(m.groupId), "OffsetCommitRequest.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "OffsetCommitRequest.groupId"); }
   w.writeInt32(m.generationIdOrMemberEpoch);
   if (v >= 8) { w.writeCompactString(m.memberId, "OffsetCommitRequest.memberId"); }
   else { w.writeString(m.memberId, "OffsetCommitRequest.memberId"); }
@@ -103,8 +103,8 @@ function readOffsetCommitRequestTopicArray(r: Reader, v: number, length: number)
 }
 
 export function writeOffsetCommitRequestTopic(w: Writer, m: OffsetCommitRequestTopic, v: number): void {
-  if (v >= 8 && v < 10) { w.writeCompactString(m.name, "OffsetCommitRequestTopic.name"); }
-  else if (v < 8) { w.writeString(m.name, "OffsetCommitRequestTopic.name"); }
+  if (v >= 8 && v < 10) { w.writeCompactString(w.toShortName(m.name), "OffsetCommitRequestTopic.name"); }
+  else if (v < 8) { w.writeString(w.toShortName(m.name), "OffsetCommitRequestTopic.name"); }
   if (v >= 10) { w.writeUuid(m.topicId); }
   if (v >= 8) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetCommitRequestPartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetCommitRequestPartition(w, e, v); }
@@ -223,7 +223,7 @@ export function newOffsetCommitResponseTopic(fields: Partial<OffsetCommitRespons
 
 export function readOffsetCommitResponseTopic(r: Reader, v: number): OffsetCommitResponseTopic {
   const m: OffsetCommitResponseTopic = {
-    name: v >= 10 ? "" : v >= 8 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 10 ? "" : v >= 8 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 10 ? r.readUuid() : ZERO_UUID,
     partitions: v >= 8 ? readOffsetCommitResponsePartitionArray(r, v, r.readCompactArrayLength("partitions")) : readOffsetCommitResponsePartitionArray(r, v, r.readArrayLength("partitions")),
   };

@@ -26,7 +26,7 @@ export function readOffsetDeleteRequest(r: Reader, v: number): OffsetDeleteReque
 }
 
 export function writeOffsetDeleteRequest(w: Writer, m: OffsetDeleteRequest, v: number): void {
-  w.writeString(m.groupId, "OffsetDeleteRequest.groupId");
+  w.writeString(w.toShortName(m.groupId), "OffsetDeleteRequest.groupId");
   w.writeArrayLength(m.topics.length); for (const e of m.topics) writeOffsetDeleteRequestTopic(w, e, v);
 }
 
@@ -60,7 +60,7 @@ function readOffsetDeleteRequestTopicArray(r: Reader, v: number, length: number)
 }
 
 export function writeOffsetDeleteRequestTopic(w: Writer, m: OffsetDeleteRequestTopic, v: number): void {
-  w.writeString(m.name, "OffsetDeleteRequestTopic.name");
+  w.writeString(w.toShortName(m.name), "OffsetDeleteRequestTopic.name");
   w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetDeleteRequestPartition(w, e, v);
 }
 
@@ -143,7 +143,7 @@ export function newOffsetDeleteResponseTopic(fields: Partial<OffsetDeleteRespons
 
 export function readOffsetDeleteResponseTopic(r: Reader, v: number): OffsetDeleteResponseTopic {
   return {
-    name: r.readString("name"),
+    name: r.toStoredName(r.readString("name")),
     partitions: readOffsetDeleteResponsePartitionArray(r, v, r.readArrayLength("partitions")),
   };
 }

@@ -43,8 +43,8 @@ export function readOffsetFetchRequest(r: Reader, v: number): OffsetFetchRequest
 
 export function writeOffsetFetchRequest(w: Writer, m: OffsetFetchRequest, v: number): void {
   if (v >= 8) { if (m.groupId !== "") throw unsupportedField("OffsetFetchRequest.groupId", v); }
-  else if (v >= 6) { w.writeCompactString(m.groupId, "OffsetFetchRequest.groupId"); }
-  else { w.writeString(m.groupId, "OffsetFetchRequest.groupId"); }
+  else if (v >= 6) { w.writeCompactString(w.toShortName(m.groupId), "OffsetFetchRequest.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "OffsetFetchRequest.groupId"); }
   if (v >= 8) { if (m.topics === null || m.topics.length !== 0) throw unsupportedField("OffsetFetchRequest.topics", v); }
   else if (v >= 6) { if (m.topics === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeOffsetFetchRequestTopic(w, e, v); } }
   else if (v >= 2) { if (m.topics === null) w.writeArrayLength(-1); else { w.writeArrayLength(m.topics.length); for (const e of m.topics) writeOffsetFetchRequestTopic(w, e, v); } }
@@ -101,7 +101,7 @@ function readOffsetFetchRequestGroupArray(r: Reader, v: number, length: number):
 }
 
 export function writeOffsetFetchRequestGroup(w: Writer, m: OffsetFetchRequestGroup, v: number): void {
-  w.writeCompactString(m.groupId, "OffsetFetchRequestGroup.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "OffsetFetchRequestGroup.groupId");
   if (v >= 9) { w.writeCompactNullableString(m.memberId, "OffsetFetchRequestGroup.memberId"); }
   if (v >= 9) { w.writeInt32(m.memberEpoch); }
   if (m.topics === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeOffsetFetchRequestTopics(w, e, v); }
@@ -147,7 +147,7 @@ function readOffsetFetchRequestTopicsArray(r: Reader, v: number, length: number)
 }
 
 export function writeOffsetFetchRequestTopics(w: Writer, m: OffsetFetchRequestTopics, v: number): void {
-  if (v < 10) { w.writeCompactString(m.name, "OffsetFetchRequestTopics.name"); }
+  if (v < 10) { w.writeCompactString(w.toShortName(m.name), "OffsetFetchRequestTopics.name"); }
   if (v >= 10) { w.writeUuid(m.topicId); }
   w.writeCompactArrayLength(m.partitionIndexes.length); for (const e of m.partitionIndexes) w.writeInt32(e);
   w.writeTagSection(m.unknownTaggedFields);
@@ -188,8 +188,8 @@ function readOffsetFetchRequestTopicArray(r: Reader, v: number, length: number):
 }
 
 export function writeOffsetFetchRequestTopic(w: Writer, m: OffsetFetchRequestTopic, v: number): void {
-  if (v >= 6) { w.writeCompactString(m.name, "OffsetFetchRequestTopic.name"); }
-  else { w.writeString(m.name, "OffsetFetchRequestTopic.name"); }
+  if (v >= 6) { w.writeCompactString(w.toShortName(m.name), "OffsetFetchRequestTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "OffsetFetchRequestTopic.name"); }
   if (v >= 6) { w.writeCompactArrayLength(m.partitionIndexes.length); for (const e of m.partitionIndexes) w.writeInt32(e); }
   else { w.writeArrayLength(m.partitionIndexes.length); for (const e of m.partitionIndexes) w.writeInt32(e); }
   if (v >= 6) { w.writeTagSection(m.unknownTaggedFields); }
@@ -267,7 +267,7 @@ export function newOffsetFetchResponseGroup(fields: Partial<OffsetFetchResponseG
 
 export function readOffsetFetchResponseGroup(r: Reader, v: number): OffsetFetchResponseGroup {
   const m: OffsetFetchResponseGroup = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readOffsetFetchResponseTopicsArray(r, v, r.readCompactArrayLength("topics")),
     errorCode: r.readInt16(),
   };
@@ -312,7 +312,7 @@ export function newOffsetFetchResponseTopics(fields: Partial<OffsetFetchResponse
 
 export function readOffsetFetchResponseTopics(r: Reader, v: number): OffsetFetchResponseTopics {
   const m: OffsetFetchResponseTopics = {
-    name: v >= 10 ? "" : r.readCompactString("name"),
+    name: v >= 10 ? "" : r.toStoredName(r.readCompactString("name")),
     topicId: v >= 10 ? r.readUuid() : ZERO_UUID,
     partitions: readOffsetFetchResponsePartitionsArray(r, v, r.readCompactArrayLength("partitions")),
   };
@@ -409,7 +409,7 @@ export function newOffsetFetchResponseTopic(fields: Partial<OffsetFetchResponseT
 
 export function readOffsetFetchResponseTopic(r: Reader, v: number): OffsetFetchResponseTopic {
   const m: OffsetFetchResponseTopic = {
-    name: v >= 6 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 6 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitions: v >= 6 ? readOffsetFetchResponsePartitionArray(r, v, r.readCompactArrayLength("partitions")) : readOffsetFetchResponsePartitionArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 6) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }

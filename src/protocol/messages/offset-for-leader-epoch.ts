@@ -75,8 +75,8 @@ function readOffsetForLeaderTopicArray(r: Reader, v: number, length: number): Of
 }
 
 export function writeOffsetForLeaderTopic(w: Writer, m: OffsetForLeaderTopic, v: number): void {
-  if (v >= 4) { w.writeCompactString(m.topic, "OffsetForLeaderTopic.topic"); }
-  else { w.writeString(m.topic, "OffsetForLeaderTopic.topic"); }
+  if (v >= 4) { w.writeCompactString(w.toShortName(m.topic), "OffsetForLeaderTopic.topic"); }
+  else { w.writeString(w.toShortName(m.topic), "OffsetForLeaderTopic.topic"); }
   if (v >= 4) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetForLeaderPartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetForLeaderPartition(w, e, v); }
   if (v >= 4) { w.writeTagSection(m.unknownTaggedFields); }
@@ -185,7 +185,7 @@ export function newOffsetForLeaderTopicResult(fields: Partial<OffsetForLeaderTop
 
 export function readOffsetForLeaderTopicResult(r: Reader, v: number): OffsetForLeaderTopicResult {
   const m: OffsetForLeaderTopicResult = {
-    topic: v >= 4 ? r.readCompactString("topic") : r.readString("topic"),
+    topic: v >= 4 ? r.toStoredName(r.readCompactString("topic")) : r.toStoredName(r.readString("topic")),
     partitions: v >= 4 ? readEpochEndOffsetArray(r, v, r.readCompactArrayLength("partitions")) : readEpochEndOffsetArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 4) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }

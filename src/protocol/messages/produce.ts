@@ -41,8 +41,8 @@ export function readProduceRequest(r: Reader, v: number): ProduceRequest {
 }
 
 export function writeProduceRequest(w: Writer, m: ProduceRequest, v: number): void {
-  if (v >= 9) { w.writeCompactNullableString(m.transactionalId, "ProduceRequest.transactionalId"); }
-  else { w.writeNullableString(m.transactionalId, "ProduceRequest.transactionalId"); }
+  if (v >= 9) { w.writeCompactNullableString(w.toShortName(m.transactionalId), "ProduceRequest.transactionalId"); }
+  else { w.writeNullableString(w.toShortName(m.transactionalId), "ProduceRequest.transactionalId"); }
   w.writeInt16(m.acks);
   w.writeInt32(m.timeoutMs);
   if (v >= 9) { w.writeCompactArrayLength(m.topicData.length); for (const e of m.topicData) writeTopicProduceData(w, e, v); }
@@ -90,8 +90,8 @@ function readTopicProduceDataArray(r: Reader, v: number, length: number): TopicP
 }
 
 export function writeTopicProduceData(w: Writer, m: TopicProduceData, v: number): void {
-  if (v >= 9 && v < 13) { w.writeCompactString(m.name, "TopicProduceData.name"); }
-  else if (v < 9) { w.writeString(m.name, "TopicProduceData.name"); }
+  if (v >= 9 && v < 13) { w.writeCompactString(w.toShortName(m.name), "TopicProduceData.name"); }
+  else if (v < 9) { w.writeString(w.toShortName(m.name), "TopicProduceData.name"); }
   if (v >= 13) { w.writeUuid(m.topicId); }
   if (v >= 9) { w.writeCompactArrayLength(m.partitionData.length); for (const e of m.partitionData) writePartitionProduceData(w, e, v); }
   else { w.writeArrayLength(m.partitionData.length); for (const e of m.partitionData) writePartitionProduceData(w, e, v); }
@@ -265,7 +265,7 @@ export function newTopicProduceResponse(fields: Partial<TopicProduceResponse> = 
 
 export function readTopicProduceResponse(r: Reader, v: number): TopicProduceResponse {
   const m: TopicProduceResponse = {
-    name: v >= 13 ? "" : v >= 9 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 13 ? "" : v >= 9 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 13 ? r.readUuid() : ZERO_UUID,
     partitionResponses: v >= 9 ? readPartitionProduceResponseArray(r, v, r.readCompactArrayLength("partitionResponses")) : readPartitionProduceResponseArray(r, v, r.readArrayLength("partitionResponses")),
   };

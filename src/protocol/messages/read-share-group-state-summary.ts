@@ -32,7 +32,7 @@ export function readReadShareGroupStateSummaryRequest(r: Reader, v: number): Rea
 }
 
 export function writeReadShareGroupStateSummaryRequest(w: Writer, m: ReadShareGroupStateSummaryRequest, v: number): void {
-  w.writeCompactString(m.groupId, "ReadShareGroupStateSummaryRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "ReadShareGroupStateSummaryRequest.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeReadStateSummaryData(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

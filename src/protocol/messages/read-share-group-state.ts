@@ -32,7 +32,7 @@ export function readReadShareGroupStateRequest(r: Reader, v: number): ReadShareG
 }
 
 export function writeReadShareGroupStateRequest(w: Writer, m: ReadShareGroupStateRequest, v: number): void {
-  w.writeCompactString(m.groupId, "ReadShareGroupStateRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "ReadShareGroupStateRequest.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeReadStateData(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -45,7 +45,7 @@ export function readShareAcknowledgeRequest(r: Reader, v: number): ShareAcknowle
 }
 
 export function writeShareAcknowledgeRequest(w: Writer, m: ShareAcknowledgeRequest, v: number): void {
-  w.writeCompactNullableString(m.groupId, "ShareAcknowledgeRequest.groupId");
+  w.writeCompactNullableString(w.toShortName(m.groupId), "ShareAcknowledgeRequest.groupId");
   w.writeCompactNullableString(m.memberId, "ShareAcknowledgeRequest.memberId");
   w.writeInt32(m.shareSessionEpoch);
   if (v >= 2) { w.writeBool(m.isRenewAck); }

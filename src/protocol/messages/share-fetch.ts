@@ -73,7 +73,7 @@ export function readShareFetchRequest(r: Reader, v: number): ShareFetchRequest {
 }
 
 export function writeShareFetchRequest(w: Writer, m: ShareFetchRequest, v: number): void {
-  w.writeCompactNullableString(m.groupId, "ShareFetchRequest.groupId");
+  w.writeCompactNullableString(w.toShortName(m.groupId), "ShareFetchRequest.groupId");
   w.writeCompactNullableString(m.memberId, "ShareFetchRequest.memberId");
   w.writeInt32(m.shareSessionEpoch);
   w.writeInt32(m.maxWaitMs);

@@ -32,7 +32,7 @@ export function readShareGroupDescribeRequest(r: Reader, _v: number): ShareGroup
 }
 
 export function writeShareGroupDescribeRequest(w: Writer, m: ShareGroupDescribeRequest, _v: number): void {
-  w.writeCompactArrayLength(m.groupIds.length); for (const e of m.groupIds) w.writeCompactString(e, "ShareGroupDescribeRequest.groupIds");
+  w.writeCompactArrayLength(m.groupIds.length); for (const e of m.groupIds) w.writeCompactString(w.toShortName(e), "ShareGroupDescribeRequest.groupIds");
   w.writeBool(m.includeAuthorizedOperations);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -114,7 +114,7 @@ export function readDescribedGroup(r: Reader, v: number): DescribedGroup {
   const m: DescribedGroup = {
     errorCode: r.readInt16(),
     errorMessage: r.readCompactNullableString("errorMessage"),
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     groupState: r.readCompactString("groupState"),
     groupEpoch: r.readInt32(),
     assignmentEpoch: r.readInt32(),
@@ -186,7 +186,7 @@ export function readMember(r: Reader, v: number): Member {
     memberEpoch: r.readInt32(),
     clientId: r.readCompactString("clientId"),
     clientHost: r.readCompactString("clientHost"),
-    subscribedTopicNames: r.readCompactStringArray(r.readCompactArrayLength("subscribedTopicNames"), "subscribedTopicNames"),
+    subscribedTopicNames: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("subscribedTopicNames"), "subscribedTopicNames")),
     assignment: readAssignment(r, v),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -262,7 +262,7 @@ export function newTopicPartitions(fields: Partial<TopicPartitions> = {}): Topic
 export function readTopicPartitions(r: Reader, _v: number): TopicPartitions {
   const m: TopicPartitions = {
     topicId: r.readUuid(),
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     partitions: r.readInt32Array(r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

@@ -45,11 +45,11 @@ export function readShareGroupHeartbeatRequest(r: Reader, _v: number): ShareGrou
 }
 
 export function writeShareGroupHeartbeatRequest(w: Writer, m: ShareGroupHeartbeatRequest, _v: number): void {
-  w.writeCompactString(m.groupId, "ShareGroupHeartbeatRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "ShareGroupHeartbeatRequest.groupId");
   w.writeCompactString(m.memberId, "ShareGroupHeartbeatRequest.memberId");
   w.writeInt32(m.memberEpoch);
   w.writeCompactNullableString(m.rackId, "ShareGroupHeartbeatRequest.rackId");
-  if (m.subscribedTopicNames === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.subscribedTopicNames.length); for (const e of m.subscribedTopicNames) w.writeCompactString(e, "ShareGroupHeartbeatRequest.subscribedTopicNames"); }
+  if (m.subscribedTopicNames === null) w.writeCompactArrayLength(-1); else { w.writeCompactArrayLength(m.subscribedTopicNames.length); for (const e of m.subscribedTopicNames) w.writeCompactString(w.toShortName(e), "ShareGroupHeartbeatRequest.subscribedTopicNames"); }
   w.writeTagSection(m.unknownTaggedFields);
 }
 

@@ -37,7 +37,7 @@ export function readStreamsGroupDescribeRequest(r: Reader, v: number): StreamsGr
 }
 
 export function writeStreamsGroupDescribeRequest(w: Writer, m: StreamsGroupDescribeRequest, v: number): void {
-  w.writeCompactArrayLength(m.groupIds.length); for (const e of m.groupIds) w.writeCompactString(e, "StreamsGroupDescribeRequest.groupIds");
+  w.writeCompactArrayLength(m.groupIds.length); for (const e of m.groupIds) w.writeCompactString(w.toShortName(e), "StreamsGroupDescribeRequest.groupIds");
   w.writeBool(m.includeAuthorizedOperations);
   if (v >= 1) { w.writeBool(m.includeTopologyDescription); }
   else { if (m.includeTopologyDescription) throw unsupportedField("StreamsGroupDescribeRequest.includeTopologyDescription", v); }
@@ -130,7 +130,7 @@ export function readDescribedGroup(r: Reader, v: number): DescribedGroup {
   const m: DescribedGroup = {
     errorCode: r.readInt16(),
     errorMessage: r.readCompactNullableString("errorMessage"),
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     groupState: r.readCompactString("groupState"),
     groupEpoch: r.readInt32(),
     assignmentEpoch: r.readInt32(),
@@ -314,8 +314,8 @@ export function readTopologyDescriptionNode(r: Reader, _v: number): TopologyDesc
   const m: TopologyDescriptionNode = {
     name: r.readCompactString("name"),
     nodeType: r.readInt8(),
-    sourceTopics: r.readCompactStringArray(r.readCompactArrayLength("sourceTopics"), "sourceTopics"),
-    sinkTopic: r.readCompactNullableString("sinkTopic"),
+    sourceTopics: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("sourceTopics"), "sourceTopics")),
+    sinkTopic: r.toStoredName(r.readCompactNullableString("sinkTopic")),
     stores: r.readCompactStringArray(r.readCompactArrayLength("stores"), "stores"),
     successors: r.readCompactStringArray(r.readCompactArrayLength("successors"), "successors"),
   };
@@ -664,8 +664,8 @@ export function newSubtopology(fields: Partial<Subtopology> = {}): Subtopology {
 export function readSubtopology(r: Reader, v: number): Subtopology {
   const m: Subtopology = {
     subtopologyId: r.readCompactString("subtopologyId"),
-    sourceTopics: r.readCompactStringArray(r.readCompactArrayLength("sourceTopics"), "sourceTopics"),
-    repartitionSinkTopics: r.readCompactStringArray(r.readCompactArrayLength("repartitionSinkTopics"), "repartitionSinkTopics"),
+    sourceTopics: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("sourceTopics"), "sourceTopics")),
+    repartitionSinkTopics: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("repartitionSinkTopics"), "repartitionSinkTopics")),
     stateChangelogTopics: readTopicInfoArray(r, v, r.readCompactArrayLength("stateChangelogTopics")),
     repartitionSourceTopics: readTopicInfoArray(r, v, r.readCompactArrayLength("repartitionSourceTopics")),
   };
@@ -714,7 +714,7 @@ export function newTopicInfo(fields: Partial<TopicInfo> = {}): TopicInfo {
 
 export function readTopicInfo(r: Reader, v: number): TopicInfo {
   const m: TopicInfo = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitions: r.readInt32(),
     replicationFactor: r.readInt16(),
     topicConfigs: readKeyValueArray(r, v, r.readCompactArrayLength("topicConfigs")),

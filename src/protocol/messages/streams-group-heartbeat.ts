@@ -94,7 +94,7 @@ export function readStreamsGroupHeartbeatRequest(r: Reader, v: number): StreamsG
 }
 
 export function writeStreamsGroupHeartbeatRequest(w: Writer, m: StreamsGroupHeartbeatRequest, v: number): void {
-  w.writeCompactString(m.groupId, "StreamsGroupHeartbeatRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "StreamsGroupHeartbeatRequest.groupId");
   w.writeCompactString(m.memberId, "StreamsGroupHeartbeatRequest.memberId");
   w.writeInt32(m.memberEpoch);
   w.writeInt32(m.endpointInformationEpoch);
@@ -320,10 +320,10 @@ function readSubtopologyArray(r: Reader, v: number, length: number): Subtopology
 
 export function writeSubtopology(w: Writer, m: Subtopology, v: number): void {
   w.writeCompactString(m.subtopologyId, "Subtopology.subtopologyId");
-  w.writeCompactArrayLength(m.sourceTopics.length); for (const e of m.sourceTopics) w.writeCompactString(e, "Subtopology.sourceTopics");
+  w.writeCompactArrayLength(m.sourceTopics.length); for (const e of m.sourceTopics) w.writeCompactString(w.toShortName(e), "Subtopology.sourceTopics");
   w.writeCompactArrayLength(m.sourceTopicRegex.length); for (const e of m.sourceTopicRegex) w.writeCompactString(e, "Subtopology.sourceTopicRegex");
   w.writeCompactArrayLength(m.stateChangelogTopics.length); for (const e of m.stateChangelogTopics) writeTopicInfo(w, e, v);
-  w.writeCompactArrayLength(m.repartitionSinkTopics.length); for (const e of m.repartitionSinkTopics) w.writeCompactString(e, "Subtopology.repartitionSinkTopics");
+  w.writeCompactArrayLength(m.repartitionSinkTopics.length); for (const e of m.repartitionSinkTopics) w.writeCompactString(w.toShortName(e), "Subtopology.repartitionSinkTopics");
   w.writeCompactArrayLength(m.repartitionSourceTopics.length); for (const e of m.repartitionSourceTopics) writeTopicInfo(w, e, v);
   w.writeCompactArrayLength(m.copartitionGroups.length); for (const e of m.copartitionGroups) writeCopartitionGroup(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
@@ -416,7 +416,7 @@ function readTopicInfoArray(r: Reader, v: number, length: number): TopicInfo[] {
 }
 
 export function writeTopicInfo(w: Writer, m: TopicInfo, v: number): void {
-  w.writeCompactString(m.name, "TopicInfo.name");
+  w.writeCompactString(w.toShortName(m.name), "TopicInfo.name");
   w.writeInt32(m.partitions);
   w.writeInt16(m.replicationFactor);
   w.writeCompactArrayLength(m.topicConfigs.length); for (const e of m.topicConfigs) writeKeyValue(w, e, v);
@@ -633,7 +633,7 @@ export function newTopicPartition(fields: Partial<TopicPartition> = {}): TopicPa
 
 export function readTopicPartition(r: Reader, _v: number): TopicPartition {
   const m: TopicPartition = {
-    topic: r.readCompactString("topic"),
+    topic: r.toStoredName(r.readCompactString("topic")),
     partitions: r.readInt32Array(r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

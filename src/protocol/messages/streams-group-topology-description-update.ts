@@ -40,7 +40,7 @@ export function readStreamsGroupTopologyDescriptionUpdateRequest(r: Reader, v: n
 }
 
 export function writeStreamsGroupTopologyDescriptionUpdateRequest(w: Writer, m: StreamsGroupTopologyDescriptionUpdateRequest, v: number): void {
-  w.writeCompactString(m.groupId, "StreamsGroupTopologyDescriptionUpdateRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "StreamsGroupTopologyDescriptionUpdateRequest.groupId");
   w.writeCompactString(m.memberId, "StreamsGroupTopologyDescriptionUpdateRequest.memberId");
   w.writeInt32(m.topologyEpoch);
   writeTopologyDescription(w, m.topologyDescription, v);
@@ -210,8 +210,8 @@ function readTopologyDescriptionNodeArray(r: Reader, v: number, length: number):
 export function writeTopologyDescriptionNode(w: Writer, m: TopologyDescriptionNode, _v: number): void {
   w.writeCompactString(m.name, "TopologyDescriptionNode.name");
   w.writeInt8(m.nodeType);
-  w.writeCompactArrayLength(m.sourceTopics.length); for (const e of m.sourceTopics) w.writeCompactString(e, "TopologyDescriptionNode.sourceTopics");
-  w.writeCompactNullableString(m.sinkTopic, "TopologyDescriptionNode.sinkTopic");
+  w.writeCompactArrayLength(m.sourceTopics.length); for (const e of m.sourceTopics) w.writeCompactString(w.toShortName(e), "TopologyDescriptionNode.sourceTopics");
+  w.writeCompactNullableString(w.toShortName(m.sinkTopic), "TopologyDescriptionNode.sinkTopic");
   w.writeCompactArrayLength(m.stores.length); for (const e of m.stores) w.writeCompactString(e, "TopologyDescriptionNode.stores");
   w.writeCompactArrayLength(m.successors.length); for (const e of m.successors) w.writeCompactString(e, "TopologyDescriptionNode.successors");
   w.writeTagSection(m.unknownTaggedFields);

@@ -53,8 +53,8 @@ export function readSyncGroupRequest(r: Reader, v: number): SyncGroupRequest {
 }
 
 export function writeSyncGroupRequest(w: Writer, m: SyncGroupRequest, v: number): void {
-  if (v >= 4) { w.writeCompactString(m.groupId, "SyncGroupRequest.groupId"); }
-  else { w.writeString(m.groupId, "SyncGroupRequest.groupId"); }
+  if (v >= 4) { w.writeCompactString(w.toShortName(m.groupId), "SyncGroupRequest.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "SyncGroupRequest.groupId"); }
   w.writeInt32(m.generationId);
   if (v >= 4) { w.writeCompactString(m.memberId, "SyncGroupRequest.memberId"); }
   else { w.writeString(m.memberId, "SyncGroupRequest.memberId"); }

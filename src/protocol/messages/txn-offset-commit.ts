@@ -57,10 +57,10 @@ export function readTxnOffsetCommitRequest(r: Reader, v: number): TxnOffsetCommi
 }
 
 export function writeTxnOffsetCommitRequest(w: Writer, m: TxnOffsetCommitRequest, v: number): void {
-  if (v >= 3) { w.writeCompactString(m.transactionalId, "TxnOffsetCommitRequest.transactionalId"); }
-  else { w.writeString(m.transactionalId, "TxnOffsetCommitRequest.transactionalId"); }
-  if (v >= 3) { w.writeCompactString(m.groupId, "TxnOffsetCommitRequest.groupId"); }
-  else { w.writeString(m.groupId, "TxnOffsetCommitRequest.groupId"); }
+  if (v >= 3) { w.writeCompactString(w.toShortName(m.transactionalId), "TxnOffsetCommitRequest.transactionalId"); }
+  else { w.writeString(w.toShortName(m.transactionalId), "TxnOffsetCommitRequest.transactionalId"); }
+  if (v >= 3) { w.writeCompactString(w.toShortName(m.groupId), "TxnOffsetCommitRequest.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "TxnOffsetCommitRequest.groupId"); }
   w.writeInt64(m.producerId);
   w.writeInt16(m.producerEpoch);
   if (v >= 3) { w.writeInt32(m.generationIdOrMemberEpoch); }
@@ -114,8 +114,8 @@ function readTxnOffsetCommitRequestTopicArray(r: Reader, v: number, length: numb
 }
 
 export function writeTxnOffsetCommitRequestTopic(w: Writer, m: TxnOffsetCommitRequestTopic, v: number): void {
-  if (v >= 3 && v < 6) { w.writeCompactString(m.name, "TxnOffsetCommitRequestTopic.name"); }
-  else if (v < 3) { w.writeString(m.name, "TxnOffsetCommitRequestTopic.name"); }
+  if (v >= 3 && v < 6) { w.writeCompactString(w.toShortName(m.name), "TxnOffsetCommitRequestTopic.name"); }
+  else if (v < 3) { w.writeString(w.toShortName(m.name), "TxnOffsetCommitRequestTopic.name"); }
   if (v >= 6) { w.writeUuid(m.topicId); }
   if (v >= 3) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeTxnOffsetCommitRequestPartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeTxnOffsetCommitRequestPartition(w, e, v); }
@@ -234,7 +234,7 @@ export function newTxnOffsetCommitResponseTopic(fields: Partial<TxnOffsetCommitR
 
 export function readTxnOffsetCommitResponseTopic(r: Reader, v: number): TxnOffsetCommitResponseTopic {
   const m: TxnOffsetCommitResponseTopic = {
-    name: v >= 6 ? "" : v >= 3 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 6 ? "" : v >= 3 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 6 ? r.readUuid() : ZERO_UUID,
     partitions: v >= 3 ? readTxnOffsetCommitResponsePartitionArray(r, v, r.readCompactArrayLength("partitions")) : readTxnOffsetCommitResponsePartitionArray(r, v, r.readArrayLength("partitions")),
   };

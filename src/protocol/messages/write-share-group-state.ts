@@ -32,7 +32,7 @@ export function readWriteShareGroupStateRequest(r: Reader, v: number): WriteShar
 }
 
 export function writeWriteShareGroupStateRequest(w: Writer, m: WriteShareGroupStateRequest, v: number): void {
-  w.writeCompactString(m.groupId, "WriteShareGroupStateRequest.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "WriteShareGroupStateRequest.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeWriteStateData(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

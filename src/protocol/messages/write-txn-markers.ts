@@ -127,7 +127,7 @@ function readWritableTxnMarkerTopicArray(r: Reader, v: number, length: number): 
 }
 
 export function writeWritableTxnMarkerTopic(w: Writer, m: WritableTxnMarkerTopic, _v: number): void {
-  w.writeCompactString(m.name, "WritableTxnMarkerTopic.name");
+  w.writeCompactString(w.toShortName(m.name), "WritableTxnMarkerTopic.name");
   w.writeCompactArrayLength(m.partitionIndexes.length); for (const e of m.partitionIndexes) w.writeInt32(e);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -221,7 +221,7 @@ export function newWritableTxnMarkerTopicResult(fields: Partial<WritableTxnMarke
 
 export function readWritableTxnMarkerTopicResult(r: Reader, v: number): WritableTxnMarkerTopicResult {
   const m: WritableTxnMarkerTopicResult = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitions: readWritableTxnMarkerPartitionResultArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
