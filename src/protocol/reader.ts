@@ -11,7 +11,7 @@ import { getInt8, getInt16, getInt32 } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
 import { decodeText, findName, findUuid, MAX_NAME_BYTES } from "./known-names.ts";
-import { addPrefix } from "./tenants/name-prefix.ts";
+import { toStoredName } from "./tenants/name-prefix.ts";
 
 export const MAX_ARRAY_ELEMENTS = 1_000_000;
 export const MAX_TAGGED_FIELDS = 10_000;
@@ -168,7 +168,7 @@ export class Reader {
   toStoredName(name: string | null): string | null;
   toStoredName(name: string | null): string | null {
     if (this.namePrefix === "" || name === null) return name;
-    const stored = addPrefix(this.namePrefix, name);
+    const stored = toStoredName(this.namePrefix, name);
     // A stored name is written again, to a relay or to an internal topic.
     if (stored.length > MAX_STRING_BYTES / 3 && Buffer.byteLength(stored) > MAX_STRING_BYTES)
       throw new DecodeError(`a name has more than ${MAX_STRING_BYTES} bytes with the prefix of its tenant`);

@@ -10,7 +10,7 @@ import { writeUuidBytes } from "../base/uuid-bytes.ts";
 import { EncodeError } from "./codec-error.ts";
 import type { Records, UnknownTaggedField } from "./field-types.ts";
 import { MAX_STRING_BYTES } from "./reader.ts";
-import { removePrefix } from "./tenants/name-prefix.ts";
+import { toShortName } from "./tenants/name-prefix.ts";
 
 /** What a connection sends, in order. */
 export type OutputPiece = Uint8Array | ByteSource;
@@ -227,7 +227,7 @@ export class Writer {
   toShortName(name: string): string;
   toShortName(name: string | null): string | null;
   toShortName(name: string | null): string | null {
-    return this.namePrefix === "" || name === null ? name : removePrefix(this.namePrefix, name);
+    return this.namePrefix === "" || name === null ? name : toShortName(this.namePrefix, name);
   }
 
   writeString(value: string, field: string): void {

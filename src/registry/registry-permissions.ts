@@ -51,7 +51,7 @@ export class RegistryPermissions {
   /** A "no" is not logged. */
   may(action: Action, subject: string): boolean {
     const caller = this.#caller;
-    if (this.#names.isOutside(subject)) return false;
+    if (this.#names.isOutside(subject)) return this.#mayAsReader(action, subject);
     if (caller === "broker" || !this.#authorizer.isEnabled) return true;
     const name = this.#names.toResourceName(subject);
     if (this.#mayAsImport(caller, action, subject)) return true;
@@ -61,6 +61,7 @@ export class RegistryPermissions {
   /** Throws a RegistryError. `shown`: what the rejection names instead of a subject that the caller must not learn. */
   demand(action: Action, subject: string, shown?: string): void {
     const caller = this.#caller;
+    if (this.#mayAsReader(action, subject)) return;
     this.demandInside(subject);
     if (caller === "broker" || !this.#authorizer.isEnabled) return;
     const operations = OPERATIONS[action];
@@ -83,7 +84,10 @@ export class RegistryPermissions {
     // For the audit log.
     this.#authorizer.isAllowed(caller, Operation.DESCRIBE, AclResource.TOPIC, names.toResourceName(subject), false, API_NAME);
     const who = `${quote(caller.principal)} is a member of the tenant ${names.member}`;
-    throw new RegistryError("FORBIDDEN", `${who}, and can use only the context ${names.home}. Leave out the context.`);
+    throw new RegistryError(
+      "FORBIDDEN",
+      `${who}, and can use only the context ${names.home}. Leave out the context. A subject of another tenant can only be read, and only if its topic is shared.`,
+    );
   }
 
   /** Whether `scope` is the context of a tenant that the caller administers. */
@@ -108,6 +112,13 @@ export class RegistryPermissions {
     if (this.#authorizer.isAllowed(caller, Operation.ALTER_CONFIGS, AclResource.CLUSTER, CLUSTER_NAME, false, API_NAME)) return;
     const remedy = this.#names.member === undefined ? "" : " No member of a tenant has that, so ask an operator of the cluster.";
     throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${what}. That needs ALTER_CONFIGS on the cluster.${remedy}`);
+  }
+
+  /** A member lists and reads the subjects of the topics that are shared with it. */
+  #mayAsReader(action: Action, subject: string): boolean {
+    const [caller, names] = [this.#caller, this.#names];
+    if (caller === "broker" || (action !== "list" && action !== "read") || !names.isOfOwner(subject)) return false;
+    return this.#authorizer.findStated(caller, OPERATIONS[action][0], AclResource.TOPIC, names.toResourceName(subject)) === "allowed";
   }
 
   #mayAsImport(caller: Who, action: Action, subject: string): boolean {

@@ -4,10 +4,13 @@
  *
  * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. Members call it
  * `orders-value`, and others `shop.orders-value`. These names are only convenience: `registry-permissions.ts` decides by the stored name.
+ * If the topic is shared, the members of other tenants call the subject `__tenant.shop.orders-value`, after the name of the topic.
  */
-import type { ConfigSource, ResourceSource } from "../metadata/maps/metadata-map.ts";
-import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
+
+import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix, tryReadTenantName } from "../metadata/maps/tenants.ts";
+import { toShortName, toStoredName } from "../protocol/tenants/name-prefix.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
+import { listOwners, type SharingSource } from "../security/tenants/shared-topics.ts";
 import type { Caller } from "./cluster/registry-call.ts";
 import type { RegistryState } from "./state/registry-state.ts";
 import { getMode } from "./state/settings.ts";
@@ -30,14 +33,17 @@ export class TenantSubjects {
   readonly member: string | undefined;
   /** The context of the caller's subjects. */
   readonly home: string;
-  readonly #image: ConfigSource & ResourceSource;
+  /** The tenants that share topics with the caller, if it is a member. */
+  readonly owners: readonly string[];
+  readonly #image: SharingSource;
   readonly #hasStoredNames: boolean;
 
   /** `hasStoredNames`: as in `RegistryRequest`. */
-  constructor(image: ConfigSource & ResourceSource, caller: Caller, hasStoredNames = false) {
+  constructor(image: SharingSource, caller: Caller, hasStoredNames = false) {
     this.#image = image;
     this.member = caller === "broker" ? undefined : findTenantOfMember(image, caller.principal)?.name;
     this.home = this.member === undefined ? DEFAULT_CONTEXT : toTenantContext(this.member);
+    this.owners = caller === "broker" ? [] : listOwners(image, caller);
     this.#hasStoredNames = hasStoredNames;
   }
 
@@ -59,6 +65,11 @@ export class TenantSubjects {
     return this.member !== undefined && this.findTenant(subject) !== this.member;
   }
 
+  /** Whether the subject is of one of `owners`. The caller may still lack the permission for it. */
+  isOfOwner(subject: string): boolean {
+    return this.owners.length > 0 && this.owners.includes(this.findTenant(subject) ?? "");
+  }
+
   isInTenantContext(subject: string): boolean {
     return getContext(subject) !== DEFAULT_CONTEXT && this.findTenant(subject) !== undefined;
   }
@@ -72,7 +83,8 @@ export class TenantSubjects {
   /** The stored name of what the caller has written. Without `state` it is one with the same permissions. */
   read(written: string, state?: RegistryState, context = this.home): string {
     if (written.startsWith(":.") || context !== this.home) return qualify(written, context);
-    const named = this.#hasStoredNames && this.findTenant(written) === this.member ? written : qualify(written, context);
+    const isStored = this.#hasStoredNames && (this.findTenant(written) === this.member || this.isOfOwner(written));
+    const named = this.#tryReadSpelledOut(written) ?? (isStored ? written : qualify(written, context));
     const twin = this.#findTwin(named);
     if (twin === undefined || state === undefined) return named;
     const [inContext, adopted] = named.startsWith(":.") ? [named, twin] : [twin, named];
@@ -95,7 +107,10 @@ export class TenantSubjects {
   /** The name that `read` turns into `subject`. */
   show(subject: string, state: RegistryState): string {
     if (this.member === undefined) return subject;
-    const { name } = splitSubject(subject.startsWith(":.") ? subject : (this.#findTwin(subject) ?? subject));
+    const short = splitSubject(subject.startsWith(":.") ? subject : (this.#findTwin(subject) ?? subject)).name;
+    const name = this.isOfOwner(subject)
+      ? toShortName(toTenantPrefix(this.member), toTenantPrefix(this.findTenant(subject)!) + short)
+      : short;
     return this.read(name, state) === subject ? name : toExplicit(subject);
   }
 
@@ -108,7 +123,15 @@ export class TenantSubjects {
   /** The reverse of `readReference`. */
   showReference(from: string, stored: string, state: RegistryState): string {
     const target = qualify(stored, getContext(from));
-    return this.member === undefined ? toExplicit(target) : this.show(target, state);
+    return this.member === undefined || this.isOutside(target) ? toExplicit(target) : this.show(target, state);
+  }
+
+  /** For a name that a member has written with the name of its tenant, as in `__tenant.shop.orders-value`. */
+  #tryReadSpelledOut(written: string): string | undefined {
+    const prefix = this.member === undefined ? "" : toTenantPrefix(this.member);
+    const stored = toStoredName(prefix, written);
+    const tenant = stored.length < written.length ? tryReadTenantName(stored) : undefined;
+    return tenant && qualify("", toTenantContext(tenant)) + stored.slice(toTenantPrefix(tenant).length);
   }
 
   /** The other place for the subject of a tenant's topic. */

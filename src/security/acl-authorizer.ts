@@ -79,6 +79,7 @@ export class AclAuthorizer implements Authorizer {
   isAllowed(who: Who, operation: Operation, type: AclResource, name: string, isQuiet = false, request?: string): boolean {
     const verdict = this.#boundary.judge(who, type, name);
     if (verdict === "administered" || (verdict === "undecided" && this.#decide(who, operation, type, name))) return true;
+    if (verdict === "outside" && this.#isShared(who, operation, type, name)) return true;
     return this.#refuse(who, operation, type, name, isQuiet, request, verdict === "outside");
   }
 
@@ -91,7 +92,7 @@ export class AclAuthorizer implements Authorizer {
 
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral = false): StatedVerdict {
     const verdict = this.#boundary.judge(who, type, name);
-    if (verdict !== "undecided") return verdict === "outside" ? "denied" : "allowed";
+    if (verdict !== "undecided") return verdict === "administered" || this.#isShared(who, operation, type, name) ? "allowed" : "denied";
     return this.#current().findStated(this.#toCounted(who), operation, type, name, isLiteral);
   }
 
@@ -101,6 +102,12 @@ export class AclAuthorizer implements Authorizer {
 
   listAdministered(who: Who): readonly Tenant[] {
     return this.#boundary.listAdministered(who);
+  }
+
+  /** Every DENY counts, also an operator's for `User:*` or on a wider pattern. */
+  #isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean {
+    if (!this.#boundary.isShared(who, operation, type, name)) return false;
+    return this.#current().findStated(this.#toCounted(who), operation, type, name, false) !== "denied";
   }
 
   #decide(who: Who, operation: Operation, type: AclResource, name: string): boolean {

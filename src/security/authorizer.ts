@@ -1,5 +1,5 @@
 /** The authorizer interface: may a client do an operation on a resource? `api/permissions.ts` lists the checks of each API. */
-import type { Tenant } from "../metadata/maps/tenants.ts";
+import { type Tenant, tryReadTenantName } from "../metadata/maps/tenants.ts";
 
 /** AclOperation, as on the wire. */
 export const Operation = {
@@ -71,7 +71,7 @@ export interface Authorizer {
    * counts only if it has exactly this name.
    */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral?: boolean): StatedVerdict;
-  /** The tenant whose member `who` is. It may be closed. A member is refused everything outside it, and every permission on the cluster. */
+  /** The tenant whose member `who` is. It may be closed. A member has no permission on the cluster, and outside it reads only shared topics. */
   findTenant(who: Pick<Who, "principal">): Tenant | undefined;
   /** The tenants in which `who` may do everything, and manages users and ACLs. */
   listAdministered(who: Who): readonly Tenant[];
@@ -86,3 +86,9 @@ export const ALLOW_ALL: Authorizer = {
   findTenant: () => undefined,
   listAdministered: () => [],
 };
+
+/** Whether `who` is a member, and the topic is not of its tenant. It may read such a topic if it is shared, but not fork it or use its table. */
+export function isOutsideTenant(authorizer: Authorizer, who: Who, topic: string): boolean {
+  const tenant = authorizer.findTenant(who);
+  return tenant !== undefined && tenant.name !== tryReadTenantName(topic);
+}

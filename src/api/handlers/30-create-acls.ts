@@ -19,6 +19,7 @@ import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
+import { findIdleGrant } from "../tenants/idle-grants.ts";
 
 export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAclsResponse> {
   readonly api = createAclsApi;
@@ -27,9 +28,14 @@ export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAcls
 
   async handle(request: CreateAclsRequest, context: RequestContext): Promise<CreateAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
+    const { metadata } = this.services;
+    // Another broker may have created the topic or the tenant a moment ago.
+    await metadata.readOn();
     const scope = new AccessScope(this.services, context, PERMISSIONS[30]);
     const acls = request.creations.map((creation) => scope.toStored(toAcl(creation)));
-    const errors = acls.map((acl) => findAclError(acl) ?? scope.findAclRefusal(acl));
+    const errors = acls.map(
+      (acl) => findAclError(acl) ?? scope.findAclRefusal(acl) ?? findIdleGrant(metadata.image, acl, scope.isWholeCluster),
+    );
     const valid = acls.filter((_, index) => errors[index] === undefined);
     const failure = await scope.withRoom(
       { acls: valid },

@@ -6,7 +6,8 @@
  *
  * Names that the asker may not describe are removed before the filters apply, so a filter cannot find them. Denials are not logged.
  */
-import { tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
+
+import { tryReadMemberTenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import {
   type ApplicationFields,
   CLIENTS_CALL,
@@ -16,6 +17,7 @@ import {
   isProblem,
   toApplicationId,
 } from "../../protocol/clients/clients-report.ts";
+import { isSharedWith } from "../../security/tenants/shared-topics.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
@@ -49,11 +51,32 @@ export const CLIENTS_SERVICE: OwnService<ClientsRequest, ClientsAnswer> = {
   },
 };
 
-function pickOwn({ authorizer }: ApiServices, { connection }: RequestContext, all: readonly ApplicationFields[]): ApplicationFields[] {
+function pickOwn(
+  { authorizer, metadata }: ApiServices,
+  { connection }: RequestContext,
+  all: readonly ApplicationFields[],
+): ApplicationFields[] {
   const administered = new Set<string | undefined>(authorizer.listAdministered(connection).map(({ name }) => name));
-  return all.filter(
-    ({ principal }) => principal !== null && (principal === connection.principal || administered.has(tryReadMemberTenant(principal))),
-  );
+  return all.flatMap((application) => {
+    if (application.principal === null) return [];
+    const tenant = tryReadMemberTenant(application.principal);
+    if (application.principal === connection.principal || administered.has(tenant)) return application;
+    const topics = application.topics.filter(
+      ({ name }) => administered.has(tryReadTenantName(name)) && isSharedWith(metadata.image, tenant, name),
+    );
+    return topics.length === 0 ? [] : showReader(application, topics);
+  });
+}
+
+/** The owner of shared topics sees who reads them and how much, and nothing of what the application does besides. */
+function showReader(
+  { principal, clientId, software, firstMs, connections }: ApplicationFields,
+  topics: ApplicationFields["topics"],
+): ApplicationFields {
+  const rates = { producedBytes: 0, fetchedBytes: topics.reduce((sum, topic) => sum + (topic.fetchedBytes ?? 0), 0), requests: 0 };
+  const lastMs = Math.max(...topics.map((topic) => topic.lastMs));
+  const hidden = { addresses: [], listeners: [], zones: [], throttledShare: 0, errors: [], hints: [] };
+  return { principal, clientId, software, connections, firstMs, lastMs, rates, topics, ...hidden };
 }
 
 function isNamed(application: ApplicationFields, { principal, clientId, id }: ClientsRequest): boolean {

@@ -7,6 +7,7 @@ import type { HiddenTopic } from "../../metadata/cluster-metadata.ts";
 import { listKeepingTables } from "../../metadata/undelete/kept-tables.ts";
 import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import { DELETED_TOPICS_CALL, type DeletedTopics } from "../../protocol/deleted-topics.ts";
+import { DESCRIBE_UNSHARED } from "../permissions.ts";
 import { findUndeleteBlocker, listNewestFirst } from "../topics/topic-undelete.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
@@ -17,7 +18,7 @@ export const DELETED_TOPICS_SERVICE: OwnService<null, DeletedTopics> = {
   async answer(services, _request, context) {
     const { metadata, config } = services;
     await metadata.readOn();
-    const isVisible = getVisibility(services, context);
+    const isVisible = getVisibility(services, context, DESCRIBE_UNSHARED);
     const obstacle = findUndeleteBlocker(services) ?? null;
     const undeleteMs = obstacle === null ? getUndeleteMs(config) : 0;
     const withTable = listKeepingTables(metadata.image);

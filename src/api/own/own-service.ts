@@ -22,6 +22,10 @@ export interface OwnService<Request, Answer extends object & { readonly code?: n
 export const HIDDEN_TOPICS = "(hidden by ACLs)";
 
 /** Whether a report may name a topic. */
-export function getVisibility(services: ApiServices, context: RequestContext): (topicName: string) => boolean {
-  return (name) => isAllowed(services, context, PERMISSIONS[60].topic, name, true);
+export function getVisibility(
+  services: ApiServices,
+  context: RequestContext,
+  right: Right = PERMISSIONS[60].topic,
+): (topicName: string) => boolean {
+  return (name) => isAllowed(services, context, right, name, true);
 }

@@ -20,7 +20,7 @@ import {
 import { RESUMABLE_CODES, type TableFields, type TableProblem } from "../../protocol/tables/table-report.ts";
 import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, PERMISSIONS, READ_TABLE, refusalOf } from "../permissions.ts";
+import { DESCRIBE_UNSHARED, isAllowed, isAllowedOnCluster, PERMISSIONS, READ_TABLE, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 import { describeReading } from "./table-reading.ts";
@@ -35,7 +35,7 @@ export const TABLES_SERVICE: OwnService<TablesRequest, TablesAnswer> = {
     // The overview asks for all tables every few seconds. Who names a topic may have changed it at another broker just now.
     if (topics !== null) await metadata.readOn();
     const { image } = metadata;
-    const isVisible = getVisibility(services, context);
+    const isVisible = getVisibility(services, context, DESCRIBE_UNSHARED);
     const asked = topics === null ? [...image.topics()] : topics.flatMap((name) => image.getTopic(name) ?? []);
     const found = await tables.list(isForHealth ? asked.filter(isOn) : asked, isVisible, hasDetail).catch(keepTrouble);
     if ("code" in found) return { code: ErrorCodes.KAFKA_STORAGE_ERROR, message: found.message };

@@ -1,22 +1,19 @@
 /**
  * The users and ACLs that one request may see and change: all with the permission on the cluster, and otherwise those inside the tenants
- * that its client administers (`security/tenants/tenant-acls.ts`).
+ * that its client administers (`security/tenants/tenant-acls.ts`). An ACL that shares a topic belongs to the topic's tenant.
  *
  * Administrators cannot fill the image. Their names are bounded, and so is the number of a tenant's entries. Each broker counts for itself,
  * so requests that reach several brokers at the same moment can pass that number together.
  */
-import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
+
+import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { type Acl, type AclFilter, matchesAcl } from "../../security/acl.ts";
+import { type Acl, type AclFilter, matchesAcl, Permission } from "../../security/acl.ts";
 import { ACLS, readAcls } from "../../security/acl-store.ts";
-import {
-  matchesTenantAcl,
-  narrowToTenant,
-  tryReadAclTenant,
-  tryReadPrincipalTenant,
-  tryReadUserTenant,
-  widenFromTenant,
-} from "../../security/tenants/tenant-acls.ts";
+import { isGroup } from "../../security/sasl/token-groups.ts";
+import { findAclTenant, findGroupTenant, findPrincipalTenant } from "../../security/tenants/assigned-names.ts";
+import { findSharing, tryReadSharing } from "../../security/tenants/shared-topics.ts";
+import { matchesTenantAcl, narrowToTenant, tryReadUserTenant, widenFromTenant } from "../../security/tenants/tenant-acls.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowedOnCluster, type Right } from "../permissions.ts";
@@ -34,13 +31,15 @@ export class AccessScope {
   readonly #right: Right;
   /** Undefined: the whole cluster. */
   readonly #tenants: ReadonlySet<string | undefined> | undefined;
+  readonly #administered: readonly Tenant[];
 
   constructor(services: ApiServices, context: RequestContext, { all: [right] }: { readonly all: readonly [Right] }) {
     this.#services = services;
     this.#context = context;
     this.#right = right;
     const isWhole = isAllowedOnCluster(services, context, right, true);
-    this.#tenants = isWhole ? undefined : new Set(services.authorizer.listAdministered(context.connection).map(({ name }) => name));
+    this.#administered = isWhole ? [] : services.authorizer.listAdministered(context.connection);
+    this.#tenants = isWhole ? undefined : new Set(this.#administered.map(({ name }) => name));
   }
 
   get isWholeCluster(): boolean {
@@ -53,7 +52,7 @@ export class AccessScope {
 
   matches(filter: AclFilter, acl: Acl): boolean {
     if (this.#tenants === undefined) return matchesAcl(filter, acl);
-    const tenant = tryReadAclTenant(acl);
+    const tenant = this.#findManager(acl);
     if (tenant === undefined || !this.#tenants.has(tenant)) return false;
     const { namePrefix } = this.#context.connection;
     return namePrefix ? matchesAcl(filter, widenFromTenant(acl, namePrefix)) : matchesTenantAcl(filter, acl, tenant);
@@ -61,7 +60,7 @@ export class AccessScope {
 
   /** The principal says which tenant `*` stands for. */
   toStored(acl: Acl): Acl {
-    const tenant = tryReadPrincipalTenant(acl.principal);
+    const tenant = findPrincipalTenant(this.#administered, acl.principal);
     return tenant !== undefined && this.#tenants?.has(tenant) === true ? narrowToTenant(acl, tenant) : acl;
   }
 
@@ -70,7 +69,18 @@ export class AccessScope {
   }
 
   findAclRefusal(acl: Acl): ApiError | undefined {
-    if (this.#tenants?.has(tryReadAclTenant(acl)) ?? true) return this.#findTooLong(acl.resourceName, acl.principal);
+    if (this.#tenants?.has(this.#findManager(acl)) ?? true) return this.#findTooLong(acl.resourceName, acl.principal);
+    if (isGroup(acl.principal) && !this.#tenants?.has(findPrincipalTenant(this.#administered, acl.principal))) {
+      const command = `weir tenant set ${this.#administered[0]?.name} --group ${JSON.stringify(acl.principal)}`;
+      return this.#refuse(`names only the tenant's groups. An operator adds one with \`${command}\`. Other groups must begin with`);
+    }
+    if (acl.permission === Permission.DENY && findGroupTenant(this.#administered, acl.principal) !== undefined)
+      return this.#refuse("can only allow such a group. Ask an operator for a DENY, or deny users and groups that begin with");
+    const { owner, reader } = tryReadSharing(acl) ?? {};
+    if (this.#tenants?.has(owner))
+      return this.#refuse(`shares topics only with tenants, and there is no tenant ${reader}. Its own users begin with`);
+    if (this.#tenants?.has(reader))
+      return this.#refuse("cannot take a topic of others. Ask its owner to share it. Its own topics begin with");
     return this.#refuse("cannot name the cluster or all users. The stored names of resource and principal must both begin with");
   }
 
@@ -85,12 +95,16 @@ export class AccessScope {
     const { image } = metadata;
     const newAcls = new Map(acls.filter((acl) => ACLS.get(image, acl) === undefined).map((acl) => [JSON.stringify(acl), acl]));
     const wanted = listTenantsOf(
+      this.#administered,
       [...newAcls.values()],
       [...new Set(users)].filter((user) => !credentials.has(user)),
     );
     if (wanted.length === 0) return add(undefined);
     const underWay = UNDER_WAY.getOrInsertComputed(this.#services, () => new Set());
-    const all = Map.groupBy([listTenantsOf([...readAcls(image)], credentials.users()), wanted, ...underWay].flat(), String);
+    const all = Map.groupBy(
+      [listTenantsOf(this.#administered, [...readAcls(image)], credentials.users()), wanted, ...underWay].flat(),
+      String,
+    );
     const full = wanted.find((tenant) => (all.get(tenant)?.length ?? 0) > MAX_TENANT_ENTRIES);
     if (full !== undefined) {
       const message = `The tenant ${full} can have at most ${MAX_TENANT_ENTRIES} ACLs and users together. Delete some, or use prefixed ACLs.`;
@@ -98,6 +112,10 @@ export class AccessScope {
     }
     underWay.add(wanted);
     return add(undefined).finally(() => underWay.delete(wanted));
+  }
+
+  #findManager(acl: Acl): string | undefined {
+    return findAclTenant(this.#administered, acl) ?? findSharing(this.#services.metadata.image, acl)?.owner;
   }
 
   #findTooLong(...names: readonly string[]): ApiError | undefined {
@@ -114,6 +132,8 @@ export class AccessScope {
 }
 
 /** One item for each entry that a tenant could have. */
-function listTenantsOf(acls: readonly Acl[], users: readonly string[]): string[] {
-  return [...acls.map(tryReadAclTenant), ...users.map(tryReadUserTenant)].filter((tenant) => tenant !== undefined);
+function listTenantsOf(tenants: readonly Tenant[], acls: readonly Acl[], users: readonly string[]): string[] {
+  return [...acls.map((acl) => findAclTenant(tenants, acl) ?? tryReadSharing(acl)?.owner), ...users.map(tryReadUserTenant)].filter(
+    (tenant) => tenant !== undefined,
+  );
 }

@@ -10,41 +10,44 @@ import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { filterAssignment, filterSubscription, readAssignment, readSubscription } from "../../protocol/consumer-protocol.ts";
 import type { JoinGroupRequest } from "../../protocol/messages/join-group.ts";
 import type { SyncGroupRequest } from "../../protocol/messages/sync-group.ts";
+import { isSharedWith } from "../../security/tenants/shared-topics.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
-/** Short names need no check, because each of them gets the prefix. */
-export function namesForeignTopic(
-  { authorizer }: ApiServices,
-  { connection }: RequestContext,
-  request: JoinGroupRequest | SyncGroupRequest,
-): boolean {
-  const tenant = connection.namePrefix ? undefined : authorizer.findTenant(connection);
-  if (tenant === undefined || (request.protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE) return false;
+/** Undefined: the client is no member, and may name every topic. */
+function findTopicFilter({ authorizer, metadata }: ApiServices, { connection }: RequestContext): ((topic: string) => boolean) | undefined {
+  const tenant = authorizer.findTenant(connection)?.name;
+  if (tenant === undefined) return undefined;
+  return (topic) => topic.startsWith(toTenantPrefix(tenant)) || isSharedWith(metadata.image, tenant, topic);
+}
+
+/** For stored names. With short names, `short-names.ts` has called `hideForeignTopics` for the request. */
+export function namesForeignTopic(services: ApiServices, context: RequestContext, request: JoinGroupRequest | SyncGroupRequest): boolean {
+  const isKnown = context.connection.namePrefix ? undefined : findTopicFilter(services, context);
+  if (isKnown === undefined || (request.protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE) return false;
   const names =
     "protocols" in request
       ? request.protocols
           .flatMap(({ metadata }) => readSubscription(metadata) ?? [])
           .flatMap(({ topics, owned }) => [...topics, ...owned.keys()])
       : request.assignments.flatMap(({ assignment }) => [...(readAssignment(assignment)?.partitions.keys() ?? [])]);
-  return names.some((name) => !name.startsWith(toTenantPrefix(tenant.name)));
+  return !names.every(isKnown);
 }
 
 const FILTERS = { subscription: filterSubscription, assignment: filterAssignment };
 
-/** For an answer. A member gets the bytes without the topics outside its tenant. */
+/** For a member, the bytes lose the topics that its tenant neither has nor reads. */
 export function hideForeignTopics(
-  { authorizer }: ApiServices,
-  { connection }: RequestContext,
+  services: ApiServices,
+  context: RequestContext,
   protocolType: string | undefined,
 ): (kind: keyof typeof FILTERS, bytes: Uint8Array) => Uint8Array {
-  const tenant = protocolType === CONSUMER_PROTOCOL_TYPE ? authorizer.findTenant(connection) : undefined;
-  if (tenant === undefined) return (_kind, bytes) => bytes;
-  return (kind, bytes) => FILTERS[kind](bytes, (topic) => topic.startsWith(toTenantPrefix(tenant.name)));
+  const isKnown = protocolType === CONSUMER_PROTOCOL_TYPE ? findTopicFilter(services, context) : undefined;
+  return isKnown === undefined ? (_kind, bytes) => bytes : (kind, bytes) => FILTERS[kind](bytes, isKnown);
 }
 
 /** An ordinary user may have given a streams group its topology. Its statuses and endpoints then name topics that the member has not sent. */
-export function hasForeignTopic({ authorizer }: ApiServices, { connection }: RequestContext, topology: Topology): boolean {
-  const tenant = authorizer.findTenant(connection);
-  return tenant !== undefined && listNamedTopics(topology).some((name) => !name.startsWith(toTenantPrefix(tenant.name)));
+export function hasForeignTopic(services: ApiServices, context: RequestContext, topology: Topology): boolean {
+  const isKnown = findTopicFilter(services, context);
+  return isKnown !== undefined && !listNamedTopics(topology).every(isKnown);
 }

@@ -4,6 +4,7 @@
  *
  * These handlers stand before all others. So permissions, the audit log and relays see stored names only.
  */
+
 import { FORK_SOURCE, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";
 import type { ApiDefinition } from "../../protocol/api-definition.ts";
@@ -22,13 +23,14 @@ import { incrementalAlterConfigsApi } from "../../protocol/messages/incremental-
 import { joinGroupApi } from "../../protocol/messages/join-group.ts";
 import { listConfigResourcesApi } from "../../protocol/messages/list-config-resources.ts";
 import { newSyncGroupResponse, syncGroupApi } from "../../protocol/messages/sync-group.ts";
-import { addPrefix, removePrefix } from "../../protocol/tenants/name-prefix.ts";
+import { toShortName, toStoredName } from "../../protocol/tenants/name-prefix.ts";
 import { type AclPattern, EVERY_USER, PatternType, WILDCARD } from "../../security/acl.ts";
 import { AclResource } from "../../security/authorizer.ts";
 import { widenFromTenant } from "../../security/tenants/tenant-acls.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { type ApiHandler, factsOf } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
+import { hideForeignTopics } from "./embedded-topics.ts";
 
 type Rename = (name: string) => string;
 
@@ -36,6 +38,8 @@ interface Names {
   readonly prefix: string;
   readonly toStored: Rename;
   readonly toShort: Rename;
+  /** A consumer may still name a topic that is no longer shared. It must be able to join for its other topics. */
+  readonly hideForeign: ReturnType<typeof hideForeignTopics>;
 }
 
 /** It changes the request and the answer in place. Both are made for this one call. */
@@ -125,20 +129,20 @@ const RENAMINGS = new Map([
   }),
 
   // The coordinator reads these bytes too. With short names in them, a group with both protocols gives a partition two owners.
-  renaming(joinGroupApi, async ({ protocolType, protocols }, { toStored, toShort }, handle) => {
+  renaming(joinGroupApi, async ({ protocolType, protocols }, { toStored, toShort, hideForeign }, handle) => {
     if (protocolType !== CONSUMER_PROTOCOL_TYPE) return handle();
-    for (const protocol of protocols) protocol.metadata = renameSubscription(protocol.metadata, toStored);
+    for (const protocol of protocols) protocol.metadata = hideForeign("subscription", renameSubscription(protocol.metadata, toStored));
     const response = await handle();
     for (const member of response.members) member.metadata = renameSubscription(member.metadata, toShort);
     return response;
   }),
-  renaming(syncGroupApi, async ({ groupId, assignments }, { toStored, toShort }, handle, { groups }) => {
+  renaming(syncGroupApi, async ({ groupId, assignments }, { toStored, toShort, hideForeign }, handle, { groups }) => {
     // Only the leader sends assignments. Before version 5 it does not name the protocol type.
     const group = assignments.length === 0 || groupId === "" ? "group-not-found" : await groups.describe(groupId);
     if (typeof group === "string" && group !== "group-not-found" && group !== "other-type")
       return newSyncGroupResponse({ errorCode: groupErrorCode(group) });
     if (typeof group === "string" || group.protocolType === CONSUMER_PROTOCOL_TYPE)
-      for (const each of assignments) each.assignment = renameAssignment(each.assignment, toStored);
+      for (const each of assignments) each.assignment = hideForeign("assignment", renameAssignment(each.assignment, toStored));
     const response = await handle();
     if (response.protocolType === CONSUMER_PROTOCOL_TYPE) response.assignment = renameAssignment(response.assignment, toShort);
     return response;
@@ -165,7 +169,12 @@ export function addShortNames(services: ApiServices, handlers: readonly ApiHandl
       handle(request, context) {
         const { namePrefix: prefix = "" } = context.connection;
         if (prefix === "") return handler.handle(request, context);
-        const names: Names = { prefix, toStored: (name) => addPrefix(prefix, name), toShort: (name) => removePrefix(prefix, name) };
+        const names: Names = {
+          prefix,
+          toStored: (name) => toStoredName(prefix, name),
+          toShort: (name) => toShortName(prefix, name),
+          hideForeign: hideForeignTopics(services, context, CONSUMER_PROTOCOL_TYPE),
+        };
         return rename(request, names, async () => handler.handle(request, context), services);
       },
     };

@@ -6,10 +6,13 @@ import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../proto
 import { deleteAclsApi, newDeleteAclsFilter, newDeleteAclsRequest } from "../../protocol/messages/delete-acls.ts";
 import { describeAclsApi, newDescribeAclsRequest } from "../../protocol/messages/describe-acls.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
-import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
+import { TENANT_CALL, type TenantReport } from "../../protocol/tenants/tenant-call.ts";
 import { type Acl, type AclFilter, type AclPattern, PatternType, Permission } from "../../security/acl.ts";
 import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
-import { expandRole, type RoleName } from "../../security/roles.ts";
+import { expandRole, findMissingType, type RoleName } from "../../security/roles.ts";
+import { isGroup } from "../../security/sasl/token-groups.ts";
+import { findPrincipalTenant } from "../../security/tenants/assigned-names.ts";
+import { tryReadSharing } from "../../security/tenants/shared-topics.ts";
 import { tryReadPrincipalTenant } from "../../security/tenants/tenant-acls.ts";
 import { expectNone, expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
@@ -66,15 +69,38 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
 
 /** Undefined: the principal is in no tenant that this client sees, or the server has no tenants. */
 export async function findRoleTenant(client: KafkaClient, principal: string): Promise<string | undefined> {
-  const tenant = tryReadPrincipalTenant(principal);
-  if (tenant === undefined) return undefined;
+  if (!isGroup(principal)) return findVisibleTenant(client, tryReadPrincipalTenant(principal));
+  const tenants = await listVisibleTenants(client);
+  const tenant = findPrincipalTenant(tenants, principal);
+  return tenants.find(({ name }) => name === tenant)?.name;
+}
+
+async function findVisibleTenant(client: KafkaClient, tenant: string | undefined): Promise<string | undefined> {
+  return tenant !== undefined && (await listVisibleTenants(client)).some(({ name }) => name === tenant) ? tenant : undefined;
+}
+
+async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantReport[]> {
   const answer = await client.retrying(async () => {
     const connection = await client.any();
     return connection.serves(describeClusterApi)
       ? askBroker(connection, TENANT_CALL, { verb: "list" }, "the tenants cannot be listed")
       : undefined;
   });
-  return answer?.kind === "tenants" && answer.tenants.some(({ name }) => name === tenant) ? tenant : undefined;
+  return answer?.kind === "tenants" ? answer.tenants : [];
+}
+
+/** As `findMissingType`. A tenant that shares its topics names no group, because the reader has its own. */
+export async function findMissingScope(
+  client: KafkaClient,
+  role: RoleName,
+  principals: readonly string[],
+  scope: readonly AclPattern[],
+): Promise<number | undefined> {
+  const missing = findMissingType(role, scope);
+  if (missing !== AclResource.GROUP || principals.length === 0) return missing;
+  const owners = principals.flatMap((principal) => expandRole(role, principal, scope)).map((acl) => tryReadSharing(acl)?.owner);
+  for (const owner of new Set(owners)) if ((await findVisibleTenant(client, owner)) === undefined) return missing;
+  return undefined;
 }
 
 /** The ACLs of a role (`security/roles.ts`). They depend on whether the principal is inside a tenant. */

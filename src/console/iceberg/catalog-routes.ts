@@ -6,7 +6,7 @@
  */
 import { Trouble } from "../../base/trouble.ts";
 import { TABLE_POINTERS, type TablePointer } from "../../metadata/maps/table-pointers.ts";
-import { AclResource, Operation, type Who } from "../../security/authorizer.ts";
+import { AclResource, isOutsideTenant, Operation, type Who } from "../../security/authorizer.ts";
 import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { CATALOG_ROOT } from "../http-listener.ts";
@@ -108,7 +108,7 @@ async function listTables({ services, who, query }: Call): Promise<Response> {
     throw new ApiProblem(400, "invalid-request", "pageSize must be a whole number above 0");
   if (after === "") await readOn(services);
   const isShown = (name: string): boolean => {
-    const found = name > after ? getTable(services, name) : undefined;
+    const found = name > after ? getTable(services, who, name) : undefined;
     return found !== undefined && services.authorizer.isAllowed(who, Operation.DESCRIBE, AclResource.TOPIC, found.topic, true);
   };
   const names = [...TABLE_POINTERS.resources(services.metadata.image).filter(isShown)].sort();
@@ -152,7 +152,7 @@ function blameStore(error: unknown): never {
 
 async function findTable({ services, who, table }: Call, needs: readonly Operation[]): Promise<TablePointer> {
   await readOn(services);
-  const found = getTable(services, table);
+  const found = getTable(services, who, table);
   const lacking =
     found && needs.find((need) => !services.authorizer.isAllowed(who, need, AclResource.TOPIC, found.topic, false, REQUEST_NAME));
   if (found === undefined || lacking === Operation.DESCRIBE) {
@@ -164,11 +164,15 @@ async function findTable({ services, who, table }: Call, needs: readonly Operati
   });
 }
 
-/** A pointer outlives its topic for a moment. */
-function getTable({ metadata: { image } }: ConsoleServices, name: string): { pointer: TablePointer; topic: string } | undefined {
+/** A pointer outlives its topic for a moment. The table of a shared topic is not shared. */
+function getTable(
+  { metadata: { image }, authorizer }: ConsoleServices,
+  who: Call["who"],
+  name: string,
+): { pointer: TablePointer; topic: string } | undefined {
   const pointer = TABLE_POINTERS.get(image, name);
   const topic = pointer && image.getTopicById(pointer.topicId);
-  return pointer && topic && { pointer, topic: topic.name };
+  return pointer && topic && !isOutsideTenant(authorizer, who, topic.name) ? { pointer, topic: topic.name } : undefined;
 }
 
 /** Another broker may have just created the table, or committed to it. */

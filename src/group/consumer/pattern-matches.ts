@@ -8,10 +8,12 @@
  *
  * Neighbours: `topic-watch.ts` (the topics), `pattern-topics.ts` (what a group makes of it), `base/linear-pattern.ts` (the engine).
  */
+
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { compilePattern, type InvalidPattern, type LinearPattern } from "../../base/linear-pattern.ts";
 import { inStretches } from "../../coordinator/in-stretches.ts";
+import { toShortName } from "../../protocol/tenants/name-prefix.ts";
 import type { TopicWatch } from "./topic-watch.ts";
 
 /** Names that are looked at between two looks at the clock. */
@@ -130,7 +132,7 @@ export class PatternMatches {
 
   *#bringUp(entry: Entry): Generator<void> {
     const { pattern, prefix } = entry;
-    const matches = (name: string): boolean => name.startsWith(prefix) && pattern.matches(name.slice(prefix.length));
+    const matches = (name: string): boolean => name.startsWith(prefix) && pattern.matches(toShortName(prefix, name));
     for (;;) {
       const { position } = this.#watch;
       const names = entry.matched === undefined ? undefined : yield* this.#update(entry.matched, matches);

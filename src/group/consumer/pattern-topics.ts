@@ -3,8 +3,10 @@
  * patterns of a group are looked at again together when topics have come or gone, at most every ten seconds, and when they have not been
  * looked at for `group.consumer.regex.refresh.interval.ms`, so that one change makes one rebalance.
  */
+
 import { isSameList } from "../../base/collections/lists.ts";
-import type { InvalidPattern } from "../../base/linear-pattern.ts";
+import { compilePattern, type InvalidPattern } from "../../base/linear-pattern.ts";
+import { toShortName } from "../../protocol/tenants/name-prefix.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
 import type { GroupChange, Refusal, ResolvedPattern } from "./consumer-group-types.ts";
 import type { PatternMatches } from "./pattern-matches.ts";
@@ -20,6 +22,8 @@ export interface PatternContext {
   readonly patterns: Pick<PatternMatches, "find" | "isReady">;
   /** The prefix of the group's tenant, or empty. */
   readonly namePrefix: string;
+  /** The topics that other tenants share with that tenant. */
+  listSharedTopics(): readonly string[];
 }
 
 export interface PatternUpdate {
@@ -50,14 +54,23 @@ export function updatePatterns(
       resolved.set(pattern, before);
       continue;
     }
-    const topics = context.patterns.find(pattern, context.namePrefix);
-    if ("kind" in topics) return refuseInvalid(pattern, topics);
+    const own = context.patterns.find(pattern, context.namePrefix);
+    if ("kind" in own) return refuseInvalid(pattern, own);
+    const topics = addShared(own, pattern, context);
     const value = { topics, version: BigInt(context.topicsVersion), timestampMs: context.nowMs };
     resolved.set(pattern, value);
     changes.push({ kind: "pattern", pattern, value });
     if (!isSameList(before?.topics ?? [], topics)) haveTopicsChanged = true;
   }
   return { changes, resolved, haveTopicsChanged };
+}
+
+/** A pattern matches the name that the tenant's clients see, as it does where a classic consumer applies it. */
+function addShared(own: readonly string[], pattern: string, context: PatternContext): readonly string[] {
+  const shared = context.listSharedTopics();
+  const compiled = shared.length === 0 ? undefined : compilePattern(pattern);
+  if (compiled === undefined || compiled.kind === "invalid-pattern") return own;
+  return [...own, ...shared.filter((name) => compiled.matches(toShortName(context.namePrefix, name)))].sort();
 }
 
 function isRefreshDue(group: ConsumerGroup, { nowMs, topicsVersion, patternRefreshIntervalMs }: PatternContext): boolean {

@@ -5,7 +5,8 @@
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
-import { findNamePrefix } from "../../metadata/maps/tenants.ts";
+import { findNamePrefix, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { listSharedTopics } from "../../security/tenants/shared-topics.ts";
 import { ClassicGroup } from "../classic/classic-group.ts";
 import type { GroupHost } from "../classic/group-host.ts";
 import { encodeGroup, encodeGroupTombstone } from "../group-records.ts";
@@ -293,6 +294,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
       topicsVersion: topicsVersion(),
       patterns,
       namePrefix: findNamePrefix(image, groupId),
+      listSharedTopics: () => listSharedTopics(image, tryReadTenantName(groupId)),
       defaultAssignor: this.#defaultAssignor,
       maxSize: config.getNumber("group.consumer.max.size"),
       heartbeatIntervalMs: this.setting(groupId, "consumer.heartbeat.interval.ms"),

@@ -16,3 +16,31 @@ export function addPrefix(prefix: string, shortName: string): string {
 export function removePrefix(prefix: string, storedName: string): string {
   return storedName.startsWith(prefix) ? storedName.slice(prefix.length) : "";
 }
+
+/** A member's Kafka clients write it before a stored name of another tenant: `__tenant.shop.orders`. */
+export const OTHER_TENANT = "__tenant.";
+const OF_A_TENANT = /^[a-z0-9]{1,32}\./;
+
+/** Whether a short name is `OTHER_TENANT` and a stored name. An own name that looks like that is written in this way too. */
+function isSpelledOut(prefix: string, shortName: string): boolean {
+  let at = 0;
+  while (shortName.startsWith(OTHER_TENANT, at)) {
+    at += OTHER_TENANT.length;
+    if (!shortName.startsWith(prefix, at)) return OF_A_TENANT.test(shortName.slice(at));
+    at += prefix.length;
+  }
+  return false;
+}
+
+/** As `addPrefix`, for a name that a member has written. The result may be outside the tenant. No two names have the same result. */
+export function toStoredName(prefix: string, shortName: string): string {
+  return prefix !== "" && isSpelledOut(prefix, shortName) ? shortName.slice(OTHER_TENANT.length) : addPrefix(prefix, shortName);
+}
+
+/** The reverse of `toStoredName`. A name that no tenant can have becomes empty. */
+export function toShortName(prefix: string, storedName: string): string {
+  if (prefix === "") return storedName;
+  const shortName = removePrefix(prefix, storedName);
+  const isPlain = storedName.startsWith(prefix) ? !isSpelledOut(prefix, shortName) : !OF_A_TENANT.test(storedName);
+  return isPlain ? shortName : OTHER_TENANT + storedName;
+}

@@ -66,7 +66,7 @@ async function changeTags(request: RouteRequest, subject: string, content: Schem
 /** A request without a schema changes the contract or the tags of the latest one. Rejects with a RegistryError. */
 export async function readRegistration(request: RouteRequest, subject: string): Promise<Registration> {
   const { state, getDecoder, names } = request;
-  request.permissions.demandInside(subject);
+  if (!request.permissions.may("read", subject)) request.permissions.demandInside(subject);
   const body = parseBody(request, SchemaBody, "INVALID_SCHEMA");
   const contract = { metadata: body.metadata ?? undefined, ruleSet: body.ruleSet ?? undefined };
   const changes = [...toChanges("add", body.schemaTagsToAdd), ...toChanges("remove", body.schemaTagsToRemove)];

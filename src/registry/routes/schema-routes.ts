@@ -1,4 +1,5 @@
 /** The schema registry's routes below /schemas, which find a schema by its id or GUID, and /contexts. */
+import { OTHER_TENANT } from "../../protocol/tenants/name-prefix.ts";
 import { SCHEMA_TYPES } from "../../schema/schema.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject, toContext } from "../../schema/subject-names.ts";
 import { quote, RegistryError } from "../registry-error.ts";
@@ -28,6 +29,8 @@ function findById(request: RouteRequest): Found {
   const meant = names.read(named, state, request.context);
   const namesContext = request.namesContext || named.startsWith(":.");
   const tenant = names.member ?? (namesContext ? undefined : names.findTenant(meant));
+  if (names.isOfOwner(meant) || (names.isOutside(meant) && named.startsWith(OTHER_TENANT))) return findShared(request, all, meant);
+  if (names.owners.length > 0) return findForReader(request, all, meant);
   if (tenant !== undefined) return findForTenant(request, all, tenant, meant);
   const inContext = (context: string): readonly Version[] => all.filter(({ subject }) => getContext(subject) === context);
   const versions = inContext(getContext(qualify(named, request.context)));
@@ -55,8 +58,46 @@ function findForTenant(request: RouteRequest, all: readonly Version[], tenant: s
   return own.length > 0 ? found : { ...found, lastingBy: undefined };
 }
 
+const isShared = (request: RouteRequest, version: Version): boolean =>
+  request.names.isOfOwner(version.subject) && findReadingRight(request, [version]) !== undefined;
+
+/** For a record of another tenant's topic. After "not found", a client would ask again without the subject, and might get its own schema. */
+function findShared(request: RouteRequest, all: readonly Version[], meant: string): Found {
+  const { names, parameter } = request;
+  const ofOwner = all.filter(({ subject }) => names.findTenant(subject) === names.findTenant(meant));
+  const exact = ofOwner.filter(({ subject }) => subject === meant);
+  const versions = (exact.length > 0 ? exact : ofOwner).filter((version) => isShared(request, version));
+  if (versions.length > 0) return expectReadable(request, versions, () => true);
+  const remedy = "The topic's owner must share the topic, and the schema's subject if that is not named after the topic.";
+  throw new RegistryError("FORBIDDEN", `Schema ${quote(parameter)} is not shared with the tenant ${names.member}. ${remedy}`);
+}
+
+/**
+ * For a member that reads shared topics. Imports keep their ids, so one id may stand for a schema of its own and for another one of an
+ * owner. Only the subject tells which is meant. The owner's schema counts even if it is not shared, because a shared record may have its id.
+ */
+function findForReader(request: RouteRequest, all: readonly Version[], meant: string): Found {
+  const { names, parameter } = request;
+  const own = all.filter(({ subject }) => !names.isOutside(subject));
+  if (own.some(({ subject }) => subject === meant)) return findForTenant(request, own, names.member!, meant);
+  const ofOwners = all.filter(({ subject }) => names.isOfOwner(subject));
+  const usable = own.length > 0 ? own : ofOwners.filter((version) => isShared(request, version));
+  const [first] = usable;
+  // Equal references may name different schemas in two contexts.
+  const isSame = ({ subject, content }: Version): boolean =>
+    Bun.deepEquals(content, first!.content) && (content.references.length === 0 || getContext(subject) === getContext(first!.subject));
+  if (first !== undefined && !ofOwners.every(isSame)) {
+    const cause = `The id ${parameter} stands for different schemas in the tenant ${names.member} and in those that share topics with it.`;
+    const remedy = "Send the record's subject in the parameter subject, as current deserializers do with TopicNameStrategy, or use GUIDs.";
+    throw new RegistryError("FORBIDDEN", `${cause} ${remedy}`);
+  }
+  const found = own.length > 0 ? findForTenant(request, own, names.member!, meant) : expectReadable(request, usable, () => true);
+  return { ...found, lastingBy: undefined };
+}
+
 function findByGuid(request: RouteRequest): Found {
-  const all = request.state.findByGuid(request.parameter.toLowerCase()).filter(({ subject }) => !request.names.isOutside(subject));
+  const isKnown = (version: Version): boolean => !request.names.isOutside(version.subject) || isShared(request, version);
+  const all = request.state.findByGuid(request.parameter.toLowerCase()).filter(isKnown);
   return expectReadable(request, all, () => true);
 }
 
@@ -120,7 +161,7 @@ function listContexts(request: RouteRequest): Promise<Written> {
   const prefix = getText(request, "contextPrefix") ?? "";
   // "" stands for the caller's own context, which always exists.
   return writeList(request, ["", ...request.state.listSubjects()], (subject) => {
-    const context = subject === "" ? home : getContext(subject);
+    const context = subject === "" || request.names.isOutside(subject) ? home : getContext(subject);
     if (subject !== "" && (shown.has(context) || !request.permissions.may("list", subject))) return [];
     shown.add(context);
     return context.startsWith(prefix) || context.startsWith(`.${prefix}`) ? [context] : [];

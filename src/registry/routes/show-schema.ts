@@ -71,7 +71,8 @@ export function readPrefixFilter(request: RouteRequest): (subject: string) => bo
   const prefix = request.query.get("subjectPrefix") ?? (request.subject === "" ? ":*:" : "");
   if (request.names.member !== undefined && !/^:\.[^:]/.test(prefix)) {
     const start = prefix.replace(/^:[*.]:/, "");
-    return (subject) => !request.names.isOutside(subject) && splitSubject(showSubject(request, subject)).name.startsWith(start);
+    const isKnown = (subject: string): boolean => !request.names.isOutside(subject) || request.names.isOfOwner(subject);
+    return (subject) => isKnown(subject) && splitSubject(showSubject(request, subject)).name.startsWith(start);
   }
   if (prefix.startsWith(":*:")) return (subject) => splitSubject(subject).name.startsWith(prefix.slice(":*:".length));
   const qualified = qualify(prefix, request.context);

@@ -99,6 +99,8 @@ function resolve(asked: Asked, subject: string, reference: Reference): Reference
     asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
   }
   if (target === undefined) throw missingReference(reference);
+  // The reference would outlast the sharing, and would keep the owner from deleting its schema.
+  if (asked.names.isOfOwner(target.subject) && !asked.names.isOutside(subject)) asked.permissions.demandInside(target.subject);
   return { name: reference.name, subject: reference.subject, version: target.version };
 }
 

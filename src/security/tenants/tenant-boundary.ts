@@ -1,10 +1,12 @@
 /**
  * Isolates tenants, before super users, ACLs and `authorizer.log.only` apply. A tenant's user has no permission outside it or on the
- * cluster, and its administrator has all permissions inside. Without tenants, a check costs one comparison.
+ * cluster, and its administrator has all permissions inside. The only way out is to read a shared topic (`shared-topics.ts`).
+ * Without tenants, a check costs one comparison.
  */
-import type { MapSource } from "../../metadata/maps/metadata-map.ts";
+
 import { listTenants, TENANTS, type Tenant, tryReadMemberTenant, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
-import { AclResource, type Who } from "../authorizer.ts";
+import { AclResource, Operation, type Who } from "../authorizer.ts";
+import { isSharedWith, mayUseShared, type SharingSource } from "./shared-topics.ts";
 
 /** "undecided": the ACLs decide. */
 export type BoundaryVerdict = "outside" | "administered" | "undecided";
@@ -12,7 +14,7 @@ export type BoundaryVerdict = "outside" | "administered" | "undecided";
 const NONE: readonly Tenant[] = [];
 
 export class TenantBoundary {
-  readonly #metadata: { readonly image: MapSource };
+  readonly #metadata: { readonly image: SharingSource };
   readonly #read = TENANTS.derive((image) => {
     const tenants = listTenants(image);
     const byAdmin = new Map<string, Tenant[]>();
@@ -20,7 +22,7 @@ export class TenantBoundary {
     return { byName: new Map(tenants.map((tenant) => [tenant.name, tenant])), byAdmin };
   });
 
-  constructor(metadata: { readonly image: MapSource }) {
+  constructor(metadata: { readonly image: SharingSource }) {
     this.#metadata = metadata;
   }
 
@@ -47,6 +49,18 @@ export class TenantBoundary {
     if (own !== undefined && (own !== owner || own.isClosed)) return "outside";
     const isAdmin = (admin: string): boolean => admin === who.principal || who.groups?.includes(admin) === true;
     return owner?.isClosed === false && owner.admins.some(isAdmin) ? "administered" : "undecided";
+  }
+
+  /** For a resource that is "outside". Administrators see each topic that their members may read, and so the lag of their groups. */
+  isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean {
+    if (type !== AclResource.TOPIC) return false;
+    const { image } = this.#metadata;
+    if (mayUseShared(image, who, operation, name)) return true;
+    return (
+      operation === Operation.DESCRIBE &&
+      isSharedWith(image, tryReadMemberTenant(who.principal), name) &&
+      this.listAdministered(who).length > 0
+    );
   }
 }
 

@@ -1,6 +1,6 @@
 /** A dead letter as a record, with the headers and words of Kafka 4.4 (KIP-1191). A copy has the source's key and value, and none of its headers. */
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
-import { removePrefix } from "../../protocol/tenants/name-prefix.ts";
+import { toShortName } from "../../protocol/tenants/name-prefix.ts";
 import type { DeadLetterCause } from "../dead-letter-port.ts";
 
 export interface LetterSource {
@@ -37,7 +37,7 @@ export function toLetterRecord(
   { offset, deliveryCount, cause, copy }: Letter,
   prefix = "",
 ): PlainRecord {
-  const origin = { topic: removePrefix(prefix, topic), partition, offset, group: removePrefix(prefix, groupId) };
+  const origin = { topic: toShortName(prefix, topic), partition, offset, group: toShortName(prefix, groupId) };
   const fields = { ...origin, "delivery.count": deliveryCount, message: MESSAGES[cause] };
   const headers = Object.entries(fields).map(([name, value]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(value)) }));
   return { key: copy?.key ?? null, value: copy?.value ?? null, headers };

@@ -12,6 +12,7 @@ Examples:
   weir acl grant producer --user shop --topic-prefix orders-
   weir acl grant operator --user carol
   weir acl grant viewer --user Group:developers   a group of tokens or of single sign-on
+  weir acl grant consumer --user pay.app --topic shop.orders   shares it with another tenant
   weir acl roles
   weir acl revoke consumer --user billing
   weir acl add --deny-principal User:bob --operation Read --topic salaries

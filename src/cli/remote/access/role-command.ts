@@ -1,7 +1,16 @@
 /** `weir acl grant`, `revoke` and `roles`: permissions by the name of a role, which stands for ACLs (`security/roles.ts`). */
 
 import { invalidValue, usage } from "../../../base/trouble.ts";
-import { deleteAcls, describe, everythingOf, findAcls, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
+import {
+  deleteAcls,
+  describe,
+  everythingOf,
+  findAcls,
+  findMissingScope,
+  findRoleTenant,
+  planGrant,
+} from "../../../client/admin/acl-requests.ts";
+import { OTHER_TENANT } from "../../../protocol/tenants/name-prefix.ts";
 import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../../security/acl.ts";
 import { AclResource } from "../../../security/authorizer.ts";
 import { findForeignType, findMissingType, listRevocations, ROLE_NAMES, type RoleName, summarizeRoles } from "../../../security/roles.ts";
@@ -31,7 +40,7 @@ const OPTIONS: ReadonlyMap<number, string> = new Map([
 export async function grantRole(session: BrokerSession, roleName: string, words: RoleWords): Promise<void> {
   const role = parseRole(roleName);
   const scope = listScope(role, words);
-  const absent = findMissingType(role, scope);
+  const absent = await findMissingScope(session.client, role, words.user.map(toPrincipal), scope);
   if (absent !== undefined) {
     const option = OPTIONS.get(absent);
     throw usage(`the role ${role} needs ${option}`, `add ${option} NAME or ${option}-prefix PREFIX; ${option} '*' stands for all`);
@@ -39,6 +48,10 @@ export async function grantRole(session: BrokerSession, roleName: string, words:
   const acls: Acl[] = [];
   for (const principal of listPrincipals(words)) acls.push(...(await planGrant(session.client, role, principal, scope)));
   await addAndReport(session, acls);
+  if (findMissingType(role, scope) !== undefined) {
+    const name = OTHER_TENANT + (words.topic[0] ?? `${words.topicPrefix[0]}...`);
+    session.warn(`a reader also needs READ on a group of its own; in another tenant, its Kafka clients call the topic ${name}`);
+  }
 }
 
 export async function revokeRole({ client, output, print }: BrokerSession, roleName: string, words: RoleWords): Promise<void> {

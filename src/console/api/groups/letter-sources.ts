@@ -7,6 +7,7 @@ import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { findNamePrefix } from "../../../metadata/maps/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
+import { toStoredName } from "../../../protocol/tenants/name-prefix.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { mayOnTopic, type Scope } from "../scope.ts";
 
@@ -44,9 +45,9 @@ export class LetterSources {
       Buffer.from(letter.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value ?? []).toString();
     // The letters of a tenant have short names.
     const prefix = findNamePrefix(this.#scope.services.metadata.image, this.#groupId);
-    const [name, partitionText, offsetText] = [prefix + header("topic"), header("partition"), header("offset")];
+    const [name, partitionText, offsetText] = [toStoredName(prefix, header("topic")), header("partition"), header("offset")];
     const isWellFormed = /^(?!\.\.?$)[\w.-]{1,249}$/.test(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
-    if (!isWellFormed || prefix + header("group") !== this.#groupId) return "foreign";
+    if (!isWellFormed || toStoredName(prefix, header("group")) !== this.#groupId) return "foreign";
     const topic = await this.#tryReadTopic(name);
     const partition = Number(partitionText);
     if (topic === undefined || partition >= topic.partitions.length) return "gone";

@@ -1,10 +1,10 @@
 /** The HTTP routes that list, grant and revoke roles. A role is a named set of ACLs. */
 
 import { createRoute } from "@hono/zod-openapi";
-import { everythingOf, findAcls, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
+import { everythingOf, findAcls, findMissingScope, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
 import { type AclPattern, PatternType } from "../../../security/acl.ts";
 import { AclResource, nameOf } from "../../../security/authorizer.ts";
-import { findForeignType, findMissingType, listRevocations, summarizeRoles } from "../../../security/roles.ts";
+import { findForeignType, listRevocations, summarizeRoles } from "../../../security/roles.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
@@ -42,7 +42,7 @@ export function addRoleRoutes(api: ApiRouter): void {
     async (context) => {
       const edit = context.req.valid("json");
       const scope = toScope(edit);
-      const missing = findMissingType(edit.role, scope);
+      const missing = await findMissingScope(context.var.kafka, edit.role, [edit.principal], scope);
       if (missing !== undefined) {
         const remedy = "name one, or a prefix; * stands for all";
         throw new ApiProblem(400, "invalid-scope", `the role ${edit.role} needs a ${toWord(missing)}`, { remedy });

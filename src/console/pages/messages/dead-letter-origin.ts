@@ -1,4 +1,5 @@
 /** Where a dead letter came from, by the headers of the frameworks that write such letters, or by the name of its topic. */
+
 import { decodePlain } from "../../../client/records/plain-decoders.ts";
 import type { TopicRecord } from "../../api/records/record-schemas.ts";
 import { toBytes, toText } from "./record-text.ts";
@@ -25,6 +26,9 @@ export interface Origin {
 
 export const isTopicName = (name: string): boolean => /^(?!\.\.?$)[\w.-]{1,249}$/.test(name);
 
+/** As a member's clients call the topic of another tenant. */
+const SHARED_TOPIC = /^__tenant\.([a-z0-9]{1,32}\..+)$/;
+
 export const isErrorHeader = (name: string): boolean => ERROR_PREFIXES.some((prefix) => name.startsWith(prefix));
 
 /**
@@ -41,7 +45,12 @@ export function tryReadOrigin(headers: TopicRecord["headers"], prefix = ""): Ori
       const { decoder, text } = bytes ? decodePlain(toBytes(bytes)) : {};
       return decoder !== "hex" && /^\d{1,19}$/.test(text ?? "") ? text : undefined;
     };
-    return { writer: writer.name, topic: prefix + toText(value), partition: readNumber("partition"), offset: readNumber("offset") };
+    return {
+      writer: writer.name,
+      topic: (prefix && SHARED_TOPIC.exec(toText(value))?.[1]) || prefix + toText(value),
+      partition: readNumber("partition"),
+      offset: readNumber("offset"),
+    };
   }
   return undefined;
 }

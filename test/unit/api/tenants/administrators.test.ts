@@ -8,7 +8,7 @@ import { deleteAclsApi, newDeleteAclsFilter } from "../../../../src/protocol/mes
 import { describeAclsApi, newDescribeAclsRequest } from "../../../../src/protocol/messages/describe-acls.ts";
 import { describeUserScramCredentialsApi } from "../../../../src/protocol/messages/describe-user-scram-credentials.ts";
 import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
-import { readAcls } from "../../../../src/security/acl-store.ts";
+import { ACLS, readAcls } from "../../../../src/security/acl-store.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { expandRole, listRevocations, summarizeRoles } from "../../../../src/security/roles.ts";
 import type { Ask } from "../../../conformance/kafka/security/acl-requests.ts";
@@ -58,7 +58,7 @@ const INSIDE = [
 ];
 const OUTSIDE = [
   acl("User:carol", "shop.orders"),
-  acl("User:bank.boss", "shop.orders"),
+  acl("User:nobody.boss", "shop.orders"),
   acl("Group:everybody", "shop.orders"),
   acl("User:*", "shop.", { patternType: PREFIXED, permission: Permission.DENY }),
   acl("User:shop.*", "shop.orders"),
@@ -86,7 +86,13 @@ describe.each([
   test("sees and deletes none of the operator's ACLs that reach outside", async () => {
     const { api, as } = await startTenants();
     const above = [...OUTSIDE, acl("User:shop.bob", "*", { permission: Permission.DENY })];
-    await create(as(OPERATOR), [...INSIDE, ...above]);
+    // CreateAcls rejects those that have no effect, but an earlier release has stored them.
+    await api.metadata.alterConfigs(
+      ACLS.planChanges(
+        api.metadata.image,
+        [...INSIDE, ...above].map((each) => [each, true]),
+      ),
+    );
     const ask = as(principal, groups);
     const { resources } = await ask(describeAclsApi, 3, newDescribeAclsRequest(EVERY_ACL));
     expect(resources.map(({ resourceName, acls }) => [resourceName, acls.length])).toEqual(INSIDE.map((each) => [each.resourceName, 1]));

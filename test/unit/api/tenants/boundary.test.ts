@@ -2,6 +2,7 @@
  * Every API in every version, and each of Weir's own calls, as a member of the tenant `shop` with the names and ids of others. Two brokers
  * get the same requests (`twin-brokers.ts`). Equal answers show that no name, record or figure of others is in them.
  */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { OWN_SERVICES } from "../../../../src/api/own/own-calls.ts";
 import type { ApiDefinition } from "../../../../src/protocol/api-definition.ts";
@@ -15,8 +16,11 @@ import { newDescribeTopicPartitionsRequest } from "../../../../src/protocol/mess
 import { newListTransactionsRequest } from "../../../../src/protocol/messages/list-transactions.ts";
 import { newMetadataRequest } from "../../../../src/protocol/messages/metadata.ts";
 import { newSyncGroupRequest } from "../../../../src/protocol/messages/sync-group.ts";
+import { ACLS } from "../../../../src/security/acl-store.ts";
+import { Operation } from "../../../../src/security/authorizer.ts";
 import { ASK_FOR_ALL, REQUESTS } from "../../../support/every-request.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
+import { topicAcl } from "../../support/registry-guards.ts";
 import { OPERATOR } from "./tenant-harness.ts";
 import { API_RULES, CALL_RULES, type Rule } from "./tenant-rules.ts";
 import { aim, type Owner, startTwin, type Twin } from "./twin-brokers.ts";
@@ -193,3 +197,45 @@ test.each([
   crowded.api.connection.namePrefix = "";
   expect(await describeOthers(crowded, others)).toEqual(before);
 });
+
+/** The APIs and own calls that serve a shared topic. */
+const FOR_READERS =
+  `Fetch ListOffsets Metadata OffsetForLeaderEpoch DescribeTopicPartitions DescribeProducers OffsetCommit OffsetFetch OffsetDelete
+  TxnOffsetCommit ConsumerGroupHeartbeat ConsumerGroupDescribe StreamsGroupHeartbeat StreamsGroupDescribe ShareGroupHeartbeat ShareGroupDescribe
+  ShareFetch ShareAcknowledge DescribeShareGroupOffsets AlterShareGroupOffsets DeleteShareGroupOffsets`
+    .split(/\s+/)
+    .concat("figures", "registry", "open transactions", "outcome of a transaction");
+/** They show what the reader itself has done. DeleteTopics names the topic in its rejection. */
+const AFTER_READING = ["DescribeTransactions", "ListTransactions", "ListGroups", "clients", "costs of tenants", "DeleteTopics"];
+
+test.each([
+  ["stored names", "", "bank."],
+  ["short names", "shop.", "__tenant.bank."],
+])(
+  "with %s, the reader of a shared topic gets only what reading needs, and changes nothing of the owner",
+  async (_title, namePrefix, prefix) => {
+    const [sharing, closed] = [await startTwin("crowded", LENIENT), await startTwin("crowded", LENIENT)];
+    const { metadata } = sharing.api;
+    const grants = ["bank.orders", "bank.gone"].map((topic) => [topicAcl("shop.alice", Operation.READ, topic), true] as const);
+    await metadata.alterConfigs(ACLS.planChanges(metadata.image, grants));
+    const before = await describeOthers(sharing, sharing.others);
+    const [bank, shop] = [
+      { ...sharing.others[0]!, prefix },
+      { ...sharing.shop, prefix: namePrefix === "" ? "shop." : "" },
+    ];
+    for (const { api } of [sharing, closed]) api.connection.namePrefix = namePrefix;
+    const [changed, answers] = [new Set<string>(), [] as string[]];
+    for (const { title, api, version, request } of [...listCases(bank, shop), ...listCases(bank, bank)]) {
+      const ask = async ({ as }: Twin) => toText(await as("User:shop.alice")(api, version, request), UNEQUAL);
+      const answer = await ask(sharing);
+      if (answer === (await ask(closed))) continue;
+      changed.add(title.replace(/ \d+$/, ""));
+      if (!toText(request).includes("bank.g")) answers.push(answer);
+    }
+    expect([...changed].filter((name) => ![...FOR_READERS, ...AFTER_READING].includes(name)).sort()).toEqual([]);
+    expect(answers.some((answer) => answer.includes("bank.record"))).toBe(true);
+    expect(answers.filter((answer) => /bank\.(?!orders|record)|plain-/.test(answer))).toEqual([]);
+    sharing.api.connection.namePrefix = "";
+    expect(await describeOthers(sharing, sharing.others)).toEqual(before);
+  },
+);

@@ -9,11 +9,11 @@ import { StatsSampler } from "../../../../src/api/stats/stats-sampler.ts";
 import { LagSampler } from "../../../../src/group/lag/lag-sampler.ts";
 import type { ApiDefinition } from "../../../../src/protocol/api-definition.ts";
 import { alterUserScramCredentialsApi } from "../../../../src/protocol/messages/alter-user-scram-credentials.ts";
-import { createAclsApi } from "../../../../src/protocol/messages/create-acls.ts";
 import { createDelegationTokenApi, newCreateDelegationTokenRequest } from "../../../../src/protocol/messages/create-delegation-token.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../../../../src/protocol/messages/init-producer-id.ts";
 import { newProduceRequest, produceApi } from "../../../../src/protocol/messages/produce.ts";
 import { ZERO_UUID } from "../../../../src/protocol/reader.ts";
+import { ACLS } from "../../../../src/security/acl-store.ts";
 import { OpenTransactions } from "../../../../src/transaction/open-transactions.ts";
 import { REQUESTS } from "../../../support/every-request.ts";
 import { type ApiHarness, NO_PEERS } from "../../support/api-harness.ts";
@@ -106,7 +106,7 @@ async function addOwner({ api, as }: Awaited<ReturnType<typeof startTenants>>, p
   }
   const password = { mechanism: 1, iterations: 4096, salt: new Uint8Array(8), saltedPassword: new Uint8Array(32) };
   await ask(alterUserScramCredentialsApi, 0, { deletions: [], upsertions: [{ name: user, ...password }] });
-  // Even an operator cannot give a member permissions outside its tenant.
+  // CreateAcls rejects some of these, but an earlier release has stored them. They give a member nothing outside its tenant.
   const resources = [
     [2, name],
     [2, "*"],
@@ -116,18 +116,12 @@ async function addOwner({ api, as }: Awaited<ReturnType<typeof startTenants>>, p
     [6, "*"],
     [7, "*"],
   ] as const;
-  const creations = resources.flatMap(([resourceType, resourceName]) =>
-    [`User:${user}`, "User:shop.bob"].map((principal) => ({
-      resourceType,
-      resourceName,
-      principal,
-      resourcePatternType: 3,
-      host: "*",
-      operation: 2,
-      permissionType: 3,
-    })),
+  const acls = resources.flatMap(([resourceType, resourceName]) =>
+    [`User:${user}`, "User:shop.bob"].map((principal) => {
+      return [{ resourceType, resourceName, principal, patternType: 3, host: "*", operation: 2, permission: 3 }, true] as const;
+    }),
   );
-  await ask(createAclsApi, 3, { creations });
+  await api.metadata.alterConfigs(ACLS.planChanges(api.metadata.image, acls));
   const renewers = ["shop.alice", "shop.bob", "plain-renewer"].map((principalName) => ({ principalType: "User", principalName }));
   const wanted = newCreateDelegationTokenRequest({ ownerPrincipalType: "User", ownerPrincipalName: user, renewers });
   const { hmac } = await ask(createDelegationTokenApi, 3, wanted);

@@ -1,0 +1,47 @@
+/** Rejects an ACL that would give a member of a tenant nothing, because the tenant's boundary comes first. */
+
+import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import { findTenantOfMember, TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { toShortName } from "../../protocol/tenants/name-prefix.ts";
+import { type Acl, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
+import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
+import { isGroup } from "../../security/sasl/token-groups.ts";
+import { findSharing, isSharedOperation, type Sharing } from "../../security/tenants/shared-topics.ts";
+import type { ApiError } from "../answers.ts";
+import { findTopicNameError } from "../topics/topic-names.ts";
+
+const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;
+
+/** An operator may give a group anything, because ordinary users can be in it too. */
+export function findIdleGrant(image: ImageView, acl: Acl, isByOperator: boolean): ApiError | undefined {
+  if (acl.permission !== Permission.ALLOW || (isByOperator && isGroup(acl.principal))) return undefined;
+  const sharing = findSharing(image, acl);
+  const message = sharing === undefined ? explainOutside(image, acl) : explainSharing(image, acl, sharing);
+  return message === undefined ? undefined : { code: ErrorCodes.POLICY_VIOLATION, message };
+}
+
+function explainOutside(image: ImageView, { principal, resourceType, resourceName, patternType }: Acl): string | undefined {
+  const tenant = findTenantOfMember(image, principal)?.name;
+  if (tenant === undefined || ![TOPIC, GROUP, TRANSACTIONAL_ID].some((type) => type === resourceType)) return undefined;
+  const prefix = toTenantPrefix(tenant);
+  const isWider = patternType === PatternType.PREFIXED ? prefix.startsWith(resourceName) : resourceName === WILDCARD;
+  if (isWider || resourceName.startsWith(prefix)) return undefined;
+  const remedy = resourceType === TOPIC ? "Only the topics of another tenant can be shared with it." : "Name one with that prefix.";
+  return `This ACL would have no effect. ${principal} is a member of the tenant ${tenant}, whose names begin with '${prefix}'. ${remedy}`;
+}
+
+function explainSharing(image: ImageView, { operation, patternType, resourceName }: Acl, { owner, reader }: Sharing): string | undefined {
+  if (!isSharedOperation(operation))
+    return `A tenant shares a topic only for reading. Allow READ or DESCRIBE instead of ${nameOf(Operation, operation)}.`;
+  if (!allows(image, "sharedTopics")) return describeFormatNeed("sharedTopics", "A topic that is shared with another tenant");
+  const closed = [owner, reader].find((name) => TENANTS.get(image, name)?.isClosed);
+  if (closed !== undefined) return `The tenant ${closed} is closed. An operator opens it with: weir tenant reopen ${closed}`;
+  // A subject that is not named after a topic follows the ACLs of `TENANT.subject:NAME`.
+  if (patternType === PatternType.PREFIXED || resourceName.startsWith(`${toTenantPrefix(owner)}subject:`)) return undefined;
+  if (image.getTopic(resourceName) === undefined)
+    return `The tenant ${owner} has no topic ${resourceName}. Create it first, or share a prefix.`;
+  const shown = toShortName(toTenantPrefix(reader), resourceName);
+  return findTopicNameError(shown) && `The tenant ${reader} would know this topic as ${shown}, which is too long for a topic's name.`;
+}

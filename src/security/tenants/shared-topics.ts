@@ -1,0 +1,109 @@
+/**
+ * The topics that tenants share with each other. Nothing is stored but ACLs: READ or DESCRIBE on topics of one tenant, the owner, for a
+ * principal of another one, the reader. `User:pay.*` stands for all members of `pay`.
+ *
+ * Only these ACLs let a member leave its tenant. An ACL on `*`, for `User:*` or with another operation does not.
+ */
+import { allows, type FormatSource } from "../../metadata/cluster-format.ts";
+import type { ConfigSource, MapSource } from "../../metadata/maps/metadata-map.ts";
+import { TENANTS, toTenantPrefix, tryReadMemberTenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { type Acl, PatternType, Permission, WILDCARD } from "../acl.ts";
+import { AclIndex } from "../acl-index.ts";
+import { ACLS, readAcls } from "../acl-store.ts";
+import { AclResource, Operation, type Who } from "../authorizer.ts";
+import { tryReadPrincipalTenant } from "./tenant-acls.ts";
+
+export type SharingSource = MapSource & FormatSource;
+
+export interface Sharing {
+  readonly owner: string;
+  readonly reader: string;
+}
+
+/** What one tenant reads. */
+interface Shared {
+  /** It also has the DENY entries. */
+  readonly index: AclIndex;
+  readonly names: ReadonlySet<string>;
+  readonly prefixes: readonly string[];
+  readonly ownersByPrincipal: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+/** By the token of the ACLs, and then by reader. */
+const INDEXED = new WeakMap<object, ReadonlyMap<string, Shared>>();
+
+const toAllMembers = (tenant: string): string => `User:${toTenantPrefix(tenant)}${WILDCARD}`;
+const isOpen = (source: ConfigSource, tenant: string | undefined): boolean => TENANTS.get(source, tenant ?? "")?.isClosed === false;
+
+export const isSharedOperation = (operation: number): boolean => operation === Operation.READ || operation === Operation.DESCRIBE;
+
+/** The two tenants that an ACL would be between, if they existed. */
+export function tryReadSharing({ resourceType, resourceName, principal }: Acl): Sharing | undefined {
+  const member = tryReadMemberTenant(principal);
+  const reader = member !== undefined && principal === toAllMembers(member) ? member : tryReadPrincipalTenant(principal);
+  const owner = resourceType === AclResource.TOPIC ? tryReadTenantName(resourceName) : undefined;
+  return owner === undefined || reader === undefined || owner === reader ? undefined : { owner, reader };
+}
+
+/** Undefined: the ACL is not between two tenants that exist. */
+export function findSharing(source: ConfigSource, acl: Acl): Sharing | undefined {
+  const sharing = tryReadSharing(acl);
+  return sharing && TENANTS.get(source, sharing.owner) && TENANTS.get(source, sharing.reader) && sharing;
+}
+
+function indexShared(acls: readonly Acl[]): Shared {
+  const grants = acls.filter(({ permission }) => permission === Permission.ALLOW);
+  const listNames = (type: number) => new Set(grants.filter((acl) => acl.patternType === type).map((acl) => acl.resourceName));
+  const ownersByPrincipal = new Map<string, Set<string>>();
+  for (const { principal, resourceName } of grants)
+    ownersByPrincipal.getOrInsert(principal, new Set()).add(tryReadTenantName(resourceName)!);
+  const [names, prefixes] = [listNames(PatternType.LITERAL), [...listNames(PatternType.PREFIXED)]];
+  return { index: new AclIndex(acls), names, prefixes, ownersByPrincipal };
+}
+
+function findShared(source: SharingSource, reader: string | undefined): Shared | undefined {
+  if (reader === undefined || !allows(source, "sharedTopics") || !isOpen(source, reader)) return undefined;
+  const byReader = INDEXED.getOrInsertComputed(ACLS.getToken(source), () => {
+    const counted = readAcls(source).filter(({ permission, operation }) => permission === Permission.DENY || isSharedOperation(operation));
+    const grouped = Map.groupBy(counted, (acl) => tryReadSharing(acl)?.reader ?? "");
+    grouped.delete("");
+    return new Map(Array.from(grouped, ([tenant, acls]) => [tenant, indexShared(acls)]));
+  });
+  return byReader.get(reader);
+}
+
+/** For a member and a topic outside its tenant. A DENY that is not between two tenants is the caller's to check. */
+export function mayUseShared(source: SharingSource, who: Who, operation: Operation, topic: string): boolean {
+  const reader = tryReadMemberTenant(who.principal);
+  const shared = isSharedOperation(operation) ? findShared(source, reader) : undefined;
+  if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
+  const asker = { principal: who.principal, host: who.host, groups: [toAllMembers(reader!), ...(who.groups ?? [])] };
+  return shared.index.judge(asker, operation, AclResource.TOPIC, topic) === "allowed";
+}
+
+/** Whether an ACL shares the topic with some principal of `reader`. */
+export function isSharedWith(source: SharingSource, reader: string | undefined, topic: string): boolean {
+  const shared = findShared(source, reader);
+  if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
+  return shared.names.has(topic) || shared.prefixes.some((prefix) => topic.startsWith(prefix));
+}
+
+/** The topics that exist, and for which `isSharedWith` is true. They are in order of name. */
+export function listSharedTopics(
+  source: SharingSource & { topics(): Iterable<{ readonly name: string }>; getTopic(name: string): object | undefined },
+  reader: string | undefined,
+): string[] {
+  const shared = findShared(source, reader);
+  if (shared === undefined) return [];
+  const names = shared.prefixes.length === 0 ? [...shared.names] : Array.from(source.topics(), ({ name }) => name);
+  return names.filter((name) => isSharedWith(source, reader, name) && source.getTopic(name) !== undefined).sort();
+}
+
+/** The tenants that share something with this member, in order of name. */
+export function listOwners(source: SharingSource, { principal, groups = [] }: Pick<Who, "principal" | "groups">): string[] {
+  const reader = tryReadMemberTenant(principal);
+  const shared = findShared(source, reader);
+  if (shared === undefined) return [];
+  const owners = [principal, toAllMembers(reader!), ...groups].flatMap((each) => [...(shared.ownersByPrincipal.get(each) ?? [])]);
+  return [...new Set(owners)].filter((owner) => isOpen(source, owner)).sort();
+}
