@@ -3,7 +3,7 @@
  * offsets. What the point must not have is neutralized on the way: the commit marker of a later transaction becomes an abort marker, and
  * later progress becomes an empty batch.
  */
-import type { TopicState } from "../metadata/entities.ts";
+import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { readStoredBatch, viewOf } from "../partition/batch/batch-layout.ts";
@@ -45,11 +45,11 @@ export async function extendPartitions(step: ExtensionStep, world: BackupWorld):
     decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
   const markerEnds = ledger?.listEnds();
   const changelogEnds = new Map(step.changelogRanges.map((each) => [partitionKey(each), each.range.endOffset]));
-  const findEnd = (topic: TopicState, key: string): number => {
+  const findEnd = (topic: TopicView, key: string): number => {
     if (takesOutput && !isGroupLog(topic) && !isChangelog(topic) && topic.name !== TRANSACTIONS_TOPIC) return Number.POSITIVE_INFINITY;
     return Math.max(markerEnds?.get(key) ?? 0, changelogEnds.get(key) ?? 0);
   };
-  const isLeftOut = (topic: TopicState, key: string, { bytes, baseOffset }: RepackedBatch): boolean => {
+  const isLeftOut = (topic: TopicView, key: string, { bytes, baseOffset }: RepackedBatch): boolean => {
     // Without a ledger, the point may have no coordinator that would end the transaction.
     if ((readStoredBatch(viewOf(bytes), 0).attributes & TRANSACTIONAL_BIT) !== 0) return ledger === undefined;
     if (isChangelog(topic)) return baseOffset >= (changelogEnds.get(key) ?? 0);
@@ -60,7 +60,7 @@ export async function extendPartitions(step: ExtensionStep, world: BackupWorld):
   for (const [object, ranges] of groupByObject(needed)) {
     for await (const [place, batches] of readBatches(store, object, ranges, world)) {
       const [topic, key] = [base.getTopicById(place.topicId)!, partitionKey(place)];
-      const { leaderEpoch } = topic.partitions[place.partition]!;
+      const { leaderEpoch } = base.getPartitionState(place.topicId, place.partition)!;
       const endOffset = findEnd(topic, key);
       for (const batch of batches) {
         const { baseOffset, lastOffset } = batch;
