@@ -93,6 +93,7 @@ import { addShortNames } from "./tenants/short-names.ts";
 export function createApiHandlers(services: ApiServices): readonly ApiHandler[] {
   const { relay } = services;
   declareTenantMetrics(services);
+  services.storeUsage.findTopicName = (topicId) => services.metadata.image.getTopicById(topicId)?.name;
   const produce = new ProduceHandler(services);
   const handlers: ApiHandler[] = [
     relay === undefined ? produce : new RelayedProduce(services, relay, produce),

@@ -53,7 +53,11 @@ export interface HiddenTopic extends TopicView {
     readonly logStartOffset: number;
     readonly committedEndOffset: number;
     readonly compactedEndOffset?: number;
-    readonly ranges: Iterable<{ readonly endOffset: number; readonly sizeBytes: number }>;
+    readonly ranges: Iterable<{
+      readonly endOffset: number;
+      readonly sizeBytes: number;
+      readonly object?: { readonly key: string; readonly page?: { readonly storedBytes: number } | undefined };
+    }>;
   }[];
 }
 

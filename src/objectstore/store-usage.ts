@@ -43,6 +43,8 @@ const CLASSES: Readonly<Record<StoreOperation, RequestClass>> = {
 
 /** The folder of `storage/wal/sides/bucket-keys.ts`, below that of the cluster. */
 const WAL_KEY = /^[^/]+\/wal\//;
+/** The folder of `metadata/log/keys.ts`. */
+const METADATA_KEY = /^[^/]+\/meta\//;
 
 export function priceOfRequests(operation: StoreOperation, count: number, prices: StorePrices): number {
   const kind = CLASSES[operation];
@@ -54,6 +56,8 @@ export class StoreUsage {
   readonly requests: Record<RequestClass, number> = { writes: 0, reads: 0, deletions: 0 };
   /** The part of `requests.writes` that stores the WAL in a bucket. */
   walWrites = 0;
+  /** The part of `requests` that the metadata log needs. */
+  readonly metadataRequests: Record<RequestClass, number> = { writes: 0, reads: 0, deletions: 0 };
   sentBytes = 0;
   receivedBytes = 0;
   /** By zone. The other stats leave these buckets out. */
@@ -63,9 +67,20 @@ export class StoreUsage {
   payloadBytes = 0;
   /** Bytes of uploaded record batches by topic id. */
   readonly payloadByTopic = new Map<string, number>();
+  /** The names for `payloadByTopic`. They outlive a deletion, which does not undo the requests. */
+  readonly topicNames = new Map<string, string>();
+  /** Set when the metadata is known. */
+  findTopicName: (topicId: string) => string | undefined = () => undefined;
+  /** Bytes of fetched record batches, by the tenant that pays for them. That tenant may not exist. */
+  readonly fetchedByTenant = new Map<string | undefined, number>();
 
   constructor(prices = S3_PRICES) {
     this.prices = prices;
+  }
+
+  /** Bytes of uploaded objects for each byte of record batches. */
+  get objectShare(): number {
+    return this.payloadBytes === 0 ? 1 : this.objectBytes / this.payloadBytes;
   }
 
   ofZoneBucket(zone: string, { writes, reads }: ZoneBucketPrices): StoreUsage {
@@ -74,6 +89,7 @@ export class StoreUsage {
 
   noteRequest(operation: StoreOperation, key = ""): void {
     this.requests[CLASSES[operation]] += 1;
+    if (METADATA_KEY.test(key)) this.metadataRequests[CLASSES[operation]] += 1;
     if (operation === "createOnce" && WAL_KEY.test(key)) this.walWrites += 1;
   }
 
@@ -82,6 +98,12 @@ export class StoreUsage {
     for (const { topicId, sizeBytes } of runs) {
       this.payloadBytes += sizeBytes;
       this.payloadByTopic.set(topicId, (this.payloadByTopic.get(topicId) ?? 0) + sizeBytes);
+      const name = this.topicNames.has(topicId) ? undefined : this.findTopicName(topicId);
+      if (name !== undefined) this.topicNames.set(topicId, name);
     }
+  }
+
+  noteFetch(tenant: string | undefined, bytes: number): void {
+    this.fetchedByTenant.set(tenant, (this.fetchedByTenant.get(tenant) ?? 0) + bytes);
   }
 }

@@ -7,6 +7,12 @@ export interface TopicCostFields {
   readonly producedBytes: number;
   /** Bytes of record batches in the object store, before Weir's compression. */
   readonly storedBytes: number;
+  /** The same after it. Absent, as the next two: the broker is of an earlier release. */
+  readonly objectBytes?: number;
+  /** The files of its table's current snapshot. */
+  readonly tableBytes?: number;
+  /** Tables whose size is not known now. */
+  readonly unknownTables?: number;
 }
 
 /** Stands for a client that names no zone, or one without a broker. */

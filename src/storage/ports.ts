@@ -17,7 +17,7 @@ export interface CommittedRange {
   /** The size of the whole object, for a member of a page. `CommittedRangesPort.getObjectBytes` knows only the image's objects. */
   readonly objectBytes?: number;
   /** The object is a page: it has no blocks, and lists the ranges that make up this one (`CommittedRangesPort.readPage`). */
-  readonly page?: { readonly depth: number; readonly hash: string; readonly hasYielded: boolean };
+  readonly page?: { readonly depth: number; readonly hash: string; readonly hasYielded: boolean; readonly storedBytes?: number };
 }
 
 export interface CheckpointPlace {

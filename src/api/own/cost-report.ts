@@ -6,7 +6,6 @@ import {
   addPaths,
   COSTS_CALL,
   type CostReportFields,
-  type TopicCostFields,
   type TopicZoneFields,
   type ZoneBucketFields,
   type ZoneCostFields,
@@ -14,25 +13,22 @@ import {
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts";
+import { addUsage, measureTopics, newUsage, readTableSizes, type TableSizes, type TopicUsage } from "./topic-usage.ts";
 
 export const COSTS_SERVICE: OwnService<null, CostReportFields> = {
   call: COSTS_CALL,
   permission: PERMISSIONS[60].reports,
-  answer: (services, _request, context) => reportCosts(services, getVisibility(services, context)),
+  answer: async (services, _request, context) => reportCosts(services, getVisibility(services, context), await readTableSizes(services)),
 };
 
 /** Topics that the client may not see are reported together, so that the totals are those of the whole broker. */
-export function reportCosts(services: ApiServices, isVisible: (name: string) => boolean): CostReportFields {
-  const topics = new Map<string, TopicCostFields>();
-  for (const topic of services.metadata.image.topics()) {
-    const name = isVisible(topic.name) ? topic.name : HIDDEN_TOPICS;
-    let { producedBytes = 0, storedBytes = 0 } = topics.get(name) ?? {};
-    producedBytes += services.storeUsage.payloadByTopic.get(topic.topicId) ?? 0;
-    storedBytes += sumStoredBytes(services, topic);
-    topics.set(name, { name, producedBytes, storedBytes });
-  }
+export function reportCosts(services: ApiServices, isVisible: (name: string) => boolean, tables: TableSizes = new Map()): CostReportFields {
+  const usages = new Map<string, TopicUsage>();
+  for (const [name, usage] of measureTopics(services, tables))
+    addUsage(usages.getOrInsertComputed(isVisible(name) ? name : HIDDEN_TOPICS, newUsage), usage);
+  const topics = [...usages].map(([name, usage]) => ({ name, ...usage }));
   const zones = reportZones(services, isVisible);
-  return { ...reportStoreUsage(services), topics: [...topics.values()], ...(zones === undefined ? {} : { zones }) };
+  return { ...reportStoreUsage(services), topics, ...(zones === undefined ? {} : { zones }) };
 }
 
 /** Bytes of record batches in the bucket, of the partitions that this broker owns. */
@@ -47,8 +43,7 @@ export function sumStoredBytes({ partitions, ranges }: Pick<ApiServices, "partit
 }
 
 export function reportStoreUsage(services: ApiServices): Omit<CostReportFields, "topics"> {
-  const { requests, walWrites, sentBytes, objectBytes, payloadBytes, prices } = services.storeUsage;
-  const objectShare = payloadBytes === 0 ? 1 : objectBytes / payloadBytes;
+  const { requests, walWrites, sentBytes, objectShare, prices } = services.storeUsage;
   const ofWal = walWrites === 0 ? {} : { walWrites };
   const elapsedMs = Math.round(services.clock.monotonicMs());
   const ofBuckets = services.config.zoneBuckets.length === 0 ? {} : { zoneBuckets: reportZoneBuckets(services) };

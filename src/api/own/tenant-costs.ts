@@ -1,14 +1,16 @@
 /**
- * Each tenant's part of what this broker spends in the object store. Requests are made for all topics together, so they are divided by
- * produced bytes. Those of a broker that has received no records belong to no tenant.
+ * Each tenant's part of what this broker spends in the object store. Requests are made for all topics together. So writes are divided by
+ * produced bytes, and reads by produced and fetched bytes, because merging reads too. Those of the metadata log belong to no tenant.
+ * Otherwise the only record that a restarted broker has received would pay for all of them.
  */
-import { listTenants, type Tenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { listLiveTenants, type Tenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import { type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
 import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
 import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { reportStoreUsage, sumStoredBytes } from "./cost-report.ts";
+import { reportStoreUsage } from "./cost-report.ts";
 import type { OwnService } from "./own-service.ts";
+import { addUsage, measureTopics, newUsage, readTableSizes } from "./topic-usage.ts";
 
 export const TENANT_COSTS_SERVICE: OwnService<null, TenantCostReport> = {
   call: TENANT_COSTS_CALL,
@@ -19,32 +21,37 @@ export const TENANT_COSTS_SERVICE: OwnService<null, TenantCostReport> = {
     const member = authorizer.findTenant(context.connection);
     const own = member?.isClosed === false ? [member] : authorizer.listAdministered(context.connection);
     if (isAllowedOnCluster(services, context, PERMISSIONS[60].reports, own.length > 0))
-      return report(services, listTenants(metadata.image), true);
+      return report(services, listLiveTenants(metadata.image), true);
     return own.length === 0 ? refusalOf(PERMISSIONS[60].reports) : report(services, own, false);
   },
 };
 
-/** `hasRest`: `tenants` are all, and the other topics get a row. */
-function report(services: ApiServices, tenants: readonly Tenant[], hasRest: boolean): TenantCostReport {
+/** `hasRest`: `tenants` are all, and everything else gets a row. */
+async function report(services: ApiServices, tenants: readonly Tenant[], hasRest: boolean): Promise<TenantCostReport> {
+  const { storeUsage } = services;
   const names = [...tenants.map(({ name }) => name), ...(hasRest ? [null] : [])];
-  const rows = new Map(names.map((name) => [name, { producedBytes: 0, storedBytes: 0 }]));
-  let allBytes = 0;
-  for (const topic of services.metadata.image.topics()) {
-    const producedBytes = services.storeUsage.payloadByTopic.get(topic.topicId) ?? 0;
-    allBytes += producedBytes;
-    const row = rows.get(tryReadTenantName(topic.name) ?? null) ?? rows.get(null);
-    if (row === undefined) continue;
-    row.producedBytes += producedBytes;
-    row.storedBytes += sumStoredBytes(services, topic);
-  }
+  const newRow = () => ({ ...newUsage(), fetchedBytes: 0 });
+  const [rows, all] = [new Map(names.map((name) => [name, newRow()])), newRow()];
+  const listSums = (tenant: string | undefined) => [all, rows.get(tenant ?? null) ?? rows.get(null) ?? newRow()];
+  for (const [topic, usage] of measureTopics(services, await readTableSizes(services)))
+    for (const sum of listSums(tryReadTenantName(topic))) addUsage(sum, usage);
+  for (const [tenant, bytes] of storeUsage.fetchedByTenant) for (const sum of listSums(tenant)) sum.fetchedBytes += bytes;
+
   const usage = reportStoreUsage(services);
-  const requestDollars = perMonth(priceRequests(usage), usage);
-  const price = (name: string | null, producedBytes: number, objectBytes: number): TenantCostFields => {
-    const share = allBytes === 0 ? Number(name === null) : producedBytes / allBytes;
-    const dollarsPerMonth = { requests: share * requestDollars, storage: (objectBytes / GIGABYTE) * usage.prices.storage };
-    return { name, producedBytes, objectBytes: Math.round(objectBytes), dollarsPerMonth };
-  };
-  const priced = [...rows].map(([name, { producedBytes, storedBytes }]) => price(name, producedBytes, storedBytes * usage.objectShare));
+  const { requests, metadataRequests, prices } = storeUsage;
+  const ofMetadata = (metadataRequests.writes * prices.writes + metadataRequests.reads * prices.reads) / 1_000;
+  const ofReads = ((requests.reads - metadataRequests.reads) * prices.reads) / 1_000;
+  const ofWrites = Math.max(0, priceRequests(usage) - ofMetadata - ofReads);
+  const priced = [...rows].map(([name, { producedBytes, fetchedBytes, objectBytes, tableBytes, unknownTables }]): TenantCostFields => {
+    const isRest = Number(name === null);
+    const share = (bytes: number, allBytes: number): number => (allBytes === 0 ? isRest : bytes / allBytes);
+    const dollars =
+      isRest * ofMetadata +
+      share(producedBytes, all.producedBytes) * ofWrites +
+      share(producedBytes + fetchedBytes, all.producedBytes + all.fetchedBytes) * ofReads;
+    const dollarsPerMonth = { requests: perMonth(dollars, usage), storage: ((objectBytes + tableBytes) / GIGABYTE) * prices.storage };
+    return { name, producedBytes, fetchedBytes, objectBytes: Math.round(objectBytes), tableBytes, unknownTables, dollarsPerMonth };
+  });
   return { elapsedMs: usage.elapsedMs, tenants: priced };
 }
 

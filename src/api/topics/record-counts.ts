@@ -4,6 +4,7 @@
  */
 import { dropWholeGaps } from "../../base/offset-gaps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RequestContext } from "../handler.ts";
@@ -51,6 +52,9 @@ export class RecordCounts {
     log?.traffic.countFetch(readBytes);
     if (bytes === 0) return;
     log?.flow.countFetched(bytes, records);
-    if (topic !== undefined) this.#services.zoneTraffic.topics.countFetched(request, topic, bytes, isForShareGroup);
+    if (topic === undefined) return;
+    const { zoneTraffic, storeUsage, authorizer } = this.#services;
+    zoneTraffic.topics.countFetched(request, topic, bytes, isForShareGroup);
+    storeUsage.noteFetch(authorizer.findTenant(request.connection)?.name ?? tryReadTenantName(topic.name), bytes);
   }
 }

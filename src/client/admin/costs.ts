@@ -38,19 +38,21 @@ export function sumCosts(reports: readonly CostReportFields[]) {
   const spent = [requests.writes, requests.reads, ...Object.values<Spent>(ofZoneBuckets)];
   const requestDollars = spent.reduce((total, { dollars }) => total + dollars, 0);
   const monthlyRequests = spent.reduce((total, { dollarsPerMonth }) => total + dollarsPerMonth, 0);
-  const topics = new Map<string, { producedBytes: number; objectBytes: number; storageDollars: number }>();
+  const topics = new Map<string, { producedBytes: number; objectBytes: number; tableBytes: number; storageDollars: number }>();
   for (const { topics: ofBroker, objectShare, prices } of reports) {
-    for (const { name, producedBytes, storedBytes } of ofBroker) {
-      const topic = topics.getOrInsertComputed(name, () => ({ producedBytes: 0, objectBytes: 0, storageDollars: 0 }));
+    for (const { name, producedBytes, storedBytes, objectBytes = storedBytes * objectShare, tableBytes = 0 } of ofBroker) {
+      const topic = topics.getOrInsertComputed(name, () => ({ producedBytes: 0, objectBytes: 0, tableBytes: 0, storageDollars: 0 }));
       topic.producedBytes += producedBytes;
-      topic.objectBytes += Math.round(storedBytes * objectShare);
-      topic.storageDollars += ((storedBytes * objectShare) / GIGABYTE) * prices.storage;
+      topic.objectBytes += Math.round(objectBytes);
+      topic.tableBytes += tableBytes;
+      topic.storageDollars += ((objectBytes + tableBytes) / GIGABYTE) * prices.storage;
     }
   }
-  const rows = [...topics].map(([name, { producedBytes: ofTopic, objectBytes, storageDollars }]) => ({
+  const rows = [...topics].map(([name, { producedBytes: ofTopic, objectBytes, tableBytes, storageDollars }]) => ({
     name,
     producedBytes: ofTopic,
     objectBytes,
+    ...(tableBytes > 0 && { tableBytes }),
     // Requests are made for all topics together: each has its share of the bytes.
     dollarsPerMonth: storageDollars + (producedBytes === 0 ? 0 : (ofTopic / producedBytes) * monthlyRequests),
   }));

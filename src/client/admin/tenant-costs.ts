@@ -8,6 +8,10 @@ export interface Bill {
   readonly producedBytes: number;
   /** Bytes in the bucket, after Weir's compression. */
   readonly objectBytes: number;
+  readonly fetchedBytes: number;
+  readonly tableBytes: number;
+  /** Tables whose size is not known now. Their files are missing from the bill. */
+  readonly unknownTables: number;
   readonly dollarsPerMonth: { readonly requests: number; readonly storage: number; readonly total: number };
 }
 
@@ -40,5 +44,12 @@ function sumRows(rows: readonly TenantCostFields[]): Bill {
   const requests = sum((row) => row.dollarsPerMonth.requests);
   const storage = sum((row) => row.dollarsPerMonth.storage);
   const dollarsPerMonth = { requests, storage, total: requests + storage };
-  return { producedBytes: sum((row) => row.producedBytes), objectBytes: sum((row) => row.objectBytes), dollarsPerMonth };
+  return {
+    producedBytes: sum((row) => row.producedBytes),
+    objectBytes: sum((row) => row.objectBytes),
+    fetchedBytes: sum((row) => row.fetchedBytes ?? 0),
+    tableBytes: sum((row) => row.tableBytes ?? 0),
+    unknownTables: sum((row) => row.unknownTables ?? 0),
+    dollarsPerMonth,
+  };
 }

@@ -8,6 +8,11 @@ export interface TenantCostFields {
   readonly producedBytes: number;
   /** Bytes in the bucket, after Weir's compression. */
   readonly objectBytes: number;
+  /** By its members, and by ordinary users from its topics. Absent, as the next two: the broker runs release 0.2.0. */
+  readonly fetchedBytes?: number;
+  /** As in `TopicCostFields`. */
+  readonly tableBytes?: number;
+  readonly unknownTables?: number;
   readonly dollarsPerMonth: { readonly requests: number; readonly storage: number };
 }
 

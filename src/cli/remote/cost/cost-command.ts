@@ -13,19 +13,25 @@ export async function showCost({ client, output, print }: BrokerSession): Promis
   await print(output === "json" ? renderJson(costs) : render(costs));
 }
 
-export async function showTenantCosts({ client, output, print }: BrokerSession): Promise<void> {
+export async function showTenantCosts({ client, output, print, warn }: BrokerSession): Promise<void> {
   const costs = await client.retrying(() => readTenantCosts(client));
   await print(output === "json" ? renderJson(costs) : renderTenants(costs));
+  if (costs.unknownTables > 0) warn(`The bill lacks tables whose size is not known now: ${costs.unknownTables}. See \`weir table list\`.`);
 }
 
 function renderTenants(costs: TenantCosts): string {
-  const toRow = (name: string, { producedBytes, objectBytes, dollarsPerMonth: { requests, storage, total } }: Bill) => [
+  const hasTables = costs.tableBytes > 0;
+  const toRow = (name: string, { producedBytes, objectBytes, tableBytes, dollarsPerMonth: { requests, storage, total } }: Bill) => [
     name,
     ...[producedBytes, objectBytes].map((bytes) => renderBytes(bytes)),
     ...[requests, storage, total].map((dollars) => renderDollars(dollars)),
+    ...(hasTables ? [renderBytes(tableBytes)] : []),
   ];
   const rows = [...costs.tenants.map((bill) => toRow(bill.name ?? "(no tenant)", bill)), toRow("(total)", costs)];
-  const table = renderTable(["tenant", "produced", "in bucket", "requests", "storage", "per month"], rows);
+  const table = renderTable(
+    ["tenant", "produced", "in bucket", "requests", "storage", "per month", ...(hasTables ? ["in tables"] : [])],
+    rows,
+  );
   return `${renderFields([["measured for", `${costs.elapsedSeconds} s`]])}\n${table}`;
 }
 

@@ -1,8 +1,11 @@
 /** `weir cluster cost --by tenant`: who receives which rows, and that they sum to the cluster's cost. */
 import { expect, test } from "bun:test";
+import type { RequestContext } from "../../../../src/api/handler.ts";
 import { reportCosts } from "../../../../src/api/own/cost-report.ts";
+import { RecordCounts } from "../../../../src/api/topics/record-counts.ts";
 import { sumCosts } from "../../../../src/client/admin/costs.ts";
 import { sumTenantCosts } from "../../../../src/client/admin/tenant-costs.ts";
+import { TABLE_BINDINGS } from "../../../../src/metadata/maps/table-bindings.ts";
 import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
@@ -41,7 +44,7 @@ async function startBroker(gigabytesByTopic: Readonly<Record<string, number>>) {
     const response = await api.callOverWire(describeClusterApi, 2, request);
     return { errorCode: response.errorCode, report: TENANT_COSTS_CALL.answer.read(response) };
   };
-  return { ask, whole: reportCosts(services, () => true) };
+  return { api, ask, whole: reportCosts(services, () => true) };
 }
 
 const TOPICS = { "shop.orders": 1, "shop.carts": 2, "bank.loans": 4, shop: 1, "shops.other": 2 };
@@ -68,4 +71,59 @@ test("a member, even a super user, and an administrator receive the operator's r
   }
   for (const user of ["dave", "gone.eve"])
     expect(await ask(user)).toEqual({ errorCode: ErrorCodes.CLUSTER_AUTHORIZATION_FAILED, report: undefined });
+});
+
+type Broker = Awaited<ReturnType<typeof startBroker>>;
+const readRows = async ({ ask }: Broker) => Object.fromEntries((await ask("root")).report!.tenants.map((row) => [`${row.name}`, row]));
+
+test("a tenant keeps paying for the requests of a topic that it has deleted", async () => {
+  const broker = await startBroker({ "shop.scratch": 3, "bank.loans": 1 });
+  const { metadata } = broker.api;
+  await metadata.deleteTopics([metadata.image.getTopic("shop.scratch")!.topicId]);
+  const { shop, bank } = await readRows(broker);
+  expect(shop).toMatchObject({ producedBytes: 3e9, objectBytes: 0 });
+  expect(shop!.dollarsPerMonth.requests / bank!.dollarsPerMonth.requests).toBeCloseTo(3);
+});
+
+test("the only tenant that has written to a broker does not pay for its metadata log", async () => {
+  const broker = await startBroker({ "shop.orders": 1 });
+  const before = await readRows(broker);
+  for (const operation of ["get", "list", "createOnce"] as const) broker.api.services.storeUsage.noteRequest(operation, "id/meta/log/1");
+  const after = await readRows(broker);
+  expect(after.shop!.dollarsPerMonth.requests).toBeCloseTo(before.shop!.dollarsPerMonth.requests, 3);
+  expect([before.null!.dollarsPerMonth.requests, after.null!.dollarsPerMonth.requests > 0]).toEqual([0, true]);
+});
+
+test("a member's reads count for its own tenant, and an ordinary user's for that of the topic", async () => {
+  const broker = await startBroker({ "shop.orders": 1 });
+  const { services, metadata, connection } = broker.api;
+  for (const [user, bytes] of Object.entries({ "bank.app": 2e9, dave: 1e9 })) {
+    const context = { connection: { ...connection, principal: `User:${user}` } } as unknown as RequestContext;
+    new RecordCounts(services).countFetched(context, metadata.image.getTopic("shop.orders"), undefined, {
+      bytes,
+      records: 1,
+      readBytes: 0,
+    });
+  }
+  const { shop, bank } = await readRows(broker);
+  expect([shop!.fetchedBytes, bank!.fetchedBytes]).toEqual([1e9, 2e9]);
+  // Half of 100,000 reads in one second.
+  expect(bank!.dollarsPerMonth.requests).toBeCloseTo(0.02 * 30 * 86_400);
+});
+
+test("the files of a table count as storage, and a table of unknown size is reported", async () => {
+  const broker = await startBroker({ "shop.orders": 1, "bank.loans": 1 });
+  const { services, metadata } = broker.api;
+  for (const { topicId, name } of [...metadata.image.topics()]) {
+    const binding = { name, mode: "append", catalog: "built-in", boundAtMs: 0, wholeFrom: 0, uncompactedFrom: 0 };
+    await metadata.alterConfigs([TABLE_BINDINGS.change(metadata.image, topicId, [[topicId, binding]])]);
+  }
+  const list = async (topics: readonly { name: string }[]) =>
+    topics.map(({ name }) => ({ topic: name, bytes: name === "shop.orders" ? 9e9 : null }));
+  Object.assign(services, { tables: { list } });
+  const { shop, bank } = await readRows(broker);
+  expect([shop, bank]).toMatchObject([
+    { tableBytes: 9e9, unknownTables: 0, dollarsPerMonth: { storage: expect.closeTo(0.23) } },
+    { tableBytes: 0, unknownTables: 1 },
+  ]);
 });

@@ -1,0 +1,137 @@
+/**
+ * What each topic name uses of the object store, as far as this broker answers for it. The sum over all brokers counts each stored byte once:
+ *
+ * - A partition counts at its owner. Offline partitions and hidden forks have none, and count at the controller.
+ * - Records that a fork shares count for the oldest topic of its line that still has them, and for a hidden fork only if no topic has them.
+ * - A table counts where its topic's first partition does.
+ */
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import type { HiddenTopic, TopicView } from "../../metadata/cluster-metadata.ts";
+import type { TopicState } from "../../metadata/entities.ts";
+import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
+import type { TopicCostFields } from "../../protocol/cost-report.ts";
+import type { CommittedRange } from "../../storage/ports.ts";
+import type { ApiServices } from "../services.ts";
+
+export type TopicUsage = { -readonly [Field in Exclude<keyof TopicCostFields, "name">]-?: number };
+
+/** By topic name. Null: the size is not known now. */
+export type TableSizes = ReadonlyMap<string, number | null>;
+
+type Stored = Pick<CommittedRange, "objectKey" | "endOffset" | "sizeBytes"> & {
+  readonly page?: { readonly storedBytes?: number } | undefined;
+};
+
+/** Stands for uploads whose topic was gone before they were counted. No topic can have this name. */
+const DELETED_TOPICS = "(deleted)";
+
+export const newUsage = (): TopicUsage => ({ producedBytes: 0, storedBytes: 0, objectBytes: 0, tableBytes: 0, unknownTables: 0 });
+
+export function addUsage(sum: TopicUsage, added: TopicUsage): void {
+  for (const field of Object.keys(added) as (keyof TopicUsage)[]) sum[field] += added[field];
+}
+
+export async function readTableSizes(services: ApiServices): Promise<TableSizes> {
+  const { image } = services.metadata;
+  const topics = [...image.topics()].filter(({ topicId }) => TABLE_BINDINGS.get(image, topicId) && countsHere(services, topicId, 0));
+  if (topics.length === 0 || services.tables === undefined) return new Map();
+  const tables = await services.tables.list(topics, () => true, false).catch(keepTrouble);
+  if (tables instanceof Trouble) return new Map(topics.map(({ name }) => [name, null]));
+  return new Map(tables.map(({ topic, bytes }) => [topic, bytes]));
+}
+
+/** Also for the names of deleted topics. */
+export function measureTopics(services: ApiServices, tables: TableSizes): ReadonlyMap<string, TopicUsage> {
+  const { storeUsage, metadata, config } = services;
+  const { image } = metadata;
+  const usages = new Map<string, TopicUsage>();
+  const usageOf = (name: string): TopicUsage => usages.getOrInsertComputed(name, newUsage);
+  const sharing = new Sharing(services);
+  for (const topic of image.topics()) addStored(services, usageOf(topic.name), sharing.listPaid(topic));
+  if (image.controllerNodeId === config.nodeId)
+    for (const hidden of image.hiddenTopics()) addStored(services, usageOf(hidden.name), sharing.listKept(hidden));
+  for (const [topicId, bytes] of storeUsage.payloadByTopic)
+    usageOf(storeUsage.topicNames.get(topicId) ?? image.getTopicById(topicId)?.name ?? DELETED_TOPICS).producedBytes += bytes;
+  for (const [name, bytes] of tables) Object.assign(usageOf(name), { tableBytes: bytes ?? 0, unknownTables: Number(bytes === null) });
+  return usages;
+}
+
+function countsHere({ metadata: { image }, partitions, config }: ApiServices, topicId: string, partition: number): boolean {
+  if (image.getPartition(topicId, partition)?.ownerNodeId === -1) return image.controllerNodeId === config.nodeId;
+  return partitions.find(topicId, partition) !== "not-owner";
+}
+
+/**
+ * Pages and merged objects have known sizes, which neither a restart nor a neighbour changes. A part of a shared object is taken to compress
+ * as they do, or else as this broker's uploads. A range never costs more than its batches, because the rest may be a neighbour's garbage.
+ */
+function addStored({ ranges, storeUsage }: ApiServices, usage: TopicUsage, stored: Iterable<Stored>): void {
+  let [allBytes, knownBytes, knownObjectBytes] = [0, 0, 0];
+  for (const { objectKey, sizeBytes, page } of stored) {
+    allBytes += sizeBytes;
+    const objectBytes = page?.storedBytes ?? (ranges.isShared?.(objectKey) === false ? ranges.getObjectBytes?.(objectKey) : undefined);
+    if (objectBytes === undefined) continue;
+    knownBytes += sizeBytes;
+    knownObjectBytes += Math.min(objectBytes, sizeBytes);
+  }
+  usage.storedBytes += allBytes;
+  usage.objectBytes += allBytes * (knownBytes === 0 ? storeUsage.objectShare : knownObjectBytes / knownBytes);
+}
+
+/** Decides who pays for the ranges that several topics have. */
+class Sharing {
+  readonly #services: ApiServices;
+  /** The ids of the topics that a fork descends from, by its id. */
+  readonly #sources = new Map<string, readonly string[]>();
+  /** The ids of the forks that descend from a topic, by its id. */
+  readonly #forks = new Map<string, string[]>();
+  readonly #keptKeys = new Set<string>();
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+    for (const topic of services.metadata.image.topics()) {
+      const sources = listSources(topic);
+      if (sources.length > 0) this.#sources.set(topic.topicId, sources);
+      for (const source of sources) this.#forks.getOrInsert(source, []).push(topic.topicId);
+    }
+  }
+
+  *listPaid(topic: TopicView): Generator<Stored> {
+    const { topicId, partitionCount } = topic;
+    const depthOf = (id: string): number => this.#sources.get(id)?.length ?? 0;
+    const elders = this.#listRelatives(listSources(topic)).filter((id) => (depthOf(id) - depthOf(topicId) || (id < topicId ? -1 : 1)) < 0);
+    for (let partition = 0; partition < partitionCount; partition++) {
+      if (!countsHere(this.#services, topicId, partition)) continue;
+      for (const range of this.#services.ranges.getRanges({ topicId, partition })) if (!this.#isHeld(elders, partition, range)) yield range;
+    }
+  }
+
+  *listKept(hidden: HiddenTopic): Generator<Stored> {
+    const relatives = this.#listRelatives([hidden.topicId, ...listSources(hidden)]);
+    for (const [partition, { ranges }] of hidden.partitions.entries()) {
+      for (const { object, endOffset, sizeBytes } of ranges) {
+        const range = { objectKey: object?.key ?? "", page: object?.page, endOffset, sizeBytes };
+        const key = `${listSources(hidden)[0] ?? hidden.topicId} ${partition} ${endOffset} ${range.objectKey}`;
+        if (!this.#keptKeys.has(key) && !this.#isHeld(relatives, partition, range)) yield range;
+        this.#keptKeys.add(key);
+      }
+    }
+  }
+
+  #listRelatives(topicIds: readonly string[]): string[] {
+    return [...new Set(topicIds.flatMap((id) => [id, ...(this.#forks.get(id) ?? [])]))];
+  }
+
+  /** Pages are not read. So a page of one topic is taken to list the other's object, if that was stored for a source. */
+  #isHeld(topicIds: readonly string[], partition: number, range: Stored & Pick<CommittedRange, "storedAs">): boolean {
+    return topicIds.some((topicId) => {
+      const found = this.#services.ranges.findRange({ topicId, partition }, range.endOffset - 1);
+      if (found === undefined || found.baseOffset >= range.endOffset) return false;
+      return found.objectKey === range.objectKey || (found.page !== undefined && range.storedAs?.topicId === topicId);
+    });
+  }
+}
+
+/** The topics that a fork descends from, oldest first. They may be gone. */
+const listSources = ({ fork }: TopicView & Pick<TopicState, "fork">): readonly string[] =>
+  fork?.sources.map(({ topicId }) => topicId) ?? [];
