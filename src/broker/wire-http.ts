@@ -7,6 +7,7 @@ import { getHttpListener, type HttpListenerName, listHttpListeners } from "../co
 import { HttpAuthenticator, type HttpAuthenticatorOptions } from "../console/http-authenticator.ts";
 import type { HttpHandler, HttpServer } from "../console/http-listener.ts";
 import type { HttpSources } from "../console/http-server.ts";
+import { TenantScrapes } from "../console/tenant-scrape.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, type CredentialStore } from "../security/credential-store.ts";
@@ -59,6 +60,7 @@ export function startHttp(
   status: HttpStatus,
 ): HttpListeners | undefined {
   const servers = new Map<HttpListenerName, HttpServer>();
+  const scrapes = new TenantScrapes(world.clock, () => world.renderMetrics());
   const close = async (): Promise<void> => void (await Promise.all([...servers.values()].map((server) => server.close())));
   try {
     for (const { name, host, port, tls } of listHttpListeners(config)) {
@@ -70,7 +72,7 @@ export function startHttp(
           getReadinessProblems: () => status.getReadinessProblems(),
           getWarnings: () => status.getWarnings(),
           getConsole: () => status.handlers?.[name],
-          renderMetrics: () => world.renderMetrics(),
+          renderMetrics: (view) => (view === undefined ? world.renderMetrics() : scrapes.render(view)),
           metricsContentType: world.metricsContentType,
         },
       );

@@ -6,7 +6,7 @@
 import { PeriodicTasks } from "../base/periodic.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
-import { findTenantOfMember, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
+import { findTenantOfMember, listTenants, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { AclAuthorizer } from "../security/acl-authorizer.ts";
 import { ALLOW_ALL, type Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, CredentialStore } from "../security/credential-store.ts";
@@ -15,6 +15,7 @@ import { PasswordFiles, READ_EVERY_MS } from "../security/password-files.ts";
 import { Quotas } from "../security/quotas.ts";
 import type { MechanismFactory } from "../security/sasl/exchange.ts";
 import { makeMechanisms } from "../security/sasl/mechanisms.ts";
+import { listClientMembers } from "../security/tenants/assigned-names.ts";
 import { findLoginObjection } from "../security/tenants/member-logins.ts";
 import { TokenExpiry } from "../security/token-expiry.ts";
 import { TOKENS, TokenStore } from "../security/token-store.ts";
@@ -36,7 +37,9 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
   const { clock, random } = world;
   const credentials = new CredentialStore({ metadata, random });
   const tokens = new TokenStore({ metadata, clock, secretKey: config.get("delegation.token.secret.key") ?? "" });
-  const accounts = { store: credentials, tokens, kerberos };
+  const listWithClients = TENANTS.derive((image) => listTenants(image).filter(({ clients }) => clients !== undefined));
+  const listMembers = (clientId: string): readonly string[] => listClientMembers(listWithClients(metadata.image), clientId);
+  const accounts = { store: credentials, tokens, kerberos, listMembers };
   server.mechanisms = makeMechanisms(accounts, config, { ...world, closed: server.closed });
   const expiry = new TokenExpiry({
     ...world,
@@ -67,10 +70,13 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
 
 function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Authorizer): void {
   server.findObjection = (principal) => findLoginObjection(metadata.image, isEnabled, principal);
+  server.tenantConnections.findTenant = (principal) => findTenantOfMember(metadata.image, principal);
   let known = new Set(TENANTS.resources(metadata.image));
   const endLogins = (): void => {
-    const added = new Set(TENANTS.resources(metadata.image)).difference(known);
-    known = known.union(added);
+    const present = new Set(TENANTS.resources(metadata.image));
+    const added = present.difference(known);
+    known = present;
+    server.endInvalidLogins();
     server.endMemberLogins((principal) => added.has(findTenantOfMember(metadata.image, principal)?.name ?? ""));
   };
   // Clients may have shown their certificates while the broker started.

@@ -2,12 +2,16 @@
 import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { Trouble } from "../base/trouble.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
-import { explainRefusal, joinPlainly, PLAIN_ERRORS, rewordSentence, type Task } from "./plain-errors.ts";
+import { explainRefusal, joinPlainly, type Need, PLAIN_ERRORS, rewordSentence, type Task } from "./plain-errors.ts";
+
+const FEWER_CONNECTIONS = "stop clients of the tenant, or ask an operator for more connections. The console still works";
 
 /** A broker's answer. Its `remedy` may name commands and their options. */
 export class KafkaTrouble extends Trouble {
   /** For the console. */
   readonly plainRemedy: string | undefined;
+  /** The permissions that are known to be missing. */
+  missing: readonly Need[] = [];
 
   constructor(options: Pick<Trouble, "code" | "message" | "retryable">, plainRemedy: string | undefined, remedy = plainRemedy) {
     super({ ...options, ...(remedy === undefined ? {} : { remedy }) });
@@ -30,9 +34,13 @@ export function kafkaTrouble(code: number, subject: string | Task, said?: string
   const detail = sentence === standard ? undefined : rewordSentence(sentence!);
   // A broker that explains its refusal knows better what is missing.
   const refusal = typeof subject === "string" || detail !== undefined ? undefined : explainRefusal(name, subject);
-  if (refusal !== undefined) return new KafkaTrouble({ ...facts, message: refusal.message }, refusal.remedy);
+  if (refusal !== undefined)
+    return Object.assign(new KafkaTrouble({ ...facts, message: refusal.message }, refusal.remedy), { missing: refusal.missing });
   const { text = standard, remedy, commandRemedy } = (info && PLAIN_ERRORS[info.name]) ?? {};
   const message = joinPlainly(typeof subject === "string" ? subject : subject.failure, detail ?? text!);
+  // The password was right if the broker names the tenant as the cause.
+  if (code === ErrorCodes.SASL_AUTHENTICATION_FAILED && sentence?.startsWith("Authentication failed: the tenant ") === true)
+    return new KafkaTrouble({ ...facts, message }, sentence.includes(" connections ") ? FEWER_CONNECTIONS : undefined);
   return new KafkaTrouble({ ...facts, message }, remedy, commandRemedy);
 }
 

@@ -138,12 +138,19 @@ export const reading = (topic: string, partition: number): Task =>
   task(`partition ${topic}-${partition}`, `read topic ${topic}`, ["READ", "topic", topic]);
 
 /** Undefined: the error is no refusal for something that the task is known to need. */
-export function explainRefusal(name: string, { action, needs }: Task): { readonly message: string; readonly remedy: string } | undefined {
+export function explainRefusal(
+  name: string,
+  { action, needs }: Task,
+): { readonly message: string; readonly remedy: string; readonly missing: readonly Need[] } | undefined {
   const missing = needs.filter(([, kind]) => name === `${kind.toUpperCase()}_AUTHORIZATION_FAILED`);
   if (missing.length === 0) return undefined;
   const grants = missing.map(([operation, kind, name]) => `${operation} on ${name === undefined ? "the cluster" : `${kind} ${name}`}`);
   const role = ROLE_NAMES.findLast((role) => missing.every((need) => includes(role, need))) ?? "admin";
-  return { message: `you may not ${action}`, remedy: `ask an administrator for ${grants.join(" and ")}, which the role ${role} includes` };
+  return {
+    message: `you may not ${action}`,
+    remedy: `ask an administrator for ${grants.join(" and ")}, which the role ${role} includes`,
+    missing,
+  };
 }
 
 function includes(role: keyof typeof ROLES, [operation, kind]: Need): boolean {

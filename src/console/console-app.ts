@@ -29,7 +29,8 @@ export async function makeConsoleApp(
   const api = await makeApi(services, admit(services, logins, closed), logins, rest);
   // The default router first tries to compile all routes into one regular expression, within the first request.
   const app = new Hono<ApiEnv>({ router: new TrieRouter() });
-  app.onError((error) => answerProblem(error, services));
+  // A request that fails before its authentication has no user.
+  app.onError((error, { var: { user } }) => answerProblem(error, services, user && services.authorizer.findTenant(user)));
   app.route(API_PATH, api);
   await rest();
   app.use(nameRegistryUrl(url));

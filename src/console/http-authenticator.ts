@@ -1,6 +1,6 @@
 /**
  * Authenticates HTTP requests: by a user's password (HTTP Basic), by a token that a listener accepts (Bearer), or by a client
- * certificate. Metrics name topics and groups, so they also need DESCRIBE on the cluster.
+ * certificate. Metrics name topics and groups, so they also need DESCRIBE on the cluster. Tenants get their own part without it.
  *
  * A scraper sends its password with each request, and hashing one costs milliseconds. So a login that was verified is remembered for a
  * while, as a keyed hash. Passwords are hashed off the event loop (`security/sasl/password-hasher.ts`).
@@ -13,6 +13,7 @@ import type { Random } from "../base/random.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, Operation } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import type { SaslExchange, SaslStep } from "../security/sasl/exchange.ts";
+import type { TenantView } from "./tenant-scrape.ts";
 
 const REMEMBERED_MS = 5 * 60_000;
 const MAX_REMEMBERED = 1000;
@@ -33,7 +34,7 @@ export interface HttpCaller {
 }
 
 export type Refused = { readonly kind: "refused"; readonly status: number; readonly message: string };
-export type Access = { readonly kind: "allowed" } | Refused;
+export type Access = { readonly kind: "allowed" } | { readonly kind: "tenant"; readonly view: TenantView } | Refused;
 
 export interface Identity {
   readonly kind: "known";
@@ -122,15 +123,20 @@ export class HttpAuthenticator {
     if (identity.kind === "refused") return identity;
     const { principal, groups } = identity;
     const isAnonymous = principal === ANONYMOUS;
-    const host = hostOf(caller.remote);
-    const isAllowed = (): boolean =>
-      rules.authorizer.isAllowed({ principal, host, groups }, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME);
+    const { authorizer } = rules;
+    const who = { principal, host: hostOf(caller.remote), groups };
+    const own = authorizer.findTenant(who);
+    const tenants = (own === undefined ? authorizer.listAdministered(who) : [own]).map(({ name }) => name);
+    const isAllowed = (): boolean => authorizer.isAllowed(who, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME, tenants.length > 0);
     if ((!isAnonymous || rules.takesAnonymous) && isAllowed()) return { kind: "allowed" };
     if (isAnonymous)
       return refuse(
         401,
         `log in as a user of the cluster who may describe it: ${this.#options.takesPasswords === false ? "" : "HTTP Basic, "}a token (Bearer), or a client certificate with https`,
       );
+    const mayDescribe: TenantView["mayDescribe"] = (kind, name) =>
+      authorizer.isAllowed(who, Operation.DESCRIBE, kind === "group" ? AclResource.GROUP : AclResource.TOPIC, name, true);
+    if (tenants.length > 0) return { kind: "tenant", view: { tenants, mayDescribe } };
     const name = JSON.stringify(principal.replace(/^User:/, ""));
     return refuse(403, `${name} may not describe the cluster. An administrator can allow it: weir acl grant viewer --user ${name}`);
   }

@@ -32,13 +32,15 @@ import {
 } from "./http-listener.ts";
 import type { HttpWorld } from "./https-server.ts";
 import { removePrefix } from "./path-prefix.ts";
+import type { TenantView } from "./tenant-scrape.ts";
 
 export interface HttpSources {
   /** Why clients should go elsewhere for now; empty when ready. */
   getReadinessProblems(): readonly string[];
   /** What operators should know although clients are served well. */
   getWarnings(): readonly string[];
-  renderMetrics(): Promise<string>;
+  /** With a view, only a tenant's part. */
+  renderMetrics(view?: TenantView): Promise<string>;
   readonly metricsContentType: string;
   /** All other paths. Undefined until the broker serves. */
   getConsole(): HttpHandler | undefined;
@@ -66,7 +68,10 @@ async function answerReadiness({ authenticator, ...sources }: HttpSources, calle
 
 async function answerMetrics({ authenticator, renderMetrics, metricsContentType }: HttpSources, caller: HttpCaller): Promise<Response> {
   const access = (await authenticator?.check(caller)) ?? { kind: "allowed" };
-  if (access.kind === "allowed") return new Response(await renderMetrics(), { headers: { "content-type": metricsContentType } });
+  if (access.kind !== "refused") {
+    const text = await renderMetrics(access.kind === "tenant" ? access.view : undefined);
+    return new Response(text, { headers: { "content-type": metricsContentType } });
+  }
   const { status, message } = access;
   const headers = { ...TEXT, ...(status === 401 ? { "www-authenticate": 'Basic realm="weir", charset="UTF-8"' } : {}) };
   return new Response(`${message}\n`, { status, headers });

@@ -10,6 +10,7 @@ import type { Clock, TimerHandle } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
 import { RateMeter } from "../base/rates/rate-meter.ts";
 import type { AcceptLimits, ListenerAcceptLimits } from "../config/accept-limits.ts";
+import type { FullLimit } from "./tenant-connections.ts";
 
 interface ListenerState {
   connections: number;
@@ -83,6 +84,13 @@ export class AcceptControl {
   /** Connections above `max.connections`, after it was lowered. */
   get excess(): number {
     return Math.max(0, this.#connections - this.#limits.maxConnections);
+  }
+
+  /** The limit that keeps a listener from accepting. `lacksDescriptors`: the process has no file descriptors left. */
+  findFullLimit(listener: string, lacksDescriptors: boolean): FullLimit | undefined {
+    if (lacksDescriptors || this.#connections >= this.#limits.maxConnections) return { connections: this.#connections };
+    const { held, connections } = this.#listenerOf(listener);
+    return held === "full" ? { connections, listener } : undefined;
   }
 
   /** Nobody is held any more, nor let go. */

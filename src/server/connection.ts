@@ -138,7 +138,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
             done: (principal) => {
               this.endAttempt?.();
               this.loggedIn(principal);
+              shared.admit?.(this);
             },
+            // Weir's commands are told the cause. Other clients are only disconnected, because they give up after a failed authentication.
+            findObjection: (principal) => (this.usesStoredNames ? shared.findCrowding?.(principal, listenerName) : undefined),
             setGroups: (groups) => (this.groups = groups),
             failed: (reason, user, advice) => {
               this.endAttempt?.();
@@ -191,6 +194,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     const objection = this.shared.logins.findObjection?.(this.principal);
     if (objection === undefined && (name !== undefined || subject === undefined)) {
       failures.rememberSuccess(this.host);
+      this.shared.admit?.(this);
       return;
     }
     failures.remember(this.remoteAddress, this.listenerName);

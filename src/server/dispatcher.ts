@@ -170,7 +170,7 @@ export class Dispatcher {
       return undefined;
     }
     const reader = new Reader(request.frame, request.bodyAt);
-    // The tenant may be created after the login, but is never removed.
+    // The tenant may be created after the login. Its connections end before it is removed.
     connection.namePrefix = connection.usesStoredNames === true ? "" : connection.namePrefix || this.findTenantPrefix(connection);
     reader.namePrefix = connection.namePrefix;
     request.namePrefix = connection.namePrefix;

@@ -32,6 +32,7 @@ import { STAGING_BYTES } from "./output-queue.ts";
 import { ReachedListeners } from "./reached-listeners.ts";
 import { CLOSE_REASONS, type CloseCause, type CloseReason, type ConnectionLimits, type ServerShared } from "./server-shared.ts";
 import { Standstill } from "./standstill.ts";
+import { TenantConnections } from "./tenant-connections.ts";
 import { TurnFlusher } from "./turn-flusher.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -93,6 +94,9 @@ export class KafkaServer {
   mechanisms: Mechanisms = new Map();
   /** Why a principal may not log in. Set before `startServing`. */
   findObjection: (principal: string) => string | undefined = () => undefined;
+  readonly tenantConnections = new TenantConnections<Connection>((listener) =>
+    this.accepting.findFullLimit(listener, this.pausedListeners.has(`descriptors ${listener}`)),
+  );
   private readonly closing = new AbortController();
   private readonly closes: ReadonlyMap<CloseReason, Counter>;
   private readonly accepted: Counter;
@@ -188,6 +192,8 @@ export class KafkaServer {
         sentBytes: metrics.counter("weir_network_sent_bytes_total", "Bytes written to clients."),
         countClose: (reason) => this.closes.get(reason)?.add(1),
       },
+      admit: (connection) => this.#admit(connection),
+      findCrowding: (principal, listener) => this.tenantConnections.findRefusal(principal, listener),
       logClosed: (connection, cause) => this.logClosed(connection, cause),
       handlerFailed: (connection, request, error) => this.handlerFailed(connection, request, error),
       forget: (connection) => this.forget(connection),
@@ -293,9 +299,13 @@ export class KafkaServer {
       this.closes.get("user-deleted")?.add(1);
       connection.endInvalidLogin();
     }
-    this.options.logger.info("login.ended", "users were deleted, or delegation tokens removed or expired; their connections were closed", {
-      closed: ended.length,
-    });
+    this.options.logger.info(
+      "login.ended",
+      "users were deleted, delegation tokens ended, or OAuth clients changed tenant; their connections were closed",
+      {
+        closed: ended.length,
+      },
+    );
   }
 
   /** Tenants have changed. Ends the connections that may not log in now, and those of new members, whose names have another meaning now. */
@@ -410,8 +420,17 @@ export class KafkaServer {
     const connection = new Connection(this.nextConnectionId++, listenerName, socket, this.shared, identity);
     this.connections.add(connection);
     this.accepted.add(1);
+    if (identity.login === undefined && identity.isTls !== true) this.#admit(connection);
     if (this.isDraining) connection.drain();
     return connection;
+  }
+
+  #admit(connection: Connection): void {
+    // A login can finish after its connection has ended.
+    const excess = this.connections.has(connection) ? this.tenantConnections.admit(connection) : undefined;
+    if (excess === undefined) return;
+    this.logClosed(excess.closed, { reason: "tenant-limit", message: excess.message, clientId: excess.closed.clientId });
+    excess.closed.terminate();
   }
 
   private ban(listener: string, socket: TransportConnection): ConnectionEvents {
@@ -486,6 +505,7 @@ export class KafkaServer {
 
   private forget(connection: Connection): void {
     this.connections.delete(connection);
+    this.tenantConnections.forget(connection);
     if (connection.listenerName !== HTTP_USER_LISTENER) this.accepting.closed(connection.listenerName, connection.remoteAddress);
     if (this.connections.size === 0) this.onEmpty?.();
   }

@@ -43,6 +43,8 @@ export interface ListenerLogin {
 export interface LoginEvents {
   /** The first login of the connection. */
   done(principal: string): void;
+  /** Before the first login: why this connection is rejected, although its user may log in. */
+  findObjection?(principal: string): string | undefined;
   /** With each login, before `done`. A new token may have other groups. */
   setGroups(groups: readonly string[] | undefined): void;
   failed(reason: string, user: string | undefined, advice?: LoginAdvice): void;
@@ -164,7 +166,8 @@ export class Login implements LoginPort {
       const answer = `Cannot change principals during re-authentication from ${from}: ${to}`;
       return this.#fail({ kind: "failed", reason: "the client re-authenticates as another user", answer });
     }
-    const reason = this.#rules.findObjection?.(step.principal);
+    const reason =
+      this.#rules.findObjection?.(step.principal) ?? (former === undefined ? this.#events.findObjection?.(step.principal) : undefined);
     if (reason === undefined) return this.#begin(mechanism, step);
     return this.#fail({ kind: "failed", reason, user: step.principal.slice("User:".length), answer: `Authentication failed: ${reason}` });
   }

@@ -37,6 +37,7 @@ export const CLOSE_REASONS = [
   "failed-logins",
   "user-deleted",
   "tenant",
+  "tenant-limit",
   "tls",
   "cut-off",
 ] as const;
@@ -81,6 +82,10 @@ export interface ServerShared<Connection> {
     readonly sentBytes: Counter;
     countClose(reason: CloseReason): void;
   };
+  /** The connection's principal is known. This may close it, or another one, for the limits of tenants. */
+  admit?(connection: Connection): void;
+  /** Why `admit` would close a connection of this principal. */
+  findCrowding?(principal: string, listener: string): string | undefined;
   /** One log line and the metric. */
   logClosed(connection: Connection, cause: CloseCause): void;
   /** Logs, or ends the process when the error is a bug. */

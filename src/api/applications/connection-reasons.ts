@@ -30,6 +30,7 @@ const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   [/^the client's certificate has expired/, "Renew the client's certificate."],
   [/^a request of \d+ bytes is too large/, "Lower the producer's `max.request.size`, or raise `socket.request.max.bytes`."],
   [/max\.connections\.per\.ip/, "Share clients within the application, or raise `max.connections.per.ip`."],
+  [/^the tenant .* connections /, "Share clients within the application, or ask an operator for more connections."],
   [/connection_creation_rate/, "Keep connections open, or raise the quota."],
 ];
 

@@ -223,7 +223,10 @@ function explainDenial(circumstances: Circumstances, type: AclResource, subjectN
   const name = denial.type === type ? subjectName : undefined;
   const resource = isCluster ? noun : name === undefined ? `any ${noun.slice("the ".length)}` : `${noun} ${name}`;
   if (denial.isOutsideTenant) {
-    return { reason: `${principal} is a member of a tenant, which does not allow ${operation} on ${resource}` };
+    const remedy = isCluster
+      ? "No ACL can allow it. Turn off that feature of the client, or ask an operator to do it."
+      : "Use a name inside the tenant. Weir's commands and the HTTP API need its prefix.";
+    return { reason: `${principal} is a member of a tenant, which does not allow ${operation} on ${resource}`, remedy };
   }
   // Metadata comes first for producers and consumers alike, and DESCRIBE alone would only lead to the next denial.
   const isFirstStep = denial.operation === Operation.DESCRIBE && (apiName === "Metadata" || apiName === "FindCoordinator");

@@ -1,7 +1,7 @@
 /**
  * DescribeConfigs (key 32), versions 1-4: topics, this broker, what is set for all brokers, groups, and subscriptions to client metrics. Values, sources, synonyms, types and documentation as Kafka
  * answers them. A setting that this server binds when it starts is read-only. Passwords, and settings of unknown names, are answered as null.
- * The loggers of a broker are in `broker-loggers.ts`.
+ * The loggers of a broker are in `broker-loggers.ts`. Members of tenants get the broker settings of `tenants/broker-settings.ts`.
  */
 
 import type { SettingName } from "../../config/settings.ts";
@@ -32,6 +32,7 @@ import {
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { findConfigRefusal, PERMISSIONS } from "../permissions.ts";
 import { readOnIfUnconfigured } from "../served-log.ts";
+import { isShownToMembers } from "../tenants/broker-settings.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { findTopicNameError } from "../topics/topic-names.ts";
 
@@ -53,7 +54,7 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
 
   #describe(resource: DescribeConfigsResource, request: DescribeConfigsRequest, context: RequestContext): DescribeConfigsResult {
     const { resourceType, resourceName } = resource;
-    const configs = findConfigRefusal(this.services, context, PERMISSIONS[32], resource) ?? this.#list(resource);
+    const configs = this.#listVisible(resource, context);
     if (!Array.isArray(configs)) return newDescribeConfigsResult({ resourceType, resourceName, ...errorFieldsOf(configs) });
     const wanted = resource.configurationKeys;
     const keys = wanted === null || wanted.length === 0 ? undefined : new Set(wanted);
@@ -64,6 +65,14 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
       errorMessage: "",
       configs: selected.map((one) => describe(one, request)),
     });
+  }
+
+  #listVisible(resource: DescribeConfigsResource, context: RequestContext): ConfigFields[] | ApiError {
+    const isMember = this.services.authorizer.findTenant(context.connection)?.isClosed === false;
+    if (!isMember || resource.resourceType !== ConfigResourceType.BROKER)
+      return findConfigRefusal(this.services, context, PERMISSIONS[32], resource) ?? this.#list(resource);
+    const configs = this.#listBroker(resource.resourceName);
+    return Array.isArray(configs) ? configs.filter(isShownToMembers) : configs;
   }
 
   #list({ resourceType, resourceName }: DescribeConfigsResource): ConfigFields[] | ApiError {

@@ -18,7 +18,9 @@ export function refuse(reason: string, message: string, remedy: string): TenantA
 /** For a request that changes a tenant. Undefined: it has the type that it claims. */
 export function findRequestError(request: unknown): TenantAnswer | undefined {
   const invalid = (what: string) => refuse("tenant-question-invalid", `The request has ${what}.`, "Use a client of the broker's release.");
-  if (!hasOnly(request, ["verb", "name", "settings", "adopts", "acceptsConflicts", "isDryRun"])) return invalid("an unknown field");
+  const isDeletion = (request as { verb?: unknown }).verb === "delete";
+  const fields = isDeletion ? ["releases"] : ["settings", "adopts", "acceptsConflicts", "isDryRun"];
+  if (!hasOnly(request, ["verb", "name", ...fields])) return invalid("an unknown field");
   const { verb, name, settings, adopts = false } = request;
   if (verb !== "create" && verb !== "set" && !isDeletion) return invalid("an unknown subcommand");
   if (typeof name !== "string" || !TENANT_NAME.test(name))
@@ -51,7 +53,11 @@ export function findRequestError(request: unknown): TenantAnswer | undefined {
       return refuse("tenant-limit-invalid", `The limit ${limit} is not valid.`, "Use a whole number of at least 1, or none.");
   }
   if (verb === "set" && admins.length + patterns.length + Object.keys(limits).length === 0 && isClosed === undefined)
-    return refuse("tenant-unchanged", "No change was given.", "Name a limit, an administrator, a group or a client. See `weir tenant set --help`.");
+    return refuse(
+      "tenant-unchanged",
+      "No change was given.",
+      "Name a limit, an administrator, a group or a client. See `weir tenant set --help`.",
+    );
   return undefined;
 }
 

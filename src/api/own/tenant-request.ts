@@ -3,7 +3,14 @@ import { readAuthorizerSettings, STANDARD_AUTHORIZER } from "../../config/securi
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findObstacle } from "../../metadata/maps/tenant-rules.ts";
-import { findTenantOfMember, findTenantOfName, listLiveTenants, TENANTS, type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
+import {
+  findTenantOfMember,
+  findTenantOfName,
+  listLiveTenants,
+  TENANTS,
+  type Tenant,
+  toTenantPrefix,
+} from "../../metadata/maps/tenants.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import { CONFLICTS_CODE, describeConflicts, joinPlans } from "../../protocol/tenants/adoption.ts";
 import {
@@ -86,7 +93,10 @@ function change(services: ApiServices, request: TenantChange, asker: string): Pr
     if (!isNew && (before === undefined || before.isDeleted === true)) return refuseUnknown(name);
     const base = before ?? { name, admins: [], limits: {}, isClosed: false, adopts: isNew && request.adopts === true };
     const tenant = applySettings(base, settings);
-    const refusal = (isNew ? findCreationError(services, tenant, asker) : undefined) ?? findAdminError(image, base, tenant, settings) ?? findLoginError(image, base, tenant, settings);
+    const refusal =
+      (isNew ? findCreationError(services, tenant, asker) : undefined) ??
+      findAdminError(image, base, tenant, settings) ??
+      findLoginError(image, base, tenant, settings);
     if (refusal !== undefined) return refusal;
     const taken = isNew ? await findTakenName(services, name, tenant.adopts === true) : undefined;
     if (taken !== undefined) return taken;
@@ -132,7 +142,8 @@ function remove(services: ApiServices, { name, releases }: TenantDeletion, asker
     if (!(await awaitPropagation(services, endMs))) return NOT_DELETED;
     await metadata.readOn();
     const contents = closed.isDeleted === true ? undefined : await findContents(services, closed);
-    if (contents?.kind === "refused") return { ...contents, remedy: `${contents.remedy} It stays closed until \`weir tenant reopen ${name}\`.` };
+    if (contents?.kind === "refused")
+      return { ...contents, remedy: `${contents.remedy} It stays closed until \`weir tenant reopen ${name}\`.` };
     const deleted: Tenant = { name, admins: [], limits: {}, isClosed: true, isDeleted: true };
     if (!(await store(image, releases ? undefined : deleted))) return "conflict";
     logger.info("tenant.changed", `${JSON.stringify(asker)} deleted the tenant ${name}`, { tenant: name, releases });
@@ -148,7 +159,11 @@ function findCreationError({ config, metadata: { image } }: ApiServices, tenant:
   }
   if (!allows(image, "tenants")) return refuse("cluster-format-old", describeFormatNeed("tenants", "A tenant"), "");
   if (TENANTS.resources(image).toArray().length >= MAX_TENANTS)
-    return refuse("tenants-too-many", `The cluster has ${MAX_TENANTS} tenants, which is the limit.`, "Delete one with `weir tenant delete NAME --release-name`.");
+    return refuse(
+      "tenants-too-many",
+      `The cluster has ${MAX_TENANTS} tenants, which is the limit.`,
+      "Delete one with `weir tenant delete NAME --release-name`.",
+    );
   const prefix = toTenantPrefix(tenant.name);
   const operator = [...settings.superUsers, asker].find((principal) => principal.startsWith(`User:${prefix}`));
   const blocker =
@@ -182,9 +197,11 @@ function findLoginError(image: ImageView, before: Tenant, after: Tenant, setting
     ["clients", settings.addClients, settings.removeClients],
   ] as const) {
     const unknown = removed.find((pattern) => before[kind]?.includes(pattern) !== true);
-    if (unknown !== undefined) return invalid(`${JSON.stringify(unknown)} is not among the ${kind} of ${after.name}.`, "See `weir tenant list`.");
+    if (unknown !== undefined)
+      return invalid(`${JSON.stringify(unknown)} is not among the ${kind} of ${after.name}.`, "See `weir tenant list`.");
     if (added.some((pattern) => removed.includes(pattern))) return invalid("A name is both added and removed.", "Choose one.");
-    if ((after[kind]?.length ?? 0) > MAX_PATTERNS) return invalid(`A tenant has at most ${MAX_PATTERNS} ${kind}.`, "Use a prefix and a star.");
+    if ((after[kind]?.length ?? 0) > MAX_PATTERNS)
+      return invalid(`A tenant has at most ${MAX_PATTERNS} ${kind}.`, "Use a prefix and a star.");
     // An overlap that two brokers have stored at the same moment must not block other changes, such as a closing.
     if (added.length === 0 && TENANTS.get(image, after.name) !== undefined) continue;
     for (const other of others) {
@@ -205,7 +222,14 @@ function applySettings({ groups: oldGroups, clients: oldClients, ...tenant }: Te
   const groups = edit(oldGroups, settings.addGroups, settings.removeGroups);
   const clients = edit(oldClients, settings.addClients, settings.removeClients);
   const set = Object.entries({ ...tenant.limits, ...limits }).filter(([, value]) => value !== null);
-  return { ...tenant, admins, limits: Object.fromEntries(set), isClosed, ...(groups.length > 0 && { groups }), ...(clients.length > 0 && { clients }) };
+  return {
+    ...tenant,
+    admins,
+    limits: Object.fromEntries(set),
+    isClosed,
+    ...(groups.length > 0 && { groups }),
+    ...(clients.length > 0 && { clients }),
+  };
 }
 
 function listVisible(services: ApiServices, context: RequestContext): readonly Tenant[] {
@@ -215,7 +239,10 @@ function listVisible(services: ApiServices, context: RequestContext): readonly T
   return own === undefined ? authorizer.listAdministered(context.connection) : [own];
 }
 
-function report({ metadata: { image }, credentials }: ApiServices, tenants: readonly Tenant[]): TenantAnswer & { readonly kind: "tenants" } {
+function report(
+  { metadata: { image }, credentials }: ApiServices,
+  tenants: readonly Tenant[],
+): TenantAnswer & { readonly kind: "tenants" } {
   const topics = Map.groupBy(image.topics(), ({ name }) => findTenantOfName(image, name)?.name);
   const users = Map.groupBy(credentials.users(), (name) => findTenantOfName(image, name)?.name);
   const toReport = ({ name, admins, groups = [], clients = [], isClosed, limits }: Tenant): TenantReport => ({

@@ -3,7 +3,7 @@
  * turns, and shows the last complete result.
  */
 import { Turns } from "../../base/turns.ts";
-import { listTenants, TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { listLiveTenants, TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import { MAX_TENANT_SERIES } from "../../security/tenants/tenant-quotas.ts";
 import { sumStoredBytes } from "../own/cost-report.ts";
 import type { ApiServices } from "../services.ts";
@@ -15,7 +15,7 @@ const FRESH_MS = 5_000;
 
 export function declareTenantMetrics(services: ApiServices): void {
   const { metadata, metrics, clock } = services;
-  const listNames = TENANTS.derive((image) => listTenants(image).map(({ name }) => name));
+  const listNames = TENANTS.derive((image) => listLiveTenants(image).map(({ name }) => name));
   let sizes: Sizes = new Map();
   let staleFromMs = 0;
 

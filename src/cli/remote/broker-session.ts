@@ -11,7 +11,10 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import { getSystemGssapi } from "../../broker/system-kerberos.ts";
 import { VERSION } from "../../broker/version.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
+import { findOwnTenant } from "../../client/admin/tenants.ts";
+import { KafkaTrouble } from "../../client/client-troubles.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../client/kafka-client.ts";
+import { dependsOnMembership, findMemberRemedy } from "../../client/member-remedies.ts";
 import type { HttpRegistry } from "../../client/registry/over-http.ts";
 import { type ClientSettings, readClientSettings } from "../../client/settings/client-settings.ts";
 import type { RegistryRequest } from "../../client/settings/registry-settings.ts";
@@ -90,9 +93,21 @@ export async function withBroker(flags: BrokerFlags, subcommand: Subcommand, use
   const client = makeClient(settings);
   try {
     return (await subcommand({ client, registry: settings.registry, output, print: printAll, warn })) ?? 0;
+  } catch (error) {
+    throw await adviseMember(client, error);
   } finally {
     client.close();
   }
+}
+
+/** Only a command that has failed asks whether its user is a member of a tenant. */
+async function adviseMember(client: KafkaClient, error: unknown): Promise<unknown> {
+  if (!(error instanceof Trouble) || !dependsOnMembership(error.code)) return error;
+  const tenant = await withDeadline(new SystemClock({ holdsProcess: true }), ASK_WITHIN_MS, findOwnTenant(client)).catch(ignoreTrouble);
+  const { code, message, retryable, exitCode } = error;
+  const remedy =
+    tenant && findMemberRemedy(tenant, { code, remedy: error.remedy, missing: error instanceof KafkaTrouble ? error.missing : [] });
+  return remedy === undefined ? error : new Trouble({ code, message, remedy, retryable, exitCode });
 }
 
 export function makeClient({ registry: _, ...settings }: ClientSettings): KafkaClient {

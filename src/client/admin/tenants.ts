@@ -51,7 +51,38 @@ async function adopt(client: KafkaClient, creation: TenantCreation, onAdopted?: 
   return tenants;
 }
 
-const toTenants = (answer: Awaited<ReturnType<typeof send>>): readonly TenantReport[] => (answer.kind === "tenants" ? answer.tenants : []);
+/** Release 0.2.0 sends no groups, clients and connections. */
+function toTenants(answer: Awaited<ReturnType<typeof send>>): readonly TenantReport[] {
+  return (answer.kind === "tenants" ? answer.tenants : []).map(({ groups = [], clients = [], ...tenant }) => ({
+    ...tenant,
+    limits: { ...tenant.limits, connections: tenant.limits.connections ?? null },
+    groups,
+    clients,
+  }));
+}
+
+/** The tenant whose member the client is. */
+export async function findOwnTenant(client: KafkaClient): Promise<TenantReport | undefined> {
+  const answer = await send(client, { verb: "list" });
+  return answer.kind === "tenants" ? answer.tenants.find(({ name }) => name === answer.member) : undefined;
+}
+
+/** Release 0.2.0 rejects a list that it does not know, even an empty one. */
+function dropEmptyLists(question: TenantRequest): TenantRequest {
+  if (!("settings" in question)) return question;
+  const given = Object.entries(question.settings).filter(([, value]) => !Array.isArray(value) || value.length > 0);
+  return { ...question, settings: Object.fromEntries(given) };
+}
+
+async function refuseLeftGroups(client: KafkaClient, tenant: string): Promise<void> {
+  const found = (await askTenants(client, { verb: "list" })).find(({ name }) => name === tenant);
+  // The broker names topics first. Their deletion also removes the offsets of groups.
+  if (found === undefined || found.topics > 0) return;
+  const group = (await client.retrying(() => readListings(client, undefined))).find(({ groupId }) => groupId.startsWith(`${tenant}.`));
+  if (group === undefined) return;
+  const message = `The tenant ${tenant} is not empty. It has the group ${JSON.stringify(group.groupId)}.`;
+  throw mistake("tenant-not-empty", message, "Stop its members, and delete it.");
+}
 
 async function send(client: KafkaClient, question: TenantRequest) {
   if (question.verb === "delete") await refuseLeftGroups(client, question.name);

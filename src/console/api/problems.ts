@@ -4,6 +4,8 @@ import { nameAddressedBrokers } from "../../api/http-user-addresses.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
 import { hasTimedOut, KafkaTrouble } from "../../client/client-troubles.ts";
+import { findMemberRemedy } from "../../client/member-remedies.ts";
+import type { Tenant } from "../../metadata/maps/tenants.ts";
 import type { ConsoleServices } from "../console-services.ts";
 
 export class ApiProblem extends Error {
@@ -49,7 +51,22 @@ export function remedyOf(trouble: Trouble): { readonly remedy?: string } {
   return trouble instanceof KafkaTrouble && trouble.plainRemedy !== undefined ? { remedy: trouble.plainRemedy } : {};
 }
 
-export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices, "logger" | "onBug">): ApiProblem {
+/** `tenant`: the user is its member, and gets a remedy that it can follow. */
+export function toProblem(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">, tenant?: Tenant): ApiProblem {
+  const problem = toUsualProblem(error, services);
+  if (tenant === undefined) return problem;
+  const { status, code, message, field, headers } = problem;
+  const missing = error instanceof KafkaTrouble ? error.missing : [];
+  // A member cannot see the cluster's health, to which the usual remedy refers.
+  const remedy = findMemberRemedy(tenant, {
+    code: code === "broker-unreachable" ? "request-timed-out" : code,
+    remedy: problem.remedy,
+    missing,
+  });
+  return new ApiProblem(status, code, message, { remedy, headers, ...(field === undefined ? {} : { field }) });
+}
+
+function toUsualProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices, "logger" | "onBug">): ApiProblem {
   if (error instanceof ApiProblem) return error;
   if (error instanceof HTTPException) {
     const remedy = error.status === 415 ? { remedy: "send the header Content-Type: application/json" } : {};
@@ -72,7 +89,7 @@ export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleService
   return new ApiProblem(500, "internal-error", "this request failed", { remedy: "the broker's log has the reason, at request.failed" });
 }
 
-export function answerProblem(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">): Response {
-  const { status, code, message, remedy, field, headers } = toProblem(error, services);
+export function answerProblem(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">, tenant?: Tenant): Response {
+  const { status, code, message, remedy, field, headers } = toProblem(error, services, tenant);
   return Response.json({ code, message, remedy, field }, { status, headers });
 }

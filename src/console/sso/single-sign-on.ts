@@ -3,9 +3,11 @@ import { Trouble } from "../../base/trouble.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import type { OidcSettings } from "../../config/security/oidc-settings.ts";
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";
+import { listTenants, TENANTS } from "../../metadata/maps/tenants.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import { readListedUsers } from "../../security/sasl/mechanisms.ts";
 import { admitGroups, GROUP_PREFIX, readGroups, UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
+import { findGroupTenant } from "../../security/tenants/assigned-names.ts";
 import type { EndedSessions } from "../access/ended-sessions.ts";
 import type { Session } from "../access/session-cookies.ts";
 import { ApiProblem } from "../api/problems.ts";
@@ -31,6 +33,9 @@ export class SingleSignOn {
   readonly #cookies: SsoCookies;
   readonly #superUsers: ReadonlySet<string>;
   readonly #jaasUsers: ReadonlySet<string>;
+  readonly #listAdmitting = TENANTS.derive((image) =>
+    listTenants(image).filter(({ groups, isClosed }) => groups !== undefined && !isClosed),
+  );
   #provider: Promise<OpenIdProvider> | undefined;
 
   constructor(settings: OidcSettings, parts: SingleSignOnParts) {
@@ -112,7 +117,9 @@ export class SingleSignOn {
   #findObjection(user: string, groups: readonly string[] = []): string | undefined {
     const { listedUsers, listedGroups, takesOthers } = this.settings;
     if (listedUsers.has(user)) return undefined;
-    if (!takesOthers && !listedGroups.some((group) => groups.includes(group))) {
+    // An operator has assigned a tenant's groups, so they count as listed.
+    const tenants = this.#listAdmitting(this.#parts.metadata.image);
+    if (!takesOthers && !groups.some((group) => listedGroups.includes(group) || findGroupTenant(tenants, group) !== undefined)) {
       const isInDoubt = listedGroups.length > 0 && groups.includes(UNKNOWN_GROUPS);
       return `it is not among the users of this console${isInDoubt ? ", and some of its groups are unknown" : ""}`;
     }

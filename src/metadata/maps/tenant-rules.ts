@@ -38,7 +38,7 @@ export function isTenantObstructed(source: RuleSource, { resource, sets }: Confi
 
 export function findObstacle(source: RuleSource, { name, adopts }: Tenant): Obstacle | undefined {
   const prefix = toTenantPrefix(name);
-  for (const [what, principal] of listPrincipals(source))
+  for (const [what, principal] of listPrincipals(source, name))
     if (principal.startsWith(`User:${prefix}`)) return { what: `${what} ${JSON.stringify(principal)}`, isAdoptable: false };
   if (adopts === true) return undefined;
   for (const [what, each] of listNames(source))
@@ -47,7 +47,7 @@ export function findObstacle(source: RuleSource, { name, adopts }: Tenant): Obst
 }
 
 /** The layouts are those of `security/credential-store.ts`, `security/acl-store.ts` and `security/token-store.ts`. */
-function* listPrincipals(source: RuleSource): Generator<readonly [what: string, principal: string]> {
+function* listPrincipals(source: RuleSource, tenant: string): Generator<readonly [what: string, principal: string]> {
   const { USER, ACL, DELEGATION_TOKEN } = OwnResourceType;
   for (const user of source.configuredResources(USER)) yield ["a password of", `User:${user}`];
   for (const resource of source.configuredResources(ACL))
@@ -56,7 +56,8 @@ function* listPrincipals(source: RuleSource): Generator<readonly [what: string, 
     const { owner = "" } = JSON.parse(source.getConfigs(DELEGATION_TOKEN, tokenId)?.get("token") ?? "{}") as { owner?: string };
     yield ["a delegation token of", owner];
   }
-  for (const { name, admins } of listTenants(source)) for (const admin of admins) yield [`an administrator of the tenant ${name},`, admin];
+  for (const { name, admins } of listTenants(source))
+    if (name !== tenant) for (const admin of admins) yield [`an administrator of the tenant ${name},`, admin];
 }
 
 function* listNames(source: RuleSource): Generator<readonly [what: string, name: string]> {

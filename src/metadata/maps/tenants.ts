@@ -1,7 +1,7 @@
 /**
  * Tenants. The tenant `shop` has every topic, group, transactional id and user whose stored name begins with `shop.`, and each principal
- * `User:shop.NAME` is its member. An entry is JSON, so a field keeps its name and its meaning. It is never removed: a certificate or a token
- * may outlive its tenant, and must not become an ordinary user then.
+ * `User:shop.NAME` is its member. An entry is JSON, so a field keeps its name and its meaning. A deleted tenant keeps a closed entry until
+ * an operator releases its name. A certificate or a token may outlive its tenant, and must not become an ordinary user then.
  */
 import { OwnResourceType } from "../own-resources.ts";
 import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-map.ts";
@@ -13,6 +13,8 @@ export interface TenantLimits {
   readonly fetchBytesPerSecond?: number | undefined;
   /** As Kafka's `request_percentage`. */
   readonly requestPercentage?: number | undefined;
+  /** On each broker. */
+  readonly connections?: number | undefined;
 }
 
 export interface Tenant {
@@ -24,6 +26,11 @@ export interface Tenant {
   readonly isClosed: boolean;
   /** Its creation was allowed to take over topics and groups that had the prefix already. */
   readonly adopts?: boolean;
+  /** Patterns of the identity provider's groups and OAuth clients that belong to it (`security/tenants/assigned-names.ts`). */
+  readonly groups?: readonly string[];
+  readonly clients?: readonly string[];
+  /** It is also closed. Only its name is left. */
+  readonly isDeleted?: boolean;
 }
 
 export const TENANT_NAME = /^[a-z0-9]{1,32}$/;
@@ -74,7 +81,12 @@ export function findTenantOfMember(source: ConfigSource, principal: string): Ten
   return findTenantOfName(source, tryReadUserName(principal) ?? "");
 }
 
-/** In order of name. */
+/** In order of name. The deleted ones are included, because their principals must stay locked out. */
 export function listTenants(source: ResourceSource): Tenant[] {
   return [...TENANTS.resources(source)].sort().flatMap((name) => TENANTS.get(source, name) ?? []);
+}
+
+/** What users are shown: `listTenants` without the deleted ones. */
+export function listLiveTenants(source: ResourceSource): Tenant[] {
+  return listTenants(source).filter(({ isDeleted }) => isDeleted !== true);
 }

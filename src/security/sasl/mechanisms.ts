@@ -12,7 +12,7 @@ import { parseJaas } from "../jaas.ts";
 import { SCRAM_MECHANISMS } from "../scram.ts";
 import type { TokenStore } from "../token-store.ts";
 import type { MechanismFactory, Mechanisms } from "./exchange.ts";
-import { OAuthExchange } from "./oauth-exchange.ts";
+import { type ListMembers, OAuthExchange } from "./oauth-exchange.ts";
 import { PasswordHasher } from "./password-hasher.ts";
 import { PlainExchange } from "./plain-exchange.ts";
 import { ScramExchange } from "./scram-exchange.ts";
@@ -34,6 +34,7 @@ export interface Accounts {
   readonly store: CredentialStore;
   readonly tokens: TokenStore;
   readonly kerberos?: MechanismFactory | undefined;
+  readonly listMembers?: ListMembers;
 }
 
 /** GSSAPI for the listeners that have it. Undefined: none has. Rejects with a Trouble if the library, a rule or a keytab cannot be used. */
@@ -53,7 +54,7 @@ export function tryOpenKerberos({ listeners }: Pick<Config, "listeners">, getGss
 }
 
 /** Begins to read the keys of issuers. */
-export function makeMechanisms({ store, tokens, kerberos }: Accounts, config: Config, world: MechanismWorld): Mechanisms {
+export function makeMechanisms({ store, tokens, kerberos, listMembers }: Accounts, config: Config, world: MechanismWorld): Mechanisms {
   const hasher = new PasswordHasher();
   const listed = new Map(config.listeners.map(({ name, security }) => [name, readListedUsers(security?.sasl?.plainJaas ?? "")]));
   const mechanisms = new Map<string, MechanismFactory>();
@@ -63,7 +64,7 @@ export function makeMechanisms({ store, tokens, kerberos }: Accounts, config: Co
   mechanisms.set("OAUTHBEARER", ({ listener }) => {
     const checker = checkers.get(listener);
     assert(checker !== undefined, "a listener offers OAUTHBEARER without settings for it");
-    return new OAuthExchange(checker);
+    return new OAuthExchange(checker, listMembers);
   });
   if (kerberos !== undefined) mechanisms.set("GSSAPI", kerberos);
   return mechanisms;

@@ -14,14 +14,19 @@ import type { TokenChecker } from "./token-checker.ts";
 const CLIENT_FIRST = /^[ny],(?:a=([^,]*))?,\x01((?:[A-Za-z]+=[^\x01]*\x01)*)\x01$/;
 const BEARER = /^bearer +([\w.~+/=-]+)$/i;
 
+/** The members of tenants that the service account of an OAuth client is. */
+export type ListMembers = (clientId: string) => readonly string[];
+
 export class OAuthExchange implements SaslExchange {
   readonly mechanism = "OAUTHBEARER";
   readonly #checker: Pick<TokenChecker, "check">;
+  readonly #listMembers: ListMembers;
   /** Why the token was refused. */
   #refusal: string | undefined;
 
-  constructor(checker: Pick<TokenChecker, "check">) {
+  constructor(checker: Pick<TokenChecker, "check">, listMembers: ListMembers = () => []) {
     this.#checker = checker;
+    this.#listMembers = listMembers;
   }
 
   async step(clientMessage: Uint8Array): Promise<SaslStep> {
@@ -37,10 +42,14 @@ export class OAuthExchange implements SaslExchange {
       const status = isOurFault === true ? "temporarily_unavailable" : "invalid_token";
       return { kind: "refused", reason, user, message: Buffer.from(JSON.stringify({ status })) };
     }
-    const { user, groups, expiresAtMs } = verdict;
+    const { user, groups, expiresAtMs, serviceAccount } = verdict;
     if (authorizationId !== "" && decodeName(authorizationId) !== user) return fail("the client's authorization id names another user");
-    // Nobody but the issuer can take a token back, and it does not tell us.
-    return { kind: "done", message: new Uint8Array(0), principal: `User:${user}`, groups, expiresAtMs, isValid: () => true };
+    const listMembers = (): readonly string[] => (serviceAccount === undefined ? [] : this.#listMembers(serviceAccount));
+    const [member, other] = listMembers();
+    if (other !== undefined) return fail("the token's client is assigned to several tenants; an operator can remove it from one");
+    // Nobody but the issuer can take a token back, and it does not tell us. So only a change of the client's tenant ends the login.
+    const isValid = (): boolean => listMembers()[0] === member;
+    return { kind: "done", message: new Uint8Array(0), principal: `User:${member ?? user}`, groups, expiresAtMs, isValid };
   }
 }
 

@@ -7,6 +7,7 @@ import type { Clock } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { OAuthConfig } from "../../config/security/oauth-settings.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
+import { tryReadServiceAccount } from "./service-account.ts";
 import type { SigningKeys } from "./signing-keys.ts";
 import { admitGroups, readGroups } from "./token-groups.ts";
 
@@ -14,7 +15,14 @@ import { admitGroups, readGroups } from "./token-groups.ts";
 const ALGORITHMS = "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519".split(" ");
 
 export type TokenVerdict =
-  | { readonly kind: "valid"; readonly user: string; readonly groups?: readonly string[] | undefined; readonly expiresAtMs: number }
+  | {
+      readonly kind: "valid";
+      readonly user: string;
+      readonly groups?: readonly string[] | undefined;
+      readonly expiresAtMs: number;
+      /** The id of the OAuth client, if the token is its own. */
+      readonly serviceAccount?: string | undefined;
+    }
   | {
       readonly kind: "refused";
       /** One of few texts, for the log and the client. */
@@ -58,7 +66,13 @@ export class TokenChecker {
       const groups = admitGroups(`User:${user}`, readGroups([payload], groupClaims), logger);
       const expiresAtMs = (payload.exp ?? 0) * 1000;
       // One that is accepted because clocks differ lasts as long as it is accepted. Else the client would come back with it at once.
-      return { kind: "valid", user, groups, expiresAtMs: expiresAtMs > nowMs ? expiresAtMs : expiresAtMs + clockSkewSeconds * 1000 };
+      return {
+        kind: "valid",
+        user,
+        groups,
+        serviceAccount: tryReadServiceAccount(payload),
+        expiresAtMs: expiresAtMs > nowMs ? expiresAtMs : expiresAtMs + clockSkewSeconds * 1000,
+      };
     } catch (error) {
       if (error instanceof Trouble) return { kind: "refused", reason: error.message, isOurFault: true };
       // A key that the runtime cannot use, such as a short one.

@@ -6,6 +6,7 @@ import { findTenantOfMember } from "../../metadata/maps/tenants.ts";
 export function findLoginObjection(image: ConfigSource, hasAuthorizer: boolean, principal: string): string | undefined {
   const tenant = findTenantOfMember(image, principal);
   if (tenant === undefined) return undefined;
+  if (tenant.isDeleted === true) return `the tenant ${tenant.name} was deleted; ask an operator for another user`;
   if (tenant.isClosed) return `the tenant ${tenant.name} is closed; an operator can reopen it`;
   // Only the authorizer keeps a member inside its tenant.
   return hasAuthorizer ? undefined : "this broker serves no members of tenants, because it has no authorizer.class.name";

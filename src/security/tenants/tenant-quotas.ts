@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";
-import { listTenants, TENANTS, type TenantLimits, tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
+import { listLiveTenants, TENANTS, type TenantLimits, tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import { TENANT_QUOTAS, TenantPacer, type TenantQuota } from "./tenant-pacer.ts";
 
@@ -22,10 +22,11 @@ export interface TenantUse {
 export class TenantQuotas {
   readonly #clock: Clock;
   readonly #metadata: { readonly image: MapSource };
-  /** Tenants are never removed. */
   readonly #uses = new Map<string, TenantUse>();
   readonly #refresh = TENANTS.derive((image) => {
-    const tenants = listTenants(image);
+    const tenants = listLiveTenants(image);
+    const names = new Set(tenants.map(({ name }) => name));
+    for (const name of this.#uses.keys()) if (!names.has(name)) this.#uses.delete(name);
     for (const { name, limits } of tenants) this.#uses.getOrInsertComputed(name, () => this.#makeUse(name)).limits = limits;
     return { limitsRequestTime: tenants.some(({ limits }) => limits.requestPercentage !== undefined) };
   });

@@ -83,7 +83,15 @@ function explainAdmins(tenant: string, { addAdmins = [] }: TenantSettings): read
   );
 }
 
-function toSettings({ admin, removeAdmin = [], partitions, produceRate, fetchRate, requestPercentage, ...flags }: TenantFlags): TenantSettings {
+function toSettings({
+  admin,
+  removeAdmin = [],
+  partitions,
+  produceRate,
+  fetchRate,
+  requestPercentage,
+  ...flags
+}: TenantFlags): TenantSettings {
   const toGroups = (words: readonly string[] = []) => words.map((word) => word.replace(/^Group:/, ""));
   const limit = (text: string | undefined, parse: (text: string) => number) =>
     text === undefined ? undefined : text === "none" ? null : parse(text);
@@ -95,7 +103,15 @@ function toSettings({ admin, removeAdmin = [], partitions, produceRate, fetchRat
     connections: limit(flags.connections, parseCount("--connections")),
   };
   const given = Object.fromEntries(Object.entries(limits).filter(([, value]) => value !== undefined));
-  return { addAdmins: admin.map(toPrincipal), removeAdmins: removeAdmin.map(toPrincipal), addGroups: toGroups(flags.group), removeGroups: toGroups(flags.removeGroup), addClients: flags.client ?? [], removeClients: flags.removeClient ?? [], limits: given };
+  return {
+    addAdmins: admin.map(toPrincipal),
+    removeAdmins: removeAdmin.map(toPrincipal),
+    addGroups: toGroups(flags.group),
+    removeGroups: toGroups(flags.removeGroup),
+    addClients: flags.client ?? [],
+    removeClients: flags.removeClient ?? [],
+    limits: given,
+  };
 }
 
 function parseRate(option: string): (text: string) => number {

@@ -18,7 +18,12 @@ function withSettings(command: Command): Command {
     .option("--fetch-rate <bytes>", "bytes per second that the tenant may read from each broker, or none")
     .option("--request-percentage <percent>", "its share of each broker's request time, or none")
     .option("--connections <count>", "the maximum number of its connections to each broker, or none")
-    .option("--group <name>", "a group of single sign-on, or PREFIX*, to which its administrators may grant roles; can be repeated", collect, [])
+    .option(
+      "--group <name>",
+      "a group of single sign-on, or PREFIX*, to which its administrators may grant roles; can be repeated",
+      collect,
+      [],
+    )
     .option("--client <id>", "an OAuth client, or PREFIX*, whose service account becomes a member; can be repeated", collect, []);
 }
 

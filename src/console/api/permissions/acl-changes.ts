@@ -3,12 +3,13 @@
 import { createAcls, deleteAcls, everythingOf, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
-import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
+import { type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { type Acl, matchesAcl } from "../../../security/acl.ts";
 import { parseAclHost } from "../../../security/acl-host.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
-import { narrowToTenant, tryReadAclTenant, tryReadPrincipalTenant } from "../../../security/tenants/tenant-acls.ts";
+import { findAclTenant, findPrincipalTenant } from "../../../security/tenants/assigned-names.ts";
+import { narrowToTenant } from "../../../security/tenants/tenant-acls.ts";
 import { toWho } from "../../users/http-user.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
@@ -19,13 +20,15 @@ import type { AclChange, AclRow } from "./permission-schemas.ts";
 export const toRow = (acl: Acl): AclRow => rowOf(acl) as AclRow;
 
 /** What the handler stores for an administrator of these tenants. It rejects the same ACLs, but a dry run does not reach it. */
-function keepInside(tenants: readonly string[], kind: "add" | "remove", given: Acl): Acl {
-  const tenant = tenants.find((name) => name === tryReadPrincipalTenant(given.principal));
+function keepInside(administered: readonly Tenant[], kind: "add" | "remove", given: Acl): Acl {
+  const tenants = administered.map(({ name }) => name);
+  const tenant = tenants.find((name) => name === findPrincipalTenant(administered, given.principal));
   const acl = tenant !== undefined && kind === "add" ? narrowToTenant(given, tenant) : given;
-  if (tenant !== undefined && tryReadAclTenant(acl) === tenant) return acl;
+  if (tenant !== undefined && findAclTenant(administered, acl) === tenant) return acl;
   const prefixes = tenants.map((name) => JSON.stringify(toTenantPrefix(name))).join(" or ");
+  const forGroup = isGroup(given.principal) ? ". You can also allow a group that an operator has added to the tenant's groups" : "";
   throw new ApiProblem(403, "cluster-authorization-failed", "a tenant's administrator changes only the ACLs inside the tenant", {
-    remedy: `the names of the resource and of the user or group must both begin with ${prefixes}`,
+    remedy: `the names of the resource and of the user or group must both begin with ${prefixes}${forGroup}`,
   });
 }
 
@@ -36,9 +39,7 @@ export async function changeAcls(
   choose: (present: readonly Acl[]) => readonly Acl[],
 ): Promise<AclChange> {
   const before = await findAcls(scope.kafka, [everythingOf(null)]);
-  const tenants = mayOnCluster(scope, Operation.ALTER)
-    ? []
-    : scope.services.authorizer.listAdministered(toWho(scope.user)).map(({ name }) => name);
+  const tenants = mayOnCluster(scope, Operation.ALTER) ? [] : scope.services.authorizer.listAdministered(toWho(scope.user));
   const changed = tenants.length === 0 ? choose(before) : choose(before).map((acl) => keepInside(tenants, kind, acl));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
   const settings = readAuthorizerSettings(scope.services.config);

@@ -13,7 +13,7 @@ import { matches, takePage } from "../paging.ts";
 import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
 import { readTenantStats } from "../stats/read-stats.ts";
-import { AdoptionPlan, NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
+import { AdoptionPlan, DeletionQuery, NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 
 const CHANGED = { 200: answers(Tenant, "All running brokers have applied the change."), ...PROBLEMS };
 
@@ -129,7 +129,12 @@ function addDeletion(api: ApiRouter): void {
   );
 }
 
-const show = (tenant: TenantReport): Tenant => ({ ...tenant, admins: [...tenant.admins], groups: [...tenant.groups], clients: [...tenant.clients] });
+const show = (tenant: TenantReport): Tenant => ({
+  ...tenant,
+  admins: [...tenant.admins],
+  groups: [...tenant.groups],
+  clients: [...tenant.clients],
+});
 
 const change = async (scope: Scope, question: TenantRequest): Promise<Tenant> => show((await ask(scope, question))[0]!);
 
@@ -140,8 +145,8 @@ const STATUSES: Statuses = [
 ];
 
 /** It is not retried, because a creation without a response may have taken effect. */
-async function ask({ kafka }: Scope, question: TenantRequest): Promise<readonly TenantReport[]> {
-  return show((await askTenants(kafka, question).catch(throwProblem))[0]!);
+function ask({ kafka }: Scope, question: TenantRequest): Promise<readonly TenantReport[]> {
+  return askTenants(kafka, question).catch(throwProblem);
 }
 
 /** These replace the remedies that name options of `weir`. */

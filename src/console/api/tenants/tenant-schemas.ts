@@ -59,7 +59,9 @@ export const DeletionQuery = z.object({
   releaseName: z
     .enum(["true", "false"])
     .default("false")
-    .describe("Whether the name becomes free, also that of a deleted tenant. Its certificates and tokens are then those of ordinary users."),
+    .describe(
+      "Whether the name becomes free, also that of a deleted tenant. Its certificates and tokens are then those of ordinary users.",
+    ),
 });
 
 const SomeLimits = z.strictObject(LIMITS).partial().openapi(ABOUT_LIMITS);
@@ -89,5 +91,13 @@ export const AdoptionPlan = z
 export type AdoptionPlan = z.infer<typeof AdoptionPlan>;
 
 export const TenantChange = z
-  .strictObject({ addAdmins: Admins.default([]), removeAdmins: Admins.default([]), addGroups: Patterns, removeGroups: Patterns, addClients: Patterns, removeClients: Patterns, limits: SomeLimits.default({}) })
+  .strictObject({
+    addAdmins: Admins.default([]),
+    removeAdmins: Admins.default([]),
+    addGroups: Patterns,
+    removeGroups: Patterns,
+    addClients: Patterns,
+    removeClients: Patterns,
+    limits: SomeLimits.default({}),
+  })
   .openapi("TenantChange");

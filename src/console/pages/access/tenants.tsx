@@ -205,7 +205,8 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
     errors.submit([...(tenant ? [] : ["name"]), ...LIMITS.map((limit) => `limits.${limit.name}`)], async () => {
       const [admins, limits] = [typedAdmins.map(toPrincipal), Object.fromEntries(readChangedLimits())];
       const [groups, clients] = [splitLines(groupLines), splitLines(clientLines)];
-      if (tenant === undefined) await api("/tenants", { body: { name: name.trim(), admins, groups, clients, limits, adopt, acceptConflicts } });
+      if (tenant === undefined)
+        await api("/tenants", { body: { name: name.trim(), admins, groups, clients, limits, adopt, acceptConflicts } });
       else {
         const body = {
           addAdmins: without(admins, tenant.admins),
@@ -265,8 +266,22 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
         onChange={setAdminLines}
       />
       <div class="field-row">
-        <TextArea label="Groups of single sign-on" rows={2} mono hint="One a line, or PREFIX*. The tenant may grant roles to them." value={groupLines} onChange={setGroupLines} />
-        <TextArea label="OAuth clients" rows={2} mono hint="One id a line, or PREFIX*. Their service accounts are members." value={clientLines} onChange={setClientLines} />
+        <TextArea
+          label="Groups of single sign-on"
+          rows={2}
+          mono
+          hint="One a line, or PREFIX*. The tenant may grant roles to them."
+          value={groupLines}
+          onChange={setGroupLines}
+        />
+        <TextArea
+          label="OAuth clients"
+          rows={2}
+          mono
+          hint="One id a line, or PREFIX*. Their service accounts are members."
+          value={clientLines}
+          onChange={setClientLines}
+        />
       </div>
       <div class="field-row">{LIMITS.slice(0, 2).map(showLimit)}</div>
       <div class="field-row">{LIMITS.slice(2, 4).map(showLimit)}</div>

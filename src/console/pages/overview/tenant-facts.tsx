@@ -1,7 +1,7 @@
 /** The usage and limits of a tenant, which its members see instead of the cluster's facts. */
 import type { TenantList } from "../../api/tenants/tenant-schemas.ts";
 import { Admins } from "../access/tenants.tsx";
-import { Await, Card, Facts, formatByteRate, formatDollars, formatInteger, useApi } from "../kit/kit.ts";
+import { Await, Card, Facts, formatByteRate, formatDollars, formatInteger, UserText, useApi } from "../kit/kit.ts";
 
 const atEachBroker = (limit: string | false): string => (limit ? `${limit} at each broker` : "None");
 
@@ -24,6 +24,9 @@ export function TenantFacts({ name }: { name: string }) {
                   ["Produce limit", atEachBroker(limits.produceBytesPerSecond !== null && formatByteRate(limits.produceBytesPerSecond))],
                   ["Fetch limit", atEachBroker(limits.fetchBytesPerSecond !== null && formatByteRate(limits.fetchBytesPerSecond))],
                   ["Request time limit", atEachBroker(limits.requestPercentage !== null && `${limits.requestPercentage} %`)],
+                  ["Connection limit", atEachBroker(limits.connections !== null && formatInteger(limits.connections))],
+                  ["Groups of single sign-on", <UserText key="groups" text={tenant.groups.join(", ") || "None"} />],
+                  ["OAuth clients", <UserText key="clients" text={tenant.clients.join(", ") || "None"} />],
                   ["Administrators", <Admins key="admins" tenant={{ ...tenant, limits }} />],
                 ]}
               />

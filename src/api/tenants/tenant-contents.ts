@@ -1,0 +1,36 @@
+/** Finds what keeps a tenant from being deleted. Groups are not in the metadata log, so the client looks for those. */
+import { findObstacle } from "../../metadata/maps/tenant-rules.ts";
+import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
+import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
+import { readAcls } from "../../security/acl-store.ts";
+import { refuse } from "../own/tenant-checks.ts";
+import type { ApiServices } from "../services.ts";
+
+const REMEDY = "Delete its topics with --purge, its groups, subjects, users, ACLs and delegation tokens, and remove its OAuth clients.";
+
+/** Undefined: the tenant is empty. */
+export async function findContents({ metadata, registry, config }: ApiServices, tenant: Tenant): Promise<TenantAnswer | undefined> {
+  const { image } = metadata;
+  const { name, clients: [client] = [] } = tenant;
+  const has = (what: string) => refuse("tenant-not-empty", `The tenant ${name} is not empty. It has ${what}.`, REMEDY);
+  // Its tokens would become those of an ordinary user.
+  if (client !== undefined) return has(`the OAuth client ${JSON.stringify(client)}`);
+  const obstacle = findObstacle(image, { ...tenant, adopts: false });
+  if (obstacle !== undefined) return has(obstacle.what);
+  // A later tenant of this name would inherit them.
+  const prefix = toTenantPrefix(name);
+  const isOwn = (text: string): boolean => text.replace(/^(?:User|Group):/, "").startsWith(prefix);
+  const acl = Iterator.from(readAcls(image)).find(({ resourceName, principal }) => isOwn(resourceName) || isOwn(principal));
+  if (acl !== undefined) return has(`an ACL of ${JSON.stringify(acl.principal)} on ${JSON.stringify(acl.resourceName)}`);
+  if (image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return undefined;
+  for (const start of [`:.${name}:`, prefix]) {
+    const target = `/subjects?deleted=true&subjectPrefix=${start}`;
+    const { status, body } = await registry.ask({ method: "GET", target, body: new Uint8Array() }, "broker");
+    if (status !== 200) return refuse("registry-unavailable", `The schema registry cannot list the subjects ${start}*.`, "Try again.");
+    const subjects: readonly string[] = JSON.parse(Buffer.from(body).toString());
+    const subject = subjects.find((each) => each.startsWith(":") || /-(?:key|value)$/.test(each));
+    if (subject !== undefined) return has(`the subject ${JSON.stringify(subject)}, which must be deleted permanently`);
+  }
+  return undefined;
+}

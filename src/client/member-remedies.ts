@@ -1,0 +1,49 @@
+/** Replaces the remedies that a member of a tenant cannot follow, for the commands and the console. */
+import type { TenantReport } from "../protocol/tenants/tenant-call.ts";
+import type { Need } from "./plain-errors.ts";
+
+export interface MemberRefusal {
+  readonly code: string;
+  readonly remedy?: string | undefined;
+  /** The permissions that are missing, where they are known. */
+  readonly missing?: readonly Need[] | undefined;
+}
+
+const TRY_AGAIN = "try again; if it lasts, tell an operator of the cluster";
+/** By code. The usual remedies of these need a broker's settings, its log or the cluster's health. */
+const FOR_OPERATORS: Readonly<Record<string, string>> = {
+  "topic-deletion-disabled": "ask an operator of the cluster to set delete.topic.enable=true",
+  "delegation-token-auth-disabled": "ask an operator of the cluster to set delegation.token.secret.key",
+  "request-timed-out": `a change can still take effect, so look before you ${TRY_AGAIN}`,
+  "leader-not-available": TRY_AGAIN,
+  "not-leader-or-follower": TRY_AGAIN,
+  "coordinator-not-available": TRY_AGAIN,
+  "not-coordinator": TRY_AGAIN,
+  "not-controller": TRY_AGAIN,
+  "internal-error": "tell an operator of the cluster, who finds the reason in the log event request.failed",
+};
+
+export const dependsOnMembership = (code: string): boolean => code.endsWith("-authorization-failed") || Object.hasOwn(FOR_OPERATORS, code);
+
+export function findMemberRemedy(
+  tenant: Pick<TenantReport, "name" | "admins">,
+  { code, remedy, missing = [] }: MemberRefusal,
+): string | undefined {
+  if (!code.endsWith("-authorization-failed")) return Object.hasOwn(FOR_OPERATORS, code) ? FOR_OPERATORS[code] : remedy;
+  const prefix = `${tenant.name}.`;
+  const admins = tenant.admins.slice(0, 3).map((admin) => admin.replace(/^User:/, ""));
+  const admin = admins.length === 0 ? "an operator of the cluster" : `an administrator of the tenant ${tenant.name} (${admins.join(", ")})`;
+  const [, , outside] = missing.find(([, , name]) => name !== undefined && !name.startsWith(prefix)) ?? [];
+  if (outside !== undefined) {
+    const ask = "For a name of others, ask its owner or an operator of the cluster";
+    return `the names of your tenant begin with "${prefix}" here, as in ${prefix}${outside}. ${ask}`;
+  }
+  if (remedy !== undefined && !remedy.startsWith("ask an administrator ")) return remedy;
+  // Kafka rejects a producer id in the name of the cluster, although a permission on a topic is missing.
+  if (code === "cluster-authorization-failed" && remedy?.includes(" on the topic") !== true) {
+    const inside = `The users and ACLs that begin with "${prefix}" are managed by ${admin}`;
+    return `ask an operator of the cluster to do it, because no ACL gives a member of a tenant a permission on the cluster. ${inside}`;
+  }
+  const ask = (remedy ?? "ask an administrator for an ACL that allows it").replace("an administrator", () => admin);
+  return missing.length > 0 ? ask : `check that the name begins with "${prefix}", and then ${ask}`;
+}

@@ -1,0 +1,73 @@
+/**
+ * Selects what members and administrators of tenants get from /metrics: the lag and the offsets of the groups and topics that they may
+ * describe, and the metrics of their tenants. A metric must be listed here to be shown, so a new one cannot reveal the load of others.
+ */
+import type { Clock } from "../base/clock.ts";
+import { Turns } from "../base/turns.ts";
+
+export interface TenantView {
+  readonly tenants: readonly string[];
+  mayDescribe(kind: "group" | "topic", name: string): boolean;
+}
+
+interface Family {
+  readonly head: string[];
+  readonly samples: { readonly line: string; readonly labels: ReadonlyMap<string, string> }[];
+}
+
+const SHOWN = /^(?:# (?:HELP|TYPE) )?(kafka_consumergroup_\w+|kafka_topic_partition\w+|weir_group_lag_\w+|weir_tenant_\w+)[ {]/;
+const LABEL = /(\w+)="((?:[^"\\]|\\.)*)"/gs;
+/** All tenants share one rendering for this long. Otherwise each scraper would cost the broker as much as the operator's. */
+const FRESH_MS = 5_000;
+
+export class TenantScrapes {
+  readonly #clock: Clock;
+  readonly #render: () => Promise<string>;
+  #families: Promise<readonly Family[]> | undefined;
+  #staleFromMs = 0;
+
+  constructor(clock: Clock, render: () => Promise<string>) {
+    this.#clock = clock;
+    this.#render = render;
+  }
+
+  async render(view: TenantView): Promise<string> {
+    if (this.#families === undefined || this.#clock.monotonicMs() >= this.#staleFromMs) {
+      this.#staleFromMs = Number.POSITIVE_INFINITY;
+      this.#families = this.#parse().finally(() => (this.#staleFromMs = this.#clock.monotonicMs() + FRESH_MS));
+    }
+    const families = await this.#families;
+    const turns = new Turns(this.#clock, "a scrape of /metrics");
+    let text = "";
+    for (const { head, samples } of families) {
+      const lines = samples.filter(({ labels }) => isVisible(view, labels)).map(({ line }) => line);
+      if (lines.length > 0) text += `${[...head, ...lines].join("\n")}\n`;
+      if (turns.isOver) await turns.next();
+    }
+    return text;
+  }
+
+  async #parse(): Promise<readonly Family[]> {
+    const lines = (await this.#render()).split("\n");
+    const turns = new Turns(this.#clock, "a scrape of /metrics");
+    const families = new Map<string, Family>();
+    for (const line of lines) {
+      const name = SHOWN.exec(line)?.[1];
+      if (name === undefined) continue;
+      const { head, samples } = families.getOrInsertComputed(name, () => ({ head: [], samples: [] }));
+      if (line.startsWith("#")) head.push(line);
+      else samples.push({ line, labels: new Map(line.matchAll(LABEL).map(([, key = "", value = ""]) => [key, unquote(value)])) });
+      if (turns.isOver) await turns.next();
+    }
+    return [...families.values()];
+  }
+}
+
+const unquote = (value: string): string => value.replace(/\\(.)/gs, (_, escaped: string) => (escaped === "n" ? "\n" : escaped));
+
+function isVisible({ tenants, mayDescribe }: TenantView, labels: ReadonlyMap<string, string>): boolean {
+  const [tenant, group, topic] = [labels.get("tenant"), labels.get("consumergroup"), labels.get("topic")];
+  if (tenant !== undefined) return tenants.includes(tenant);
+  if (group === undefined) return topic !== undefined && mayDescribe("topic", topic);
+  return mayDescribe("group", group) && (topic === undefined || mayDescribe("topic", topic));
+}

@@ -1,0 +1,83 @@
+/**
+ * Limits the connections of each tenant on this broker. A connection counts from its authentication, which tells the tenant.
+ *
+ * Without a limit, a tenant loses connections only while the broker is full, and only if it has more than half of them. With
+ * `max.connections=1000`, its 999 connections stay, and the next one is closed. If another client takes that last place, the tenant's
+ * connection that has been idle for longest is closed. So a place is always free for others.
+ */
+import type { Tenant } from "../metadata/maps/tenants.ts";
+
+interface Counted {
+  readonly principal: string;
+  readonly listenerName: string;
+  readonly lastActiveMs: number;
+}
+
+/** A limit that is reached. */
+export interface FullLimit {
+  readonly connections: number;
+  /** Undefined: the limit is that of the whole broker. */
+  readonly listener?: string;
+}
+
+export class TenantConnections<Connection extends Counted> {
+  findTenant: (principal: string) => Tenant | undefined = () => undefined;
+  readonly #findFull: (listener: string) => FullLimit | undefined;
+  readonly #byTenant = new Map<string, Set<Connection>>();
+  readonly #tenants = new Map<Connection, string>();
+
+  constructor(findFull: (listener: string) => FullLimit | undefined) {
+    this.#findFull = findFull;
+  }
+
+  /** Why the principal cannot have another connection now. */
+  findRefusal(principal: string, listener: string): string | undefined {
+    const tenant = this.findTenant(principal);
+    if (tenant === undefined) return undefined;
+    const { name, limits } = tenant;
+    if ((this.#byTenant.get(name)?.size ?? 0) >= (limits.connections ?? Number.POSITIVE_INFINITY))
+      return `the tenant ${name} has reached its limit of ${limits.connections} connections on this broker`;
+    const full = this.#findFull(listener);
+    return full !== undefined && this.#holdsMost(name, full, 1) ? describeCrowding(name) : undefined;
+  }
+
+  /** For each connection whose principal is known. Returns the connection to close, which may be this one. */
+  admit(connection: Connection): { readonly closed: Connection; readonly message: string } | undefined {
+    const { principal, listenerName } = connection;
+    const message = this.findRefusal(principal, listenerName);
+    if (message !== undefined) return { closed: connection, message };
+    const own = this.findTenant(principal)?.name;
+    if (own !== undefined) {
+      this.#byTenant.getOrInsertComputed(own, () => new Set()).add(connection);
+      this.#tenants.set(connection, own);
+    }
+    const full = this.#findFull(listenerName);
+    const largest = full && this.#byTenant.keys().find((name) => this.#holdsMost(name, full, 0));
+    if (full === undefined || largest === undefined) return undefined;
+    const closed = this.#list(largest, full).reduce((idlest, each) => (each.lastActiveMs < idlest.lastActiveMs ? each : idlest));
+    this.forget(closed);
+    return { closed, message: describeCrowding(largest) };
+  }
+
+  forget(connection: Connection): void {
+    const tenant = this.#tenants.get(connection);
+    if (tenant === undefined) return;
+    this.#tenants.delete(connection);
+    const left = this.#byTenant.get(tenant);
+    left?.delete(connection);
+    if (left?.size === 0) this.#byTenant.delete(tenant);
+  }
+
+  #holdsMost(tenant: string, full: FullLimit, added: number): boolean {
+    const isMost = (count: number): boolean => 2 * (count + added) > full.connections;
+    return isMost(this.#byTenant.get(tenant)?.size ?? 0) && (full.listener === undefined || isMost(this.#list(tenant, full).length));
+  }
+
+  #list(tenant: string, { listener }: FullLimit): Connection[] {
+    return [...(this.#byTenant.get(tenant) ?? [])].filter(({ listenerName }) => (listener ?? listenerName) === listenerName);
+  }
+}
+
+function describeCrowding(tenant: string): string {
+  return `the tenant ${tenant} has more than half of the connections of this broker, which is full`;
+}
