@@ -225,7 +225,7 @@ function explainDenial(circumstances: Circumstances, type: AclResource, subjectN
   if (denial.isOutsideTenant) {
     const remedy = isCluster
       ? "No ACL can allow it. Turn off that feature of the client, or ask an operator to do it."
-      : "Use a name inside the tenant. Weir's commands and the HTTP API need its prefix.";
+      : "Use a name inside the tenant. Weir's commands and the HTTP API need its prefix. A topic of another tenant can be read if its owner shares it.";
     return { reason: `${principal} is a member of a tenant, which does not allow ${operation} on ${resource}`, remedy };
   }
   // Metadata comes first for producers and consumers alike, and DESCRIBE alone would only lead to the next denial.

@@ -36,8 +36,9 @@ function explainSharing(image: ImageView, { operation, patternType, resourceName
   if (!isSharedOperation(operation))
     return `A tenant shares a topic only for reading. Allow READ or DESCRIBE instead of ${nameOf(Operation, operation)}.`;
   if (!allows(image, "sharedTopics")) return describeFormatNeed("sharedTopics", "A topic that is shared with another tenant");
-  const closed = [owner, reader].find((name) => TENANTS.get(image, name)?.isClosed);
-  if (closed !== undefined) return `The tenant ${closed} is closed. An operator opens it with: weir tenant reopen ${closed}`;
+  const closed = [owner, reader].map((name) => TENANTS.get(image, name)).find((tenant) => tenant?.isClosed);
+  if (closed?.isDeleted) return `The tenant ${closed.name} was deleted.`;
+  if (closed !== undefined) return `The tenant ${closed.name} is closed. An operator opens it with: weir tenant reopen ${closed.name}`;
   // A subject that is not named after a topic follows the ACLs of `TENANT.subject:NAME`.
   if (patternType === PatternType.PREFIXED || resourceName.startsWith(`${toTenantPrefix(owner)}subject:`)) return undefined;
   if (image.getTopic(resourceName) === undefined)

@@ -1,6 +1,8 @@
 /** A topic that the tenant `bank` shares with the tenant `shop`. `boundary.test.ts` sends every API. */
 
 import { expect, test } from "bun:test";
+import type { RequestContext } from "../../../../src/api/handler.ts";
+import { CLIENTS_SERVICE } from "../../../../src/api/own/clients-report.ts";
 import { readSubscription } from "../../../../src/protocol/consumer-protocol.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../../src/protocol/messages/consumer-group-heartbeat.ts";
@@ -16,6 +18,7 @@ import { type Acl, PatternType, Permission } from "../../../../src/security/acl.
 import { ACLS } from "../../../../src/security/acl-store.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { drive } from "../../controller/cluster-harness.ts";
+import { makeApplication, makeClientError, makeClientTopic } from "../../support/applications.ts";
 import { topicAcl } from "../../support/registry-guards.ts";
 import { OPERATOR, startTenants } from "./tenant-harness.ts";
 
@@ -160,4 +163,15 @@ test("a classic consumer joins for its other topics if one of them is not shared
   });
   const { members } = await drive(api.clock, as("User:shop.alice")(joinGroupApi, 3, request));
   expect(readSubscription(members[0]!.metadata)?.topics).toEqual(["own", SHOWN]);
+});
+
+test("the owner's administrator sees who reads a shared topic, and nothing else of that application", async () => {
+  const { api, grant } = await start();
+  const topics = [makeClientTopic(LOANS), makeClientTopic("shop.own")];
+  const applications = [makeApplication({ principal: "User:shop.bob", clientId: "reader", topics, errors: [makeClientError({})] })];
+  Object.assign(api.services, { applications: { report: () => ({ applications, forgottenCount: 0 }) } });
+  const ask = () => CLIENTS_SERVICE.answer(api.services, {}, { apiName: "", connection: { principal: OWNER, host: "" } } as RequestContext);
+  expect(ask()).toMatchObject({ applications: [] });
+  await grant(OWNER, topicAcl("shop.bob", READ, LOANS));
+  expect(ask()).toMatchObject({ applications: [{ clientId: "reader", topics: [{ name: LOANS }], addresses: [], errors: [] }] });
 });
