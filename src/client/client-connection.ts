@@ -16,12 +16,11 @@ import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { type ApiVersionsResponse, apiVersionsApi, newApiVersionsRequest } from "../protocol/messages/api-versions.ts";
 import { readResponseHeader, writeRequestHeader } from "../protocol/messages/headers.ts";
-import { Reader } from "../protocol/reader.ts";
 import { STORED_NAMES } from "../protocol/tenants/name-prefix.ts";
-import { Writer } from "../protocol/writer.ts";
 import { logIn } from "./client-login.ts";
 import type { ClientLogin } from "./client-mechanisms.ts";
 import { connectionTrouble, RequestTimeout } from "./client-troubles.ts";
+import { openReader, openWriter, prefixResponse, shortenRequest } from "./prefixed-names.ts";
 
 export interface Place {
   readonly host: string;
@@ -42,6 +41,8 @@ export interface ConnectionOptions {
   readonly requestTimeoutMs: number;
   /** If the login is a member of a tenant, it sees that tenant as other Kafka clients do. Otherwise it asks for stored names. */
   readonly usesShortNames?: boolean;
+  /** The caller puts it before the cluster's names of topics, groups and transactional ids (`prefixed-names.ts`). */
+  readonly namePrefix?: string;
   /** Rewords the Trouble of a `request`, for a user who is not at the command line. */
   readonly reword?: (trouble: Trouble) => Trouble;
   /** Called for each request. The result is disposed when the request ends. */
@@ -161,7 +162,7 @@ export class ClientConnection {
     const version = this.pickVersion(api, bounds);
     const body = typeof message === "function" ? (message as (version: number) => Request)(version) : message;
     const correlationId = this.#nextCorrelationId();
-    const frame = await this.#exchange(encode(api, version, body, correlationId, this.#options.clientId), extraWaitMs, sendInTurn);
+    const frame = await this.#exchange(encode(api, version, body, correlationId, this.#options), extraWaitMs, sendInTurn);
     return this.#decode(api, version, frame, correlationId);
   }
 
@@ -172,7 +173,7 @@ export class ClientConnection {
   async sendOnly<Request, Response>(api: ApiDefinition<Request, Response>, message: Request, bounds: VersionBounds = {}): Promise<void> {
     const version = this.pickVersion(api, bounds);
     if (this.#isClosed) throw connectionTrouble(formatPlace(this.place), "the connection is closed");
-    const frame = encode(api, version, message, this.#nextCorrelationId(), this.#options.clientId);
+    const frame = encode(api, version, message, this.#nextCorrelationId(), this.#options);
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const send = (): void => {
       this.#send(frame);
@@ -269,12 +270,12 @@ export class ClientConnection {
 
   /** A broker that does not know our version answers UNSUPPORTED_VERSION in version 0, and is asked again in that. */
   async #negotiate(): Promise<ApiVersionsResponse> {
-    const { clientId, softwareVersion, usesShortNames = false } = this.#options;
+    const { softwareVersion, usesShortNames = false } = this.#options;
     for (const version of API_VERSIONS_TRIES) {
       const message = newApiVersionsRequest({ clientSoftwareName: "weir", clientSoftwareVersion: softwareVersion });
       if (!usesShortNames && version >= apiVersionsApi.flexibleFrom) message.unknownTaggedFields = STORED_NAMES.write(null);
       const correlationId = this.#nextCorrelationId();
-      const frame = await this.#exchange(encode(apiVersionsApi, version, message, correlationId, clientId), 0, ({ send }) => send());
+      const frame = await this.#exchange(encode(apiVersionsApi, version, message, correlationId, this.#options), 0, ({ send }) => send());
       const isUnsupported = frame.length >= 6 && ((frame[4] ?? 0) << 8) + (frame[5] ?? 0) === ErrorCodes.UNSUPPORTED_VERSION;
       if (isUnsupported && version !== 0) continue;
       const answer = this.#decode(apiVersionsApi, version, frame, correlationId);
@@ -308,11 +309,12 @@ export class ClientConnection {
 
   #decode<Request, Response>(api: ApiDefinition<Request, Response>, version: number, frame: Uint8Array, correlationId: number): Response {
     try {
-      const reader = new Reader(frame);
+      const { namePrefix = "" } = this.#options;
+      const reader = openReader(frame, namePrefix);
       const header = readResponseHeader(reader, api.responseHeaderVersion(version));
       if (header.correlationId !== correlationId)
         throw new Error(`expected correlation id ${correlationId}, received ${header.correlationId}`);
-      return api.readResponse(reader, version);
+      return prefixResponse(api.key, api.readResponse(reader, version), namePrefix);
     } catch (error) {
       const detail = messageOf(error);
       this.close();
@@ -417,12 +419,12 @@ function encode<Request, Response>(
   version: number,
   message: Request,
   correlationId: number,
-  clientId: string,
+  { clientId, namePrefix = "" }: ConnectionOptions,
 ): Uint8Array {
-  const writer = new Writer();
+  const writer = openWriter(namePrefix);
   const header = { requestApiKey: api.key, requestApiVersion: version, correlationId, clientId };
   writeRequestHeader(writer, header, api.requestHeaderVersion(version));
-  api.writeRequest(writer, message, version);
+  api.writeRequest(writer, shortenRequest(api.key, message, namePrefix), version);
   const body = writer.toBytes();
   const frame = Buffer.allocUnsafe(4 + body.length);
   frame.writeInt32BE(body.length, 0);

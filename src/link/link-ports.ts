@@ -6,12 +6,12 @@ import type { LinkedGroupStatus, LinkProblem } from "../protocol/links/link-repo
 import type { StreamId } from "../storage/types.ts";
 
 /** A link that does not exist yet has no cluster id. */
-export type SourceAddress = Pick<Link, "name" | "from"> & { readonly sourceClusterId?: string };
+export type SourceAddress = Pick<Link, "name" | "from" | "tenant"> & { readonly sourceClusterId?: string };
 
 export interface Sources {
   /**
    * A client with connections of its own, which the caller closes. It does not retry. Each of its connections is checked for the source's
-   * cluster id. Throws a Trouble if the link's file cannot be used.
+   * cluster id. It uses the names of this cluster, with the prefix of the link's tenant. Throws a Trouble if the link's file cannot be used.
    */
   open(source: SourceAddress): KafkaClient;
 }

@@ -1,18 +1,22 @@
 /** A broker's services for cluster links. `broker/links/wire-links.ts` constructs them, and handlers use `ApiServices.links`. */
 import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
-import type { LinkPlan } from "../protocol/links/link-reports.ts";
+import type { LinkPlan, LinkProblem } from "../protocol/links/link-reports.ts";
 import type { Forwarder } from "./forward/forwarder.ts";
 import type { ClusterCopies, LinkTask, Sources, SwitchedGroups } from "./link-ports.ts";
 
 /** A link that does not exist yet has no cluster id. */
-export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "forwards" | "acls"> & { readonly sourceClusterId?: string };
+export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "forwards" | "acls" | "tenant" | "tenants"> & {
+  readonly sourceClusterId?: string;
+};
 
 export interface LinkCommands {
   /** A Trouble becomes a rejection. */
   answer(question: LinkQuestion): Promise<LinkAnswer>;
   /** The link for each of these new topics that it is about to copy. Undefined: no link chooses one of them. */
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined;
+  /** Why a link keeps this tenant from being created. */
+  findTenantObstacle(tenant: string): Promise<LinkProblem | undefined>;
 }
 
 export interface LinkServices {

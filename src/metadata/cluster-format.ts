@@ -53,6 +53,8 @@ export const FORMAT_LEVELS = {
   tenantLogins: 17,
   /** A topic that is being restored from a backup. An older release would let clients read and write it. */
   topicRestores: 17,
+  /** A link with a tenant. An older release would copy its source without the prefix. */
+  tenantLinks: 17,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));

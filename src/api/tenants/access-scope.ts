@@ -13,13 +13,18 @@ import { ACLS, readAcls } from "../../security/acl-store.ts";
 import { isGroup } from "../../security/sasl/token-groups.ts";
 import { findAclTenant, findGroupTenant, findPrincipalTenant } from "../../security/tenants/assigned-names.ts";
 import { findSharing, tryReadSharing } from "../../security/tenants/shared-topics.ts";
-import { matchesTenantAcl, narrowToTenant, tryReadUserTenant, widenFromTenant } from "../../security/tenants/tenant-acls.ts";
+import {
+  MAX_TENANT_ENTRIES,
+  matchesTenantAcl,
+  narrowToTenant,
+  tryReadUserTenant,
+  widenFromTenant,
+} from "../../security/tenants/tenant-acls.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowedOnCluster, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-export const MAX_TENANT_ENTRIES = 10_000;
 const MAX_NAME_LENGTH = 512;
 
 /** For each broker: the tenant of every entry that is being added. */

@@ -6,9 +6,11 @@ import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 import { refuse } from "../own/tenant-checks.ts";
 import type { ApiServices } from "../services.ts";
 
-/** With `adopts`, the tenant gets the subjects. It cannot get a table without its topic. */
+/** A link may be in the way too. With `adopts`, the tenant gets the subjects. It cannot get a table without its topic. */
 export async function findTakenName(services: ApiServices, tenant: string, adopts: boolean): Promise<TenantAnswer | undefined> {
   const { metadata, registry, config } = services;
+  const ofLink = await services.links?.commands.findTenantObstacle(tenant);
+  if (ofLink !== undefined) return refuse(ofLink.code, ofLink.message, ofLink.remedy ?? "");
   const found = findTableInTheWay(metadata.image, tenant);
   if (found !== undefined) {
     const remedy = "Choose another name, or give that topic another weir.table.name and rebuild its table with `weir table drop`.";

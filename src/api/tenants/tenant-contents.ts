@@ -1,4 +1,5 @@
 /** Finds what keeps a tenant from being deleted. Groups are not in the metadata log, so the client looks for those. */
+import { listLinks } from "../../metadata/links/link-maps.ts";
 import { findObstacle } from "../../metadata/maps/tenant-rules.ts";
 import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
@@ -16,6 +17,10 @@ export async function findContents({ metadata, registry, config }: ApiServices, 
   const has = (what: string) => refuse("tenant-not-empty", `The tenant ${name} is not empty. It has ${what}.`, REMEDY);
   // Its tokens would become those of an ordinary user.
   if (client !== undefined) return has(`the OAuth client ${JSON.stringify(client)}`);
+  // The link would go on to create topics and ACLs with the prefix.
+  const link = listLinks(image).find((each) => each.tenant === name);
+  if (link !== undefined)
+    return refuse("tenant-not-empty", `The link ${link.name} copies into the tenant ${name}.`, "Delete the link first.");
   const obstacle = findObstacle(image, { ...tenant, adopts: false });
   if (obstacle !== undefined) return has(obstacle.what);
   // A later tenant of this name would inherit them.

@@ -30,6 +30,7 @@ import { type ReadProblems, watchStoreWaits } from "./store-waits.ts";
 export { printAll };
 
 const ASK_WITHIN_MS = 3_000;
+const OWN_TENANTS = new WeakMap<KafkaClient, ReturnType<typeof findOwnTenant>>();
 
 export interface BrokerFlags {
   readonly bootstrapServer?: string;
@@ -94,23 +95,28 @@ export async function withBroker(flags: BrokerFlags, subcommand: Subcommand, use
   try {
     return (await subcommand({ client, registry: settings.registry, output, print: printAll, warn })) ?? 0;
   } catch (error) {
-    throw await adviseMember(client, error);
+    throw error instanceof Trouble ? await adviseMember(client, error) : error;
   } finally {
     client.close();
   }
 }
 
 /** Only a command that has failed asks whether its user is a member of a tenant. */
-async function adviseMember(client: KafkaClient, error: unknown): Promise<unknown> {
-  if (!(error instanceof Trouble) || !dependsOnMembership(error.code)) return error;
-  const tenant = await withDeadline(new SystemClock({ holdsProcess: true }), ASK_WITHIN_MS, findOwnTenant(client)).catch(ignoreTrouble);
+export async function adviseMember(client: KafkaClient, error: Trouble): Promise<Trouble> {
+  if (!dependsOnMembership(error.code)) return error;
+  const ask = () => withDeadline(new SystemClock({ holdsProcess: true }), ASK_WITHIN_MS, findOwnTenant(client)).catch(ignoreTrouble);
+  const tenant = await OWN_TENANTS.getOrInsertComputed(client, ask);
   const { code, message, retryable, exitCode } = error;
   const remedy =
-    tenant && findMemberRemedy(tenant, { code, remedy: error.remedy, missing: error instanceof KafkaTrouble ? error.missing : [] });
+    tenant &&
+    findMemberRemedy(tenant, { code, message, remedy: error.remedy, missing: error instanceof KafkaTrouble ? error.missing : [] });
   return remedy === undefined ? error : new Trouble({ code, message, remedy, retryable, exitCode });
 }
 
-export function makeClient({ registry: _, ...settings }: ClientSettings): KafkaClient {
+export function makeClient({
+  registry: _,
+  ...settings
+}: ClientSettings & Pick<KafkaClientOptions, "namePrefix" | "usesShortNames">): KafkaClient {
   // A pause between two tries must not be taken for the end of the program.
   const clock = new SystemClock({ holdsProcess: true });
   const options: KafkaClientOptions = {

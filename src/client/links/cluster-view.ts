@@ -5,6 +5,7 @@ import { escapeControls, keepTrouble, Trouble, unlessTrouble } from "../../base/
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionData } from "../../protocol/messages/fetch.ts";
 import { produceApi } from "../../protocol/messages/produce.ts";
+import type { Acl } from "../../security/acl.ts";
 import { describe, everythingOf, findAcls } from "../admin/acl-requests.ts";
 import { type DescribedConfig, readConfigs, topicResource } from "../admin/configs.ts";
 import { commitOffsets, flattenCommitted, readCommitted } from "../admin/groups/committed-offsets.ts";
@@ -71,10 +72,13 @@ const FETCH_WAIT_MS = 500;
 export class ClientView implements ClusterView {
   readonly title: string;
   readonly #client: KafkaClient;
+  readonly #toCompared: (acls: readonly Acl[]) => readonly Acl[];
   /** Forgotten after a failure, because a leader may have moved. */
   readonly #topics = new Map<string, TopicInfo>();
 
-  constructor(title: string, client: KafkaClient) {
+  /** `toCompared`: gives the ACLs that the link makes of the cluster's. */
+  constructor(title: string, client: KafkaClient, toCompared = (acls: readonly Acl[]) => acls) {
+    this.#toCompared = toCompared;
     this.title = title;
     this.#client = client;
   }
@@ -141,7 +145,7 @@ export class ClientView implements ClusterView {
 
   async readAcls(): Promise<readonly string[]> {
     const finding = unlessTrouble(findAcls(this.#client, [everythingOf(null)]), "security-disabled");
-    return ((await finding.catch((error) => this.#fail(error))) ?? []).map(describe);
+    return this.#toCompared((await finding.catch((error) => this.#fail(error))) ?? []).map(describe);
   }
 
   listGroups(): Promise<readonly string[]> {

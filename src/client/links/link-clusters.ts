@@ -1,6 +1,8 @@
 /** The two clusters of a cluster link and its selected topics, as input to `weir link verify` and `weir link return`. */
+
 import type { Clock } from "../../base/clock.ts";
 import { escapeControls, nonRetryable, type Trouble } from "../../base/trouble.ts";
+import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkedGroupStatus, LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import type { Both, ClusterView } from "./cluster-view.ts";
@@ -46,9 +48,12 @@ export async function readCheckedStatus({ views, readStatus }: LinkClusters): Pr
 
 /** The ordinary topics of this cluster that the link chooses and its source lacks. */
 export async function findOwnTopics(clusters: LinkClusters, status: LinkStatus, patterns: readonly string[]): Promise<Finding[]> {
-  const choice = { topics: status.topicPatterns, excludes: status.excludePatterns };
+  const choice = { topics: status.topicPatterns, excludes: status.excludePatterns, tenant: status.tenant };
+  const others = new Set<string | undefined>(status.otherTenants);
   // In this order, so a topic that is created at the source and copied meanwhile is not among them.
-  const here = (await clusters.views.copy.listTopics()).filter((topic) => isChosen(choice, topic) && matchesAny(patterns, topic));
+  const here = (await clusters.views.copy.listTopics()).filter(
+    (topic) => isChosen(choice, topic) && !others.has(tryReadTenantName(topic)) && matchesAny(patterns, topic),
+  );
   const known = new Set([...(await clusters.views.source.listTopics()), ...(await clusters.listLinkedTopics())]);
   const message = "only this cluster has the topic, so the source lacks its records";
   return here.filter((topic) => !known.has(topic)).map((topic) => ({ code: "topic-only-here", topic, message }));

@@ -101,9 +101,9 @@ class Verifier {
   /** The source is asked which topics it has, because a link that has fallen behind does not know. */
   async #chooseTopics(): Promise<{ readonly status: LinkStatus; readonly topics: readonly LinkedTopicStatus[] }> {
     const { views, clock, readStatus } = this.#clusters;
-    const { name, topicPatterns, excludePatterns } = await readCheckedStatus(this.#clusters);
+    const { name, topicPatterns, excludePatterns, tenant } = await readCheckedStatus(this.#clusters);
     const isWanted = (topic: string): boolean => matchesAny(this.#request.topics, topic);
-    const choice = { topics: topicPatterns, excludes: excludePatterns };
+    const choice = { topics: topicPatterns, excludes: excludePatterns, tenant };
     const wanted = (await views.source.listTopics()).filter((topic) => isWanted(topic) && isChosen(choice, topic));
     const listWaiting = ({ topics }: LinkStatus): readonly string[] => {
       const known = new Set(topics.filter(({ state }) => state !== "waiting").map(({ topic }) => topic));

@@ -2,10 +2,13 @@
 
 import { ignoreTrouble, nonRetryable } from "../../base/trouble.ts";
 import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-maps.ts";
+import { isInScope } from "../../metadata/links/link-scope.ts";
 import type { LinkAnswer, LinkQuestion } from "../../protocol/links/link-call.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { toProblem } from "../link-problems.ts";
 import type { LinkCommands } from "../link-services.ts";
+import { findTenantObstacle } from "../tenants/new-tenant.ts";
 import { type AdminParts, REPORT_DEADLINE_MS, readOnBriefly } from "./admin-parts.ts";
 import { failOver } from "./failover.ts";
 import { createLink, deleteLink, updateLink } from "./link-changes.ts";
@@ -28,7 +31,7 @@ export class LinkAdmin implements LinkCommands {
     const { image } = metadata;
     const asked = listLinks(image).flatMap((link) => {
       const isWanted = (topic: string) =>
-        isChosen(link, topic) && DELETED_AFTER_SWITCH.get(image, { link: link.name, topic }) === undefined;
+        isChosen(link, topic) && isInScope(image, link, topic) && DELETED_AFTER_SWITCH.get(image, { link: link.name, topic }) === undefined;
       const topics = names.filter((name) => image.getTopic(name) === undefined && isWanted(name));
       return topics.length === 0 ? [] : [{ op: "find", link: link.name, topics } as const];
     });
@@ -39,6 +42,10 @@ export class LinkAdmin implements LinkCommands {
       return (answer?.found ?? []).map((topic) => [topic, question.link] as const);
     });
     return Promise.all(finding).then((found) => new Map(found.flat()));
+  }
+
+  findTenantObstacle(tenant: string): Promise<LinkProblem | undefined> {
+    return findTenantObstacle(this.#parts.metadata.image, this.#parts.ports.sources, tenant);
   }
 
   async #answer(question: LinkQuestion): Promise<LinkAnswer> {

@@ -3,9 +3,12 @@
 import type { Random } from "../../base/random.ts";
 import { ignoreTrouble, nonRetryable } from "../../base/trouble.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { LinkSettings } from "../../metadata/links/link-edits.ts";
 import { isCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
+import { toLinkPrefix } from "../../metadata/links/link-scope.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
+import { TENANTS } from "../../metadata/maps/tenants.ts";
 import type { LinkAnswer, LinkDefinition, TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
@@ -34,12 +37,12 @@ export function drawProducerIdFloor(random: Random): number {
 }
 
 function isSame(left: PlannedLink, right: PlannedLink): boolean {
-  const describe = ({ from, topics, excludes, forwards, acls }: PlannedLink) =>
-    JSON.stringify([from, topics.toSorted(), excludes.toSorted(), forwards, acls]);
+  const describe = ({ from, topics, excludes, forwards, acls, tenant }: PlannedLink) =>
+    JSON.stringify([from, topics.toSorted(), excludes.toSorted(), forwards, acls, tenant]);
   return describe(left) === describe(right);
 }
 
-function toSettings({ from, ...others }: LinkDefinition): Partial<LinkSettings> {
+function toSettings({ from, tenant: _, ...others }: LinkDefinition): Partial<LinkSettings> {
   return from === undefined ? others : { ...others, from: from || null };
 }
 
@@ -47,10 +50,19 @@ function linkExists(name: string) {
   return nonRetryable("link-exists", `the link ${name} exists already, with other options`, `\`weir link update ${name}\` changes it`);
 }
 
+function expectTenant(image: ImageView, name: string): void {
+  if (!allows(image, "tenantLinks")) throw nonRetryable("cluster-format-old", describeFormatNeed("tenantLinks", "A link with a tenant"));
+  const tenant = TENANTS.get(image, name);
+  if (tenant === undefined || tenant.isDeleted === true)
+    throw nonRetryable("tenant-unknown", `there is no tenant ${name}`, `create it with \`weir tenant create ${name}\``);
+}
+
 export async function createLink(parts: AdminParts, name: string, definition: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { metadata, clock, random, logger } = parts;
   if (!allows(metadata.image, "links")) throw nonRetryable("cluster-format-old", describeFormatNeed("links", "A link"));
-  const wanted = { ...DEFAULTS, ...toSettings(definition), name };
+  const { tenant } = definition;
+  if (tenant !== undefined) expectTenant(metadata.image, tenant);
+  const wanted = { ...DEFAULTS, ...toSettings(definition), name, ...(tenant !== undefined && { tenant }) };
   const existing = LINKS.get(metadata.image, name);
   if (existing !== undefined && !isSame(existing, wanted)) throw linkExists(name);
   const plan = await parts.ports.plan(existing ?? wanted, isDryRun);
@@ -75,6 +87,8 @@ export async function createLink(parts: AdminParts, name: string, definition: Li
 
 export async function updateLink(parts: AdminParts, link: Link, definition: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { name } = link;
+  if ((definition.tenant ?? link.tenant) !== link.tenant)
+    throw nonRetryable("link-tenant-fixed", "the tenant of a link cannot be changed", "delete the link, and create another one");
   const wanted = { ...link, ...toSettings(definition) };
   // An address without a cluster id is rejected if the link has a file.
   if (definition.from) parts.ports.sources.open({ name, from: definition.from }).close();
@@ -98,7 +112,8 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   // Another mode has permissions to copy that the former one may have left out.
   const again = wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
   const renewed = isRenewed ? { hasSwitched: false } : {};
-  await edit(parts, { op: "update", name, set: { ...toSettings(definition), ...again, ...renewed }, copiedAgain: definition.topics ?? [] });
+  const copiedAgain = (definition.topics ?? []).map((topic) => toLinkPrefix(link) + topic);
+  await edit(parts, { op: "update", name, set: { ...toSettings(definition), ...again, ...renewed }, copiedAgain });
   parts.logger.info("link.updated", "a cluster link was changed", { link: name, keys: Object.keys(definition).join(",") });
   await pollNow(parts, name);
   return { kind: "plan", plan, isApplied: true };

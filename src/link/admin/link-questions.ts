@@ -1,6 +1,8 @@
 /** Validates a request of `weir link`, which any client can send. */
+
 import { escapeControls, mistake, type Trouble } from "../../base/trouble.ts";
 import { parseBootstrap } from "../../client/settings/client-settings.ts";
+import { TENANT_NAME } from "../../metadata/maps/tenants.ts";
 import type { LinkQuestion } from "../../protocol/links/link-call.ts";
 import { MAX_STRING_BYTES } from "../../protocol/reader.ts";
 
@@ -66,7 +68,19 @@ const checkAcls: Check = (value) => {
   if (value !== "once" && value !== "follow" && value !== "none") throw invalid(`acls must be once, follow or none, not ${show(value)}`);
 };
 
-const DEFINITION = { from: checkAddress, topics: checkPatterns, excludes: checkPatterns, forwards: checkFlag, acls: checkAcls };
+const checkTenant: Check = (value) => {
+  if (typeof value !== "string" || !TENANT_NAME.test(value))
+    throw invalid(`${show(value)} is not a valid tenant name`, "see `weir tenant list`");
+};
+
+const DEFINITION = {
+  from: checkAddress,
+  topics: checkPatterns,
+  excludes: checkPatterns,
+  forwards: checkFlag,
+  acls: checkAcls,
+  tenant: checkTenant,
+};
 const CHANGE = { name: checkName, wish: (value: unknown) => checkFields(value, "wish", DEFINITION, false), isDryRun: checkFlag };
 
 const VERBS: Readonly<Record<LinkQuestion["verb"], Readonly<Record<string, Check>>>> = {

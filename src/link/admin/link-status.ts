@@ -1,7 +1,9 @@
 /** Builds a cluster link's status from the metadata and the reports of the controller and the leaders, without asking the source. */
+
 import { countRecords } from "../../base/offset-gaps.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { isCopy, type Link } from "../../metadata/links/link-maps.ts";
+import { listOtherTenants } from "../../metadata/links/link-scope.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { LinkControllerReport } from "../controller/controller-call.ts";
 import { isDeletedAtSource } from "../copy/stops.ts";
@@ -71,7 +73,7 @@ function reportSilence({ message }: Trouble): LinkControllerReport {
 }
 
 export async function readStatus(parts: AdminParts, link: Link): Promise<LinkStatus> {
-  const { name, from, sourceClusterId, forwards, acls } = link;
+  const { name, from, sourceClusterId, forwards, acls, tenant } = link;
   const [answer, copies] = await Promise.all([
     parts.askLinkController({ op: "report", link: name }, REPORT_DEADLINE_MS).catch(keepTrouble),
     reportCopies(parts, link),
@@ -84,8 +86,11 @@ export async function readStatus(parts: AdminParts, link: Link): Promise<LinkSta
   const names = new Set(linked.map((topic) => topic.name));
   const copied = linked.filter(({ entry }) => isCopy(entry) && !isDeletedAtSource(entry));
   const partitionCount = copied.reduce((sum, topic) => sum + topic.partitionCount, 0);
+  const otherTenants = tenant === undefined ? listOtherTenants(parts.metadata.image, link) : [];
   return {
     ...{ name, from, sourceClusterId, topicPatterns: link.topics, excludePatterns: link.excludes, forwards, acls },
+    ...(tenant !== undefined && { tenant }),
+    ...(otherTenants.length > 0 && { otherTenants }),
     ...sumProgress(
       copied.flatMap(({ topicId }) => copies.get(topicId) ?? []),
       partitionCount,

@@ -23,6 +23,7 @@ import { listSourceTopics } from "../controller/source-topics.ts";
 import { UNKNOWN_OUTCOME_MS } from "../forward/unknown-outcomes.ts";
 import type { PartitionCopy } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
+import { SCHEMAS_CONFLICT } from "../schemas/schemas-task.ts";
 import { type AdminParts, chooseTopics, edit, findStarts, groupCopies, listTopics, type NamedTopic, reportCopies } from "./admin-parts.ts";
 import { moveGroups } from "./failover.ts";
 import { pollNow } from "./link-changes.ts";
@@ -89,12 +90,15 @@ export class Promotion {
     // A topic may have been linked since the report.
     const linkedNames = new Set(linked.map(({ name }) => name));
     const unlinked = report.unlinked.flatMap(({ topic, problem }) => (linkedNames.has(topic) ? [] : { name: topic, problem }));
+    // The records of the source would be decoded with other schemas.
+    const conflict = this.#request.isForced ? undefined : report.problems.find(({ code }) => code === SCHEMAS_CONFLICT);
     return chooseTopics(link, [...unlinked, ...linked], this.#request.topics).flatMap((topic) => {
       const { name } = topic;
       if (!("entry" in topic))
         this.#refuse(name, topic.problem ?? { code: "link-not-following", message: "it is not linked yet", remedy: REPEAT });
       else if (!isCopy(topic.entry)) this.#results.set(name, { topic: name, outcome: "unchanged" });
       else if (topic.entry.stop !== undefined) this.#refuse(name, topic.entry.stop);
+      else if (conflict?.topic === name) this.#refuse(name, conflict);
       else if (topic.entry.state === "promoting")
         this.#refuse(name, { code: "link-conflict", message: "another promotion is under way", remedy: REPEAT });
       else return [topic];

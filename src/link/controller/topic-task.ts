@@ -14,13 +14,15 @@ import {
   type Link,
   listLinkedTopics,
 } from "../../metadata/links/link-maps.ts";
+import { isInScope } from "../../metadata/links/link-scope.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
-import { isChosen } from "../../protocol/links/topic-patterns.ts";
+import { isChosen, tryGetSourceName } from "../../protocol/links/topic-patterns.ts";
 import { EDIT_DEADLINE_MS, type LinkTask, type TaskReport } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import { findRegistryRefusal } from "../schemas/whole-registry.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
+import { describeOtherTenantsTopic, updateOwnTenants } from "../tenants/own-tenants.ts";
 import type { UnlinkedTopic } from "./controller-call.ts";
 import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied-settings.ts";
 import { GoneTopics, type GoneTopicsOptions } from "./gone-topics.ts";
@@ -80,10 +82,11 @@ export class TopicTask implements LinkTask {
     return [...this.#listed.values()].flatMap(({ name: topic, partitions: { length: partitions } }): UnlinkedTopic[] => {
       if (!isChosen(link, topic) || this.#copiedBack.has(topic)) return [];
       const local = image.getTopic(topic);
+      if (LINKED_TOPICS.get(image, local?.topicId ?? "")?.link === link.name) return [];
+      if (!isInScope(image, link, topic)) return [{ topic, partitions, state: "conflict", problem: describeOtherTenantsTopic(topic) }];
       if (local === undefined) {
         return this.#wasDeleted(link, topic) ? [] : [{ topic, partitions, state: "waiting", problem: this.#refusals.get(topic) ?? null }];
       }
-      if (LINKED_TOPICS.get(image, local.topicId)?.link === link.name) return [];
       return [{ topic, partitions, state: "conflict", problem: describeConflict(link, topic, findCopy(image, local.topicId)?.link) }];
     });
   }
@@ -95,14 +98,16 @@ export class TopicTask implements LinkTask {
     return [...image.topics()].flatMap(({ name: topic, topicId }) => {
       if (this.#listed.has(topic) || !isChosen(link, topic) || topic === SCHEMAS_TOPIC || LINKED_TOPICS.get(image, topicId)?.link)
         return [];
+      if (!isInScope(image, link, topic)) return [];
       const message = `only this cluster has the topic ${topic}, so its records do not reach the source`;
       const remedy = `create new topics at the source until the promotion. If this one belongs here, ${describeExclusion(link, topic)}`;
       return [{ code: "link-topic-only-here", message, remedy, topic }];
     });
   }
 
-  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
+  async poll(polled: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
     const listed = await listSourceTopics(source, null);
+    const link = await updateOwnTenants(this.#options.metadata, polled, source);
     this.#copiedBack = await this.#readCopiedBack(link, source, [...listed.keys()]);
     this.#listed = listed;
     this.#hasListed = true;
@@ -241,7 +246,7 @@ export class TopicTask implements LinkTask {
     });
     for (const topic of this.#listed.keys()) {
       if (!this.#wasDeleted(link, topic) || !isChosen(link, topic) || this.#options.metadata.image.getTopic(topic)) continue;
-      const remedy = `to copy it again, add its exact name to the patterns of \`weir link update ${link.name} --topic\``;
+      const remedy = `to copy it again, add its exact name at the source to the patterns of \`weir link update ${link.name} --topic\``;
       warnings.push({
         code: "link-topic-deleted",
         message: `${topic} was deleted here after its switch, and is not copied again`,
@@ -257,7 +262,7 @@ function describeExclusion(link: Link, topic: string): string {
   // An update replaces the whole list.
   const kept =
     link.excludes.length > SHOWN_EXCLUDES ? ["--exclude <each present pattern>"] : link.excludes.map((pattern) => `--exclude '${pattern}'`);
-  return `leave it out with \`${["weir link update", link.name, ...kept, "--exclude", topic].join(" ")}\``;
+  return `leave it out with \`${["weir link update", link.name, ...kept, "--exclude", tryGetSourceName(link, topic)].join(" ")}\``;
 }
 
 function describeConflict(link: Link, topic: string, otherLink: string | undefined): LinkProblem {

@@ -71,7 +71,7 @@ export class LinkCopier implements FetcherOwner {
   }
 
   setLink(link: Link): void {
-    const hasMoved = link.from !== this.#link.from;
+    const hasMoved = link.from !== this.#link.from || link.tenant !== this.#link.tenant;
     this.#link = link;
     if (!hasMoved) return;
     this.#closeQuestions();

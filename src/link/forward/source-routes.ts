@@ -92,7 +92,7 @@ export class SourceRoutes {
   #findSource(link: Link): Source | string {
     const { sources, clock } = this.#options;
     if (this.#tasks.isClosed) return "the broker is stopping";
-    const key = `${link.name} ${link.sourceClusterId} ${link.from}`;
+    const key = `${link.name} ${link.sourceClusterId} ${link.from} ${link.tenant}`;
     try {
       const open = (): Source => ({ leaders: new SourceLeaders(sources.open(link), clock), queues: new Map(), usedMs: 0 });
       const source = this.#sources.getOrInsertComputed(key, open);

@@ -13,7 +13,17 @@ import { LINKED_TOPICS, LINKS, type Link, listLinks } from "../../metadata/links
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { GroupOrder, GroupOrders, GroupResults, OrderResult } from "./group-call.ts";
 import { GroupMover, type GroupMoverOptions, MEMBERS_AT_SOURCE } from "./group-mover.ts";
-import { findLinkedGroup, findTopics, getTopicState, hasCopies, isCopied, isOfOtherLink, isOpen, listGroupTopics } from "./group-topics.ts";
+import {
+  findLinkedGroup,
+  findTopics,
+  getTopicState,
+  hasCopies,
+  isCopied,
+  isOfOtherLink,
+  isOpen,
+  listGroupTopics,
+  mayHaveGroup,
+} from "./group-topics.ts";
 import { GroupWriter } from "./group-writer.ts";
 import { LocalGroup } from "./local-group.ts";
 
@@ -106,7 +116,7 @@ export class GroupHolds implements GroupGate {
     const entry = findLinkedGroup(image, groupId);
     const isOwn = entry === undefined && local?.isUsed === true;
     return this.#getLinks(image).filter((link) => {
-      if (isOfOtherLink(image, entry, link)) return false;
+      if (isOfOtherLink(image, entry, link) || !mayHaveGroup(image, link, groupId)) return false;
       if (topics === "any") {
         if (entry === undefined) return countsUnknown && use !== "administration" && !isOwn && hasCopies(image, link);
         // The members of a moved group are held when they ask for the offsets of a further topic.
@@ -201,6 +211,7 @@ export class GroupHolds implements GroupGate {
     if (order.op === "inspect" && order.topics === undefined) return { presence };
     const link = LINKS.get(metadata.image, name);
     if (link === undefined) return { refusal: "link-unknown" };
+    if (!mayHaveGroup(metadata.image, link, groupId)) return { refusal: "link-group-of-tenant", isTaken: true };
     if (order.op === "give-back") return this.#writer.giveBack(link, order).then(() => ({}));
     if (order.op === "forget") return this.#writer.forget(link, order).then(() => ({}));
     if (order.op === "copy") return toResult(await this.#writer.copy(link, order));

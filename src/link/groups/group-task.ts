@@ -47,7 +47,8 @@ const SPLIT: LinkProblem = {
 };
 const TAKEN: LinkProblem = {
   code: "link-group-exists",
-  message: "it has offsets or members of its own here, or another link copies it, so some of the source's offsets are not copied",
+  message:
+    "it has offsets or members of its own here, or belongs to another link or tenant, so some of the source's offsets are not copied",
   remedy: "to copy them, delete the group or those offsets here",
 };
 const MAX_NAMES = 10;

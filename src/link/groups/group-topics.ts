@@ -1,4 +1,5 @@
 /** Decides which offsets of a consumer group a cluster link may copy now, and whether the group still depends on the source. */
+
 import { Trouble } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { isFollowed, listGroupStates } from "../../metadata/links/group-states.ts";
@@ -14,6 +15,7 @@ import {
   type LinkedState,
   listLinkedTopics,
 } from "../../metadata/links/link-maps.ts";
+import { isInScope } from "../../metadata/links/link-scope.ts";
 import type { LinkedGroupStatus } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { type ClusterCopies, isFollowing, type PartitionCopy } from "../link-ports.ts";
@@ -26,6 +28,11 @@ const CATCH_UP_MS = 4_000;
 export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup | undefined {
   const entry = LINKED_GROUPS.get(image, groupId);
   return entry !== undefined && LINKS.get(image, entry.link) !== undefined ? entry : undefined;
+}
+
+/** The link neither holds nor writes the groups of other tenants. A tenant can have adopted a group that the link was copying. */
+export function mayHaveGroup(image: ImageView, link: Link, groupId: string): boolean {
+  return isInScope(image, link, groupId) || LINKED_GROUPS.get(image, groupId)?.link === link.name;
 }
 
 /** An entry belongs to one link. Another link may take it over when the first has nothing left to copy. */
@@ -42,7 +49,7 @@ type TopicState = LinkedState | "waiting" | undefined;
  */
 export function getTopicState(image: ImageView, link: Link, name: string): TopicState {
   const topic = image.getTopic(name);
-  if (topic === undefined) return !link.hasSwitched && isChosen(link, name) ? "waiting" : undefined;
+  if (topic === undefined) return !link.hasSwitched && isChosen(link, name) && isInScope(image, link, name) ? "waiting" : undefined;
   const stored = LINKED_TOPICS.get(image, topic.topicId);
   const entry = stored?.resync === undefined ? stored : stored.resync.before;
   return entry?.link === link.name ? entry.state : undefined;

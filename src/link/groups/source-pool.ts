@@ -25,7 +25,7 @@ export class SourcePool {
 
   /** After a failure the next user gets a new client, which reads the link's file again. */
   async use<Result>(link: Link, work: (source: KafkaClient) => Promise<Result>): Promise<Result> {
-    const key = JSON.stringify([link.name, link.from, link.sourceClusterId]);
+    const key = JSON.stringify([link.name, link.from, link.sourceClusterId, link.tenant]);
     const pooled = this.#pooled.getOrInsertComputed(key, () => ({ client: this.#sources.open(link), users: 0 }));
     const forget = (): void => void (this.#pooled.get(key) === pooled && this.#pooled.delete(key));
     const close = (): void => {

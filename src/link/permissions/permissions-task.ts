@@ -1,26 +1,30 @@
 /**
  * Copies the ACLs and quotas of a link's source cluster, before the link's first topic and for as long as it follows them. It copies all of
  * them, also for a link that chooses few topics: groups and transactional ids belong to no topic, and a later choice must not find a topic
- * unprotected.
+ * unprotected. `tenants/narrow-permissions.ts` keeps them from changing other tenants.
  *
  * What this cluster has set itself is never changed. A permission and the note that the link has added it are written in one call.
  */
+
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata, ConfigChange } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import { LINKS, type Link } from "../../metadata/links/link-maps.ts";
+import { listOtherTenants } from "../../metadata/links/link-scope.ts";
 import { LINKED_PERMISSIONS, listLinkedPermissions, type Right, type RightKey } from "../../metadata/links/linked-permissions.ts";
-import { type MapLayout, MetadataMap, TEXT } from "../../metadata/maps/metadata-map.ts";
+import { MetadataMap, TEXT } from "../../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import { Permission } from "../../security/acl.ts";
 import { ACLS, parseEntry } from "../../security/acl-store.ts";
-import type { Authorizer } from "../../security/authorizer.ts";
+import { AclResource, type Authorizer } from "../../security/authorizer.ts";
 import { QUOTAS } from "../../security/quota-entity.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { LinkTask, TaskReport } from "../link-ports.ts";
+import { type NarrowedPermissions, narrowPermissions, type Permissions } from "../tenants/narrow-permissions.ts";
+import { updateOwnTenants } from "../tenants/own-tenants.ts";
 import { describeMissingTenants, readMissingTenants, tryReadMembership } from "./missing-tenants.ts";
-import { findAclObstacle, itemsOf, readSourceAcls, readSourceQuotas, warnOfLeftPermissions } from "./source-permissions.ts";
+import { findAclObstacle, idOf, itemsOf, readSourceAcls, readSourceQuotas, toRight, warnOfLeftPermissions } from "./source-permissions.ts";
 
 export interface PermissionsTaskOptions {
   readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs"> & LinkEditor;
@@ -38,11 +42,10 @@ interface Edit {
 const WRITE_WITHIN_MS = 10_000;
 const EDITS_PER_WRITE = 500;
 
-const idOf = ({ type, resource, name }: RightKey): string => JSON.stringify([type, resource, name]);
-
-function toRight<Key, Value>({ type, resource, name, codec }: MapLayout<Key, Value>, key: Key, value: Value): Right {
-  return { type, resource: resource(key), name: name(key), value: codec.format(value) };
-}
+const toRights = ({ acls, quotas }: Permissions): Right[] => [
+  ...acls.map((acl) => toRight(ACLS.layout, acl, true)),
+  ...quotas.map(({ entity, key, value }) => toRight(QUOTAS.layout, [entity, key], value)),
+];
 
 function tableOf(type: number): MetadataMap<RightKey, string> {
   return new MetadataMap({ type, resource: (key) => key.resource, name: (key) => key.name, codec: TEXT });
@@ -66,19 +69,18 @@ export class PermissionsTask implements LinkTask {
     const acls = link.acls === "none" ? "absent" : await readSourceAcls(source);
     const obstacle = findAclObstacle(acls, authorizer.isEnabled);
     if (obstacle !== undefined) return { problems: [obstacle] };
-    const missing = await readMissingTenants(source, metadata.image, itemsOf(acls));
-    const problems = describeMissingTenants(missing);
+    const missing = await readMissingTenants(source, metadata.image, link.tenant === undefined ? itemsOf(acls) : []);
+    const scope = await updateOwnTenants(metadata, link, source);
+    const quotas = await readSourceQuotas(source);
+    const usable = { acls: itemsOf(acls).filter((acl) => !missing.has(tryReadMembership(acl) ?? "")), quotas: itemsOf(quotas) };
+    const narrowed = narrowPermissions(usable, link.tenant, listOtherTenants(metadata.image, scope));
+    const problems = [...describeMissingTenants(missing), ...narrowed.obstacles];
     // Later, the permissions of all others must still follow.
     if (problems.length > 0 && !link.hasCopiedRights) return { problems };
-    const quotas = await readSourceQuotas(source);
-    const wanted = [
-      ...itemsOf(acls).flatMap((acl) => (missing.has(tryReadMembership(acl) ?? "") ? [] : toRight(ACLS.layout, acl, true))),
-      ...itemsOf(quotas).map(({ entity, key, value }) => toRight(QUOTAS.layout, [entity, key], value)),
-    ];
     // What cannot be listed is not known to be removed.
     const isListed = ({ type }: Right): boolean => typeof (type === OwnResourceType.ACL ? acls : quotas) !== "string";
     const added = link.acls === "follow" ? [...listLinkedPermissions(metadata.image, link.name)].filter(isListed) : [];
-    const edits = this.#planEdits(wanted, added).sort((left, right) => Number(isWidening(left)) - Number(isWidening(right)));
+    const edits = this.#planAllowedEdits(narrowed, added).sort((left, right) => Number(isWidening(left)) - Number(isWidening(right)));
     for (let at = 0; at < edits.length; at += EDITS_PER_WRITE) {
       if (signal.aborted || !this.#isDue(link)) return {};
       await this.#write(link, edits.slice(at, at + EDITS_PER_WRITE));
@@ -88,7 +90,7 @@ export class PermissionsTask implements LinkTask {
       const fields = { link: link.name, set: edits.length - removed, removed };
       logger.info("link.rights-copied", "a cluster link has copied ACLs and quotas from its source", fields);
     }
-    const warnings = warnOfLeftPermissions(acls, quotas);
+    const warnings = [...warnOfLeftPermissions(acls, quotas), ...narrowed.warnings];
     if (link.hasCopiedRights || !this.#isDue(link)) return { warnings, ...(problems.length > 0 && { problems }) };
     const refusal = await metadata.editLinks({ op: "update", name: link.name, set: { hasCopiedRights: true } }, WRITE_WITHIN_MS);
     return { warnings, problems: refusal === undefined ? [] : [refusal] };
@@ -99,6 +101,17 @@ export class PermissionsTask implements LinkTask {
     const link = LINKS.get(this.#options.metadata.image, name);
     if (link?.createdAtMs !== createdAtMs || link.acls !== acls) return false;
     return !link.hasCopiedRights || (acls === "follow" && !link.hasSwitched);
+  }
+
+  #planAllowedEdits({ withheld, ...wanted }: NarrowedPermissions, added: readonly Right[]): Edit[] {
+    const { image } = this.#options.metadata;
+    const untouched = new Set(toRights(withheld).map(idOf));
+    const edits = this.#planEdits(toRights(wanted), added).filter(({ key }) => !untouched.has(idOf(key)));
+    // Without that DENY, a new ALLOW could allow more than at the source.
+    const lacksDenial = withheld.acls.some(
+      (acl) => acl.permission === Permission.DENY && acl.resourceType !== AclResource.CLUSTER && ACLS.get(image, acl) === undefined,
+    );
+    return lacksDenial ? edits.filter((edit) => !isWidening(edit)) : edits;
   }
 
   #planEdits(wanted: readonly Right[], added: readonly Right[]): Edit[] {

@@ -1,9 +1,12 @@
 /** Reads the ACLs and quotas of a link's source cluster. What this cluster could not store or obey is set aside here. */
+
 import { canonicalAddressOrLocalhost } from "../../base/ip-address.ts";
 import { escapeControls, keepTrouble } from "../../base/trouble.ts";
 import { describe, everythingOf, findAcls } from "../../client/admin/acl-requests.ts";
 import { expectNone } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { Right, RightKey } from "../../metadata/links/linked-permissions.ts";
+import type { MapLayout } from "../../metadata/maps/metadata-map.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { describeClientQuotasApi, type EntryData, newDescribeClientQuotasRequest } from "../../protocol/messages/describe-client-quotas.ts";
@@ -54,6 +57,16 @@ export async function readSourceQuotas(source: KafkaClient): Promise<Listing<Quo
     }
   }
   return { items, unusable };
+}
+
+export function describeQuota({ entity, key, value }: Quota): string {
+  return `${key}=${value} of ${Array.from(entity, ([type, name]) => (name === null ? `each ${type}` : `${type} ${name}`)).join(" and ")}`;
+}
+
+export const idOf = ({ type, resource, name }: RightKey): string => JSON.stringify([type, resource, name]);
+
+export function toRight<Key, Value>({ type, resource, name, codec }: MapLayout<Key, Value>, key: Key, value: Value): Right {
+  return { type, resource: resource(key), name: name(key), value: codec.format(value) };
 }
 
 export function itemsOf<Item>(listing: Listing<Item>): readonly Item[] {

@@ -6,18 +6,22 @@ import { readBounds } from "../../client/admin/groups/partition-bounds.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { LINKED_TOPICS, LINKS } from "../../metadata/links/link-maps.ts";
+import { isInScope, listOtherTenants, toLinkPrefix } from "../../metadata/links/link-scope.ts";
+import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { LinkPlan, LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesPattern } from "../../protocol/links/topic-patterns.ts";
 import { toProblem } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";
 import { listSome } from "../permissions/source-permissions.ts";
+import { findRegistryRefusal } from "../schemas/whole-registry.ts";
 import type { LinkSources } from "../source/link-sources.ts";
+import { findOwnTenants } from "../tenants/own-tenants.ts";
 import { checkAccess, checkGroupAccess, checkTransactions, type Translate } from "./check-source.ts";
 import type { Findings } from "./findings.ts";
 import { type BackfillLimit, countTopics, estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
 import { type PermissionsPlanOptions, planPermissions } from "./plan-permissions.ts";
-import { planTenants } from "./plan-tenants.ts";
+import { checkRoom, planTenants, warnOfOtherTenants } from "./plan-tenants.ts";
 
 export interface PlanOptions extends PermissionsPlanOptions {
   readonly metadata: Pick<ClusterMetadata, "image">;
@@ -55,14 +59,22 @@ async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaCl
   const chosen = listed
     .flatMap(({ name, errorCode }) => (name && errorCode === ErrorCodes.NONE && isChosen(link, name) ? [name] : []))
     .sort();
-  const conflicts = new Set(chosen.filter((name) => isTaken(options, link, name)));
-  take({ warnings: warnOfChoice(link, chosen, [...conflicts]) });
-  const wanted = chosen.filter((name) => !conflicts.has(name)).map((topic) => ({ topic, partition: 0 }));
+  const { image } = options.metadata;
+  const found = await findOwnTenants(image, link, source, listOtherTenants(image, link));
+  const scope = { ...link, tenants: [...(link.tenants ?? []), ...found] };
+  const { own = [], foreign = [] } = Object.groupBy(chosen, (name) => (isInScope(image, scope, name) ? "own" : "foreign"));
+  const conflicts = new Set(own.filter((name) => isTaken(options, link, name)));
+  take({ warnings: [...warnOfChoice(link, chosen, [...conflicts]), ...warnOfOtherTenants(foreign)] });
+  const ofRegistry = own.includes(SCHEMAS_TOPIC) ? await findRegistryRefusal(source, image) : undefined;
+  take(ofRegistry && { warnings: [ofRegistry] });
+  const wanted = own
+    .filter((name) => !conflicts.has(name) && (ofRegistry === undefined || name !== SCHEMAS_TOPIC))
+    .map((topic) => ({ topic, partition: 0 }));
   const bounds = await readBounds(source, wanted, noteMissing);
   const topics = [...bounds.topics.values()];
-  const permissions = await planPermissions(options, link, source, isDryRun);
+  const permissions = await planPermissions(options, link, source, isDryRun, listOtherTenants(image, scope));
   take(permissions);
-  take(await planTenants(options.metadata.image, source, permissions.acls, chosen));
+  take(link.tenant === undefined ? await planTenants(image, source, permissions.acls, own) : checkRoom(image, topics));
   const listings = await readListings(source, noteMissing);
   const groups = listings.map(({ groupId }) => groupId).sort();
   const sizes = await readSizes(source, topics).catch(noteMissing);
@@ -90,7 +102,9 @@ function isTaken({ metadata: { image } }: PlanOptions, link: PlannedLink, name: 
 
 function warnOfChoice(link: PlannedLink, chosen: readonly string[], conflicts: readonly string[]): LinkProblem[] {
   const warnings: LinkProblem[] = [];
-  const idle = (link.topics.length === 0 ? ["*"] : link.topics).filter((pattern) => !chosen.some((name) => matchesPattern(pattern, name)));
+  const idle = (link.topics.length === 0 ? ["*"] : link.topics).filter(
+    (pattern) => !chosen.some((name) => matchesPattern(toLinkPrefix(link) + pattern, name)),
+  );
   if (idle.length > 0) {
     const remedy = "check the patterns, and that the link has DESCRIBE on the source's topics";
     warnings.push({ code: "no-topic-matches", message: `no topic of the source matches ${listSome(idle)} yet`, remedy });

@@ -1,4 +1,5 @@
 /** For the dry run of a cluster link: how copying the source's ACLs and quotas would affect this cluster and its users. */
+
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { AuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
@@ -13,6 +14,7 @@ import {
   readSourceQuotas,
   warnOfLeftPermissions,
 } from "../permissions/source-permissions.ts";
+import { narrowPermissions } from "../tenants/narrow-permissions.ts";
 import type { Findings } from "./findings.ts";
 
 export interface PermissionsPlanOptions {
@@ -33,20 +35,27 @@ export async function planPermissions(
   link: PlannedLink,
   source: KafkaClient,
   isDryRun: boolean,
+  otherTenants: readonly string[] = [],
 ): Promise<PermissionsPlan> {
   const { authorizerSettings: settings } = options;
   const listing = link.acls === "none" ? "absent" : await readSourceAcls(source);
   const quotas = await readSourceQuotas(source);
-  const acls = itemsOf(listing);
+  const narrowed = narrowPermissions({ acls: itemsOf(listing), quotas: itemsOf(quotas) }, link.tenant, otherTenants);
+  const { acls } = narrowed;
   const obstacle = findAclObstacle(listing, settings !== undefined);
-  const warnings = warnOfLeftPermissions(listing, quotas);
+  const warnings = [...warnOfLeftPermissions(listing, quotas), ...narrowed.warnings];
+  if (link.tenant !== undefined && link.acls !== "none" && itemsOf(listing).length === 0) {
+    const remedy = `grant them with weir acl, or name administrators with \`weir tenant set ${link.tenant} --admin\``;
+    warnings.push({ code: "members-without-acls", message: "the source has no ACLs, and the members of a tenant need some", remedy });
+  }
   if (settings !== undefined) warnings.push(...warnOfLockOut(acls, settings));
   if (acls.length > 0 && link.topics.length + link.excludes.length > 0) {
     const message = "all ACLs of the source are copied, also those of topics that the link does not choose";
     warnings.push({ code: "acls-of-other-topics", message, remedy: "to set the ACLs yourself, use --acls none" });
   }
   if (isDryRun) warnings.push(...warnOfMissingUsers(acls, options));
-  return { acls, aclCount: acls.length, quotaCount: itemsOf(quotas).length, warnings, obstacles: obstacle === undefined ? [] : [obstacle] };
+  const obstacles = obstacle === undefined ? narrowed.obstacles : [obstacle];
+  return { acls, aclCount: acls.length, quotaCount: narrowed.quotas.length, warnings, obstacles };
 }
 
 /** A DENY removes a permission. So does the first ACL of a resource, if resources without ACLs are open. */

@@ -1,12 +1,45 @@
-/** For the dry run of a cluster link: where the tenants of the two clusters differ, for the topics and ACLs that it would copy. */
-import type { KafkaClient } from "../../client/kafka-client.ts";
+/** For the dry run of a cluster link: where the tenants of the two clusters differ, and whether the source's topics fit into a tenant. */
+
+import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
+import { findPartitionExcess } from "../../metadata/maps/tenant-rules.ts";
 import { TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Acl } from "../../security/acl.ts";
 import { describeMissingTenants, readSourceTenants, tryReadMembership } from "../permissions/missing-tenants.ts";
 import { listSome } from "../permissions/source-permissions.ts";
+import { describeOtherTenantsTopic } from "../tenants/own-tenants.ts";
 import type { Findings } from "./findings.ts";
+
+const MAX_TOPIC_NAME_LENGTH = 249;
+
+export function warnOfOtherTenants(topics: readonly string[]): LinkProblem[] {
+  if (topics.length === 0) return [];
+  const message = `these topics are not copied, because they would belong to tenants that the source lacks: ${listSome(topics)}`;
+  return [{ ...describeOtherTenantsTopic(topics[0]!), message }];
+}
+
+/** For a link with a tenant. An application cannot move with only some of its topics, so the link does not begin. */
+export function checkRoom(image: ImageView, topics: readonly TopicInfo[]): Findings {
+  const obstacles: LinkProblem[] = [];
+  const long = topics.map(({ name }) => name).filter((name) => name.length > MAX_TOPIC_NAME_LENGTH);
+  if (long.length > 0) {
+    const message = `these names have more than ${MAX_TOPIC_NAME_LENGTH} characters with the tenant's prefix: ${listSome(long)}`;
+    obstacles.push({
+      code: "topic-name-too-long",
+      message,
+      remedy: "choose a tenant with a shorter name, or leave them out with --exclude",
+    });
+  }
+  const added = topics.reduce(
+    (sum, { name, partitions }) => sum + Math.max(0, partitions.length - (image.getTopic(name)?.partitionCount ?? 0)),
+    0,
+  );
+  const excess = added === 0 ? undefined : findPartitionExcess(image, topics[0]!.name, added);
+  if (excess !== undefined) obstacles.push({ code: "tenant-partitions-exceeded", message: excess });
+  return { obstacles };
+}
 
 /** Rejects with a Trouble. */
 export async function planTenants(

@@ -12,7 +12,9 @@ import { findForkError } from "../../controller/fork-check.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit } from "../../metadata/links/link-edits.ts";
 import { findCopy, type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
+import { isInScope } from "../../metadata/links/link-scope.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
+import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
@@ -21,6 +23,7 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import { listTopicsOf, readSourceGroups, throwTrouble } from "../groups/source-groups.ts";
 import { EDIT_DEADLINE_MS, type LinkTask, type TaskReport } from "../link-ports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
+import { findRegistryRefusal } from "../schemas/whole-registry.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import { findEnds, type OwnerParts, type PartitionEnds, RESYNC } from "./resync-owner.ts";
 import { planTable, type ResyncedTable, type TablePlan } from "./table-plan.ts";
@@ -66,15 +69,17 @@ export class Resync implements LinkTask {
     const source = sources.open(link);
     try {
       await metadata.catchUp();
-      const isWanted = (name: string): boolean => isChosen(link, name) && matchesAny(patterns, name);
+      const isWanted = (name: string): boolean =>
+        isChosen(link, name) && isInScope(metadata.image, link, name) && matchesAny(patterns, name);
       const names = (await source.metadata(null)).topics.flatMap(({ name }) => (name !== null && isWanted(name) ? [name] : []));
       if (names.length === 0) {
         const message = `the link ${link.name} chooses no topic of the source that matches ${patterns.join(", ")}`;
         throw nonRetryable("link-no-topics", message, `see \`weir link status ${link.name}\``);
       }
-      const topics = await source.owners(names.sort());
-      const readers = await readGroupsByTopic(source);
-      const results: TopicResult[] = [];
+      const problem = names.includes(SCHEMAS_TOPIC) ? await findRegistryRefusal(source, metadata.image) : undefined;
+      const topics = await source.owners(names.filter((name) => problem === undefined || name !== SCHEMAS_TOPIC).sort());
+      const readers = await readGroupsByTopic(source, (groupId) => isInScope(metadata.image, link, groupId));
+      const results: TopicResult[] = problem === undefined ? [] : [{ topic: SCHEMAS_TOPIC, outcome: "refused", problem }];
       for (let at = 0; at < topics.length; at += TOPICS_AT_ONCE) {
         const some = topics.slice(at, at + TOPICS_AT_ONCE);
         const requests = some.map((atSource) => ({ atSource, groupIds: readers.get(atSource.name) ?? [], acceptsLoss }));
@@ -233,10 +238,13 @@ export class Resync implements LinkTask {
 }
 
 /** The source's groups that read each topic. */
-async function readGroupsByTopic(source: KafkaClient): Promise<ReadonlyMap<string, readonly string[]>> {
+async function readGroupsByTopic(
+  source: KafkaClient,
+  isWanted: (groupId: string) => boolean,
+): Promise<ReadonlyMap<string, readonly string[]>> {
   const readers = new Map<string, string[]>();
   const groups = await readSourceGroups(source, throwTrouble);
-  for (const group of groups.values()) {
+  for (const group of groups.values().filter(({ groupId }) => isWanted(groupId))) {
     for (const topic of listTopicsOf(group)) readers.getOrInsertComputed(topic, () => []).push(group.groupId);
   }
   return readers;

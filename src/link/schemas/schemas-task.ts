@@ -17,11 +17,10 @@ export interface SchemasTaskOptions extends SourceSchemasOptions {
   readonly registry: RegistryPort;
 }
 
-type TenantLink = Link & { readonly tenant?: string | undefined };
-
+export const SCHEMAS_CONFLICT = "link-schemas-conflict";
 const MAX_WARNINGS = 10;
 
-const toScope = ({ tenant }: TenantLink): string => `:.${tenant}:`;
+const toScope = ({ tenant }: Link): string => `:.${tenant}:`;
 
 export class SchemasTask implements LinkTask {
   readonly #options: SchemasTaskOptions;
@@ -32,7 +31,7 @@ export class SchemasTask implements LinkTask {
     this.#options = options;
   }
 
-  async poll(link: TenantLink, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
+  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
     const entry = this.#findEntry(link);
     if (isCopy(entry)) {
       if (!this.#sources.has(signal)) this.#sources.set(signal, this.#openSource());
@@ -44,8 +43,7 @@ export class SchemasTask implements LinkTask {
 
   /** With these, a command does the last step itself, because the link may be deleted before its next poll. */
   extend(groups: SwitchedGroups): SwitchedGroups {
-    const has = ({ tenant }: TenantLink, topics: readonly string[]) =>
-      tenant !== undefined && topics.includes(toTenantSchemasTopic(tenant));
+    const has = ({ tenant }: Link, topics: readonly string[]) => tenant !== undefined && topics.includes(toTenantSchemasTopic(tenant));
     return {
       findReaders: (...all) => groups.findReaders(...all),
       afterReturn: (...all) => groups.afterReturn(...all),
@@ -59,7 +57,7 @@ export class SchemasTask implements LinkTask {
     };
   }
 
-  #findEntry({ name, tenant }: TenantLink): LinkedTopic | undefined {
+  #findEntry({ name, tenant }: Link): LinkedTopic | undefined {
     const { config, metadata } = this.#options;
     if (tenant === undefined || !config.getBoolean("schema.registry.enable")) return undefined;
     const entry = LINKED_TOPICS.get(metadata.image, metadata.image.getTopic(toTenantSchemasTopic(tenant))?.topicId ?? "");
@@ -67,7 +65,7 @@ export class SchemasTask implements LinkTask {
   }
 
   /** `isJustPromoted`: no poll may have begun the import yet. */
-  async #finish(link: TenantLink, source: KafkaClient | undefined, isJustPromoted: boolean): Promise<TaskReport> {
+  async #finish(link: Link, source: KafkaClient | undefined, isJustPromoted: boolean): Promise<TaskReport> {
     const state = this.#findEntry(link)?.state;
     if (state !== "promoted" && state !== "failed-over") return {};
     const target = this.#openTarget();
@@ -79,7 +77,7 @@ export class SchemasTask implements LinkTask {
     return {};
   }
 
-  async #copy(link: TenantLink, source: KafkaClient, schemas: SourceSchemas, isStopped: () => boolean): Promise<TaskReport> {
+  async #copy(link: Link, source: KafkaClient, schemas: SourceSchemas, isStopped: () => boolean): Promise<TaskReport> {
     const { tenant = "" } = link;
     const destination = { target: this.#openTarget(), tenant, staysInImport: isCopy(this.#findEntry(link)) };
     const { conflicts, warnings } = await schemas.copy(source, destination, isStopped);
@@ -87,7 +85,7 @@ export class SchemasTask implements LinkTask {
     return {
       warnings: warnings.slice(0, MAX_WARNINGS).map((message) => ({ code: "link-schemas-differ", message, topic })),
       problems: conflicts.slice(0, 1).map(({ subject, version, reason }) => ({
-        code: "link-schemas-conflict",
+        code: SCHEMAS_CONFLICT,
         message: `version ${version} of ${subject} is not copied: ${reason}. Versions with a conflict: ${conflicts.length}`,
         remedy: `\`weir schema import --tenant ${tenant} --dry-run\` lists them. Delete one side of each conflict permanently`,
         topic,

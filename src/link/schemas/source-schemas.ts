@@ -52,13 +52,13 @@ export class SourceSchemas {
 
   async #read(source: KafkaClient): Promise<void> {
     const { clock, config, decompress } = this.#options;
-    const topic = (await source.topics([SCHEMAS_TOPIC]))[0]!;
+    const topic = (await source.topics([(source.options.namePrefix ?? "") + SCHEMAS_TOPIC]))[0]!;
     const [leaderId = -1] = byLeader(topic, (partition) => partition === 0).keys();
     const readEnd = async (which: bigint): Promise<bigint> => (await readOffsets(source, topic, which)).get(0) ?? 0n;
     const [startOffset, endOffset] = [await readEnd(EARLIEST), await readEnd(LATEST)];
     if (this.#offset < startOffset || this.#offset > endOffset) this.#offset = startOffset;
     const turns = new Turns(clock, "the schema registry");
-    const ask = { topic: SCHEMAS_TOPIC, maxWaitMs: 0, maxBytes: FETCH_BYTES, partitionMaxBytes: FETCH_BYTES, isCommitted: false };
+    const ask = { topic: topic.name, maxWaitMs: 0, maxBytes: FETCH_BYTES, partitionMaxBytes: FETCH_BYTES, isCommitted: false };
     while (this.#offset < endOffset) {
       if (this.#state.sizeBytes > config.getNumber("schema.registry.max.bytes"))
         throw nonRetryable("link-schemas-too-large", "the source has too many schemas", "raise schema.registry.max.bytes on all brokers");

@@ -11,7 +11,7 @@ export async function readCopiedBack(source: KafkaClient, ownClusterId: string):
   try {
     for (const { name, sourceClusterId, topics } of (await askLinks(source, { verb: "status", name: null })).links) {
       if (sourceClusterId !== ownClusterId) continue;
-      for (const { topic, state } of topics) if (COPY_STATES.includes(state)) copied.set(topic, name);
+      for (const { topic, state } of topics) if (COPY_STATES.includes(state)) copied.set((source.options.namePrefix ?? "") + topic, name);
     }
   } catch (error) {
     if (!(error instanceof Trouble && ["links-unsupported", "source-too-old"].includes(error.code))) throw error;

@@ -4,6 +4,7 @@ import { mistake } from "../../base/trouble.ts";
 import type { ConnectionOptions } from "../../client/client-connection.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { parseBootstrap } from "../../client/settings/client-settings.ts";
+import { toLinkPrefix } from "../../metadata/links/link-scope.ts";
 import type { SourceAddress, Sources } from "../link-ports.ts";
 import { getLinkDefaults, LinkFiles, type LinkFilesOptions } from "./link-files.ts";
 import { SourceClient, type SourceSettings } from "./source-client.ts";
@@ -22,7 +23,8 @@ export class LinkSources implements Sources {
     this.files = new LinkFiles(options);
   }
 
-  open({ name, from, sourceClusterId }: SourceAddress): KafkaClient {
+  open(link: SourceAddress): KafkaClient {
+    const { name, from, sourceClusterId } = link;
     const { transport, clock, random, version: softwareVersion, nodeId, ownClusterId } = this.#options;
     // A link that exists keeps its address, so that it goes on while its file is being distributed.
     if (from !== null && sourceClusterId === undefined) this.refuseFromBesideFile(name);
@@ -30,6 +32,7 @@ export class LinkSources implements Sources {
       from === null ? this.files.read(name) : { ...getLinkDefaults(name), bootstrap: parseBootstrap(from, "--from") };
     return new SourceClient({
       ...{ transport, clock, random, softwareVersion, nodeId, ownClusterId, sourceClusterId, readSettings },
+      namePrefix: toLinkPrefix(link),
       fileName: `${name}.properties in link.dir`,
     });
   }

@@ -17,6 +17,7 @@ export interface SourceClientOptions extends Pick<ConnectionOptions, "transport"
   readonly ownClusterId: string;
   /** Undefined: that of the first connection. */
   readonly sourceClusterId: string | undefined;
+  readonly namePrefix: string;
   /** Throws a Trouble. */
   readSettings(): SourceSettings;
 }
@@ -36,11 +37,11 @@ export class SourceClient extends KafkaClient {
 
   /** Throws the Trouble of `readSettings`. */
   constructor(source: SourceClientOptions) {
-    const { transport, clock, random, softwareVersion } = source;
+    const { transport, clock, random, softwareVersion, namePrefix } = source;
     const { clientId, connectTimeoutMs, requestTimeoutMs, bootstrap: first } = source.readSettings();
     const bootstrap = [...first];
     super({
-      ...{ transport, clock, random, softwareVersion, bootstrap, clientId, connectTimeoutMs, requestTimeoutMs },
+      ...{ transport, clock, random, softwareVersion, bootstrap, clientId, connectTimeoutMs, requestTimeoutMs, namePrefix },
       retries: 0,
       retryBackoffMs: 100,
       openConnection: (place) => this.#open(place),
@@ -81,7 +82,7 @@ export class SourceClient extends KafkaClient {
   };
 
   async #open(place: Place): Promise<ClientConnection> {
-    const { transport, clock, random, softwareVersion, readSettings } = this.#source;
+    const { transport, clock, random, softwareVersion, namePrefix, readSettings } = this.#source;
     const settings = readSettings();
     this.#follow(settings.bootstrap);
     const allowed = this.#allowed;
@@ -89,7 +90,7 @@ export class SourceClient extends KafkaClient {
     let connection: ClientConnection | undefined;
     try {
       // With the login of a member, the source is that tenant.
-      const own = { softwareVersion, usesShortNames: true, reword: this.#reword };
+      const own = { softwareVersion, namePrefix, usesShortNames: true, reword: this.#reword };
       connection = await ClientConnection.open(place, { ...settings, transport, clock, random, ...own });
       for (const broker of (await this.#check(connection)).brokers) allowed?.add(formatPlace(broker));
       return connection;

@@ -2,7 +2,7 @@
 import type { NewTopic } from "../cluster-metadata.ts";
 import type { Link, LinkedState, LinkedTopic } from "./link-maps.ts";
 
-export type LinkSettings = Pick<Link, "from" | "topics" | "excludes" | "forwards" | "acls" | "hasCopiedRights" | "hasSwitched">;
+export type LinkSettings = Pick<Link, "from" | "topics" | "excludes" | "forwards" | "acls" | "tenants" | "hasCopiedRights" | "hasSwitched">;
 
 export interface LinkedTopicEdit {
   readonly topicId: string;

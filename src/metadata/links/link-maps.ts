@@ -21,6 +21,10 @@ export interface Link {
   /** Produce requests for its topics go to the source. Otherwise they are refused. */
   readonly forwards: boolean;
   readonly acls: AclMode;
+  /** All names of the source get this tenant's prefix. The patterns still match the source's names. */
+  readonly tenant?: string;
+  /** Without `tenant`: the tenants that the source has too, or that have adopted topics of the link (`link-scope.ts`). */
+  readonly tenants?: readonly string[];
   readonly createdAtMs: number;
   /** ACLs and quotas were copied once. No topic is linked before. */
   readonly hasCopiedRights: boolean;

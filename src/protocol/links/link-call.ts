@@ -10,6 +10,8 @@ export interface LinkDefinition {
   readonly excludes?: readonly string[];
   readonly forwards?: boolean;
   readonly acls?: "once" | "follow" | "none";
+  /** Only for a new link. */
+  readonly tenant?: string;
 }
 
 /** `topics` are patterns. `--all` is `["*"]`. An optional field is left out unless it is true, because earlier brokers refuse it. */

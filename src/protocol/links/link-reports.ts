@@ -65,6 +65,10 @@ export interface LinkStatus extends CopyProgress {
   readonly excludePatterns: readonly string[];
   readonly forwards: boolean;
   readonly acls: "once" | "follow" | "none";
+  /** Absent: the link keeps the source's names. */
+  readonly tenant?: string;
+  /** For a link without a tenant: the tenants of this cluster that it leaves alone. Absent: there are none. */
+  readonly otherTenants?: readonly string[];
   /** Why the link as a whole does not advance. */
   readonly problems: readonly LinkProblem[];
   /** What needs attention without stopping the link: settings that differ, clients that use the source after the switch. */

@@ -22,9 +22,22 @@ const COORDINATOR_TOPICS = ["__consumer_offsets", "__transaction_state", "__shar
 /** The fork in which a resync keeps a topic's former records. It belongs to one cluster. */
 const KEPT_NAME = /\.before-resync(-\d+)?$/;
 
+export interface TopicChoice {
+  readonly topics: readonly string[];
+  readonly excludes: readonly string[];
+  readonly tenant?: string | undefined;
+}
+
+/** The source's name of a topic of this cluster. Undefined: the topic is outside the link's tenant. */
+export function tryGetSourceName({ tenant }: Pick<TopicChoice, "tenant">, storedName: string): string | undefined {
+  if (tenant === undefined) return storedName;
+  return storedName.startsWith(`${tenant}.`) ? storedName.slice(tenant.length + 1) : undefined;
+}
+
 /** A topic whose name begins with two underscores is chosen only by a pattern that begins so. The coordinators' topics never are. */
-export function isChosen(choice: { readonly topics: readonly string[]; readonly excludes: readonly string[] }, name: string): boolean {
-  if (COORDINATOR_TOPICS.includes(name) || KEPT_NAME.test(name) || matchesAny(choice.excludes, name)) return false;
+export function isChosen(choice: TopicChoice, storedName: string): boolean {
+  const name = tryGetSourceName(choice, storedName);
+  if (name === undefined || COORDINATOR_TOPICS.includes(name) || KEPT_NAME.test(name) || matchesAny(choice.excludes, name)) return false;
   const patterns = choice.topics.length === 0 ? ["*"] : choice.topics;
   return matchesAny(name.startsWith("__") ? patterns.filter((pattern) => pattern.startsWith("__")) : patterns, name);
 }

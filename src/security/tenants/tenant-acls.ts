@@ -6,6 +6,9 @@ import { toTenantPrefix, tryReadTenantName, tryReadUserName } from "../../metada
 import { type Acl, type AclFilter, type AclPattern, matchesAcl, PatternType, PROTO_IMPORTS, WILDCARD } from "../acl.ts";
 import { AclResource } from "../authorizer.ts";
 
+/** ACLs and users together. */
+export const MAX_TENANT_ENTRIES = 10_000;
+
 /** What the names of a type have before the tenant's prefix. Other types belong to no tenant. */
 const NAME_STARTS: Readonly<Record<number, string>> = {
   [AclResource.TOPIC]: "",

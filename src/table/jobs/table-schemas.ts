@@ -1,4 +1,5 @@
 /** Fetches the schemas of an Iceberg table's records from the registry. The worker gets them unparsed, because one may have megabytes. */
+
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { isObject, tryParseJson } from "../../base/text/json.ts";
@@ -8,6 +9,7 @@ import { readSchemaChoice, toMessageSetting, toSchemaSetting } from "../../confi
 import { findSubjectStrategy, getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS } from "../../metadata/links/link-maps.ts";
+import { toLinkPrefix } from "../../metadata/links/link-scope.ts";
 import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";
 import { getRegistryNote, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
@@ -103,8 +105,10 @@ export class TableSchemas {
     const { image } = metadata;
     const copy = findCopy(image, topic.topicId);
     const link = copy && LINKS.get(image, copy.link);
-    if (copy === undefined || link === undefined || !isChosen(link, SCHEMAS_TOPIC) || !config.getBoolean("schema.registry.enable")) return;
-    const schemas = image.getTopic(SCHEMAS_TOPIC);
+    if (copy === undefined || link === undefined || !config.getBoolean("schema.registry.enable")) return;
+    const name = toLinkPrefix(link) + SCHEMAS_TOPIC;
+    if (!isChosen(link, name)) return;
+    const schemas = image.getTopic(name);
     const schemasCopy = schemas && findCopy(image, schemas.topicId);
     if (schemas !== undefined && schemasCopy?.state !== "stopped") return;
     if (Math.abs(clock.wallMs() - (schemasCopy ?? copy).changedAtMs) >= COPY_WAIT_MS) return;

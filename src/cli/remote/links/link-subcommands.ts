@@ -21,8 +21,9 @@ Examples:
   weir link create old --from kafka-1:9092 --forward
   weir link create old --from kafka-1:9092 --topic 'orders.*' --exclude '*.tmp'
   weir link create east --acls follow      address and credentials from east.properties in each broker's link.dir
+  weir link create team --tenant shop      the source's topic orders becomes shop.orders
 
-The exit code is 1 if a problem blocks the link. Warnings do not change it.`;
+--topic and --exclude match the source's names. The exit code is 1 if a problem blocks the link. Warnings do not change it.`;
 
 const UPDATE_EXAMPLES = `
 Examples:
@@ -73,6 +74,7 @@ interface DefinitionFlags extends BrokerFlags {
   readonly exclude: readonly string[];
   readonly forward?: boolean;
   readonly acls?: NonNullable<LinkDefinition["acls"]>;
+  readonly tenant?: string;
   readonly dryRun: boolean;
 }
 
@@ -91,13 +93,14 @@ interface LossFlags {
 
 const readLoss = ({ acceptDataLoss }: LossFlags) => (acceptDataLoss ? ({ acceptsLoss: true } as const) : {});
 
-function readDefinition({ from, topic, exclude, forward, acls }: DefinitionFlags): LinkDefinition {
+function readDefinition({ from, topic, exclude, forward, acls, tenant }: DefinitionFlags): LinkDefinition {
   return {
     ...(from !== undefined && { from }),
     ...(topic.length > 0 && { topics: topic }),
     ...(exclude.length > 0 && { excludes: exclude.filter((pattern) => pattern !== "") }),
     ...(forward !== undefined && { forwards: forward }),
     ...(acls !== undefined && { acls }),
+    ...(tenant !== undefined && { tenant }),
   };
 }
 
@@ -116,6 +119,7 @@ function readChoice({ topic, all }: ChoiceFlags): readonly string[] {
 
 function addDefiningSubcommand(command: Command, verb: "create" | "update", run: Run): void {
   const orDefault = (text: string): string => (verb === "create" ? ` (default: ${text})` : "");
+  if (verb === "create") command.option("--tenant <name>", "put the source's topics, groups, ACLs, quotas and schemas into this tenant");
   withBrokerOptions(command)
     .option("--from <host:port,...>", `brokers of a source that needs no authentication${orDefault("NAME.properties in link.dir")}`)
     .option("--topic <pattern>", `copy these topics, also future ones; can be repeated${orDefault("all but internal ones")}`, collect, [])

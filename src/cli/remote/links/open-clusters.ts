@@ -1,8 +1,11 @@
 /** Connects to both clusters of a link, for the subcommands that read the source themselves. */
+
 import { usage } from "../../../base/trouble.ts";
 import { askLinks } from "../../../client/links/ask-links.ts";
 import { ClientView } from "../../../client/links/cluster-view.ts";
+import { chooseComparedAcls } from "../../../client/links/compare-acls.ts";
 import { isLinked, type LinkClusters, refusal } from "../../../client/links/link-clusters.ts";
+import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import type { LinkStatus } from "../../../protocol/links/link-reports.ts";
 import { LOG_EVERY_MS, makeProgress } from "../../progress.ts";
@@ -17,6 +20,11 @@ export interface SourceRequest {
 
 const OPTION = "--from-config";
 
+/** The source is read as the link reads it. */
+function toSourceNames({ tenant }: LinkStatus) {
+  return tenant === undefined ? {} : { namePrefix: toTenantPrefix(tenant), usesShortNames: true };
+}
+
 export async function withClusters<Value>(
   { client }: BrokerSession,
   request: SourceRequest,
@@ -28,16 +36,18 @@ export async function withClusters<Value>(
     if (status === undefined) throw refusal("link-unknown", `there is no link ${name}`, "`weir link status` shows the links");
     return status;
   };
-  const { from } = await readStatus();
+  const status = await readStatus();
+  const { from } = status;
   const hasAddress = fromConfig !== undefined && /^\s*bootstrap\.servers\b/m.test(readPropertiesFile(OPTION, fromConfig).text);
   if (!hasAddress && from === null)
     throw usage(`only the brokers know the source of link ${name}`, `use ${OPTION} FILE, with its bootstrap.servers and credentials`);
   const flags = { ...(!hasAddress && { bootstrapServer: from! }), commandConfig: fromConfig, commandProperty: [] };
-  const source = makeClient(readSettingsOf(flags, OPTION));
+  const source = makeClient({ ...readSettingsOf(flags, OPTION), ...toSourceNames(status) });
+  const compared = chooseComparedAcls(status);
   const addon = loadAddon();
   try {
     return await body({
-      views: { source: new ClientView("the source", source), copy: new ClientView("this cluster", client) },
+      views: { source: new ClientView("the source", source, compared.source), copy: new ClientView("this cluster", client, compared.copy) },
       codecs: { blocks: addon, crc32c: (bytes, start, end) => addon.crc32c(bytes, start, end) },
       clock: client.options.clock,
       readStatus,

@@ -92,6 +92,7 @@ function renderLink(link: LinkStatus): string {
   const fields = renderFields([
     ["link", name],
     ["source", `${link.from ?? `${name}.properties`}, cluster ${link.sourceClusterId}`],
+    ...(link.tenant === undefined ? [] : [["tenant", link.tenant] as const]),
     ["topics", excludePatterns.length === 0 ? chosen : `${chosen}, except ${excludePatterns.join(" ")}`],
     ["writes", link.forwards ? "forwarded" : "refused"],
     ["ACLs", link.acls],

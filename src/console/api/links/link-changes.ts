@@ -36,8 +36,8 @@ export function addLinkChanges(api: ApiRouter): void {
       responses: { 200: answers(LinkPlan, "The result of a dry run."), 201: answers(LinkPlan, "The link is created."), ...PROBLEMS },
     }),
     async (context) => {
-      const { name, dryRun: isDryRun, from, ...rest } = context.req.valid("json");
-      const wish = { ...rest, ...(from !== undefined && { from }) };
+      const { name, dryRun: isDryRun, from, tenant, ...rest } = context.req.valid("json");
+      const wish = { ...rest, ...(from !== undefined && { from }), ...(tenant !== undefined && { tenant }) };
       const { plan, isApplied } = await ask(context.var.kafka, { verb: "create", name, wish, isDryRun });
       if (isApplied || isDryRun) return context.json(showPlan(plan), isApplied ? 201 : 200);
       const { message = "the link was not created", remedy = "a dry run lists the reasons" } = plan.obstacles[0] ?? {};

@@ -73,6 +73,7 @@ export const LinkDetail = z
     excludePatterns: z.array(z.string()),
     forwards: z.boolean(),
     acls: AclMode,
+    tenant: z.string().nullable().describe("The tenant whose prefix the source's names get. Null: the link keeps them."),
     topicStates: z.array(z.object({ state: TopicState, count: Count })),
     groups: Count,
     notes: z.array(LinkNote.extend({ count: Count })).describe("The first problem or warning of each code, and how many have that code."),
@@ -146,6 +147,11 @@ export const NewLink = z
     excludes: Patterns.default([]),
     forwards: z.boolean().default(false).describe("Whether writes to the copies are forwarded to the source. Otherwise they are rejected."),
     acls: AclMode.default("once"),
+    tenant: z
+      .string()
+      .regex(/^[a-z0-9]{1,32}$/, "a tenant's name has up to 32 lower-case letters and digits")
+      .optional()
+      .describe("The tenant that gets the source's topics, groups, ACLs, quotas and schemas. The patterns match the source's names."),
     dryRun: z.boolean().default(false),
   })
   .openapi("NewLink");

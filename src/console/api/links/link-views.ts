@@ -73,12 +73,12 @@ function findSourceUse({ topics, groups, warnings, problems }: Report.LinkStatus
 }
 
 export function describeLink(link: Report.LinkStatus, mayChange: boolean): LinkDetail {
-  const { sourceClusterId, topicPatterns, excludePatterns, forwards, acls } = link;
+  const { sourceClusterId, topicPatterns, excludePatterns, forwards, acls, tenant = null } = link;
   const notes = listNotes(link);
   const kinds = Map.groupBy(notes, ({ severity, code }) => `${severity} ${code}`);
   return {
     ...summarize(link, notes),
-    ...{ sourceClusterId, topicPatterns: [...topicPatterns], excludePatterns: [...excludePatterns], forwards, acls, mayChange },
+    ...{ sourceClusterId, topicPatterns: [...topicPatterns], excludePatterns: [...excludePatterns], forwards, acls, tenant, mayChange },
     topicStates: Array.from(
       Map.groupBy(link.topics, ({ state }) => state),
       ([state, topics]) => ({ state, count: topics.length }),

@@ -60,13 +60,21 @@ function Plan({ plan }: { plan: LinkPlan }) {
 
 export function CreateLinkDialog({ onClose }: { onClose: () => void }) {
   const navigate = useNavigate();
-  const [form, setForm] = useState({ name: "", from: "", topics: "", excludes: "", forwards: false, acls: "once" as LinkDetail["acls"] });
+  const [form, setForm] = useState({
+    name: "",
+    from: "",
+    topics: "",
+    excludes: "",
+    tenant: "",
+    forwards: false,
+    acls: "once" as LinkDetail["acls"],
+  });
   const bind = <Field extends keyof typeof form>(field: Field) => ({
     value: form[field],
     onChange: (value: (typeof form)[Field]) => setForm((old) => ({ ...old, [field]: value })),
   });
-  const [name, from] = [form.name.trim(), form.from.trim() || undefined];
-  const request: NewLink = { ...form, name, from, topics: splitPatterns(form.topics), excludes: splitPatterns(form.excludes) };
+  const [name, from, tenant] = [form.name.trim(), form.from.trim() || undefined, form.tenant.trim() || undefined];
+  const request: NewLink = { ...form, name, from, tenant, topics: splitPatterns(form.topics), excludes: splitPatterns(form.excludes) };
   const { button: check, ...dryRun } = useDryRun<LinkPlan>("/links", { ...request, dryRun: true }, name !== "");
   const create = async () => {
     await api("/links", { body: request });
@@ -98,6 +106,7 @@ export function CreateLinkDialog({ onClose }: { onClose: () => void }) {
         <TextField label="Except" {...bind("excludes")} mono />
         <Select label="ACLs" {...bind("acls")} options={ACL_MODES} />
       </div>
+      <TextField label="Tenant" {...bind("tenant")} mono hint="To move a team into a tenant. All its names get the tenant's prefix." />
       <Checkbox label="Forward writes to the source" {...bind("forwards")} hint="Producers can then move before the promotion." />
       <ErrorNotice error={dryRun.error} />
       {dryRun.answer ? (

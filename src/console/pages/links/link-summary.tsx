@@ -116,6 +116,7 @@ export function Options({ link }: { link: LinkDetail }) {
         items={[
           ["Address", <UserText key="address" text={formatSource(link)} mono />],
           ["Cluster id", <UserText key="id" text={link.sourceClusterId} mono />],
+          ...(link.tenant === null ? [] : [["Tenant", link.tenant] as const]),
           ["Chosen topics", <UserText key="topics" text={chosen} />],
           ["Writes to copies", link.forwards ? "Forwarded" : "Rejected"],
           ["ACLs", ACL_MODES[link.acls]],

@@ -172,7 +172,13 @@ function addReports({ services, clock, metadata, partitions }: ApiHarness): void
       listHandOvers: () => [],
       listRequestedMoves: () => [],
     },
-    links: { commands: { findReserved: () => undefined, answer: () => expect.unreachable("a member has reached the links") } },
+    links: {
+      commands: {
+        findReserved: () => undefined,
+        findTenantObstacle: async () => undefined,
+        answer: () => expect.unreachable("a member has reached the links"),
+      },
+    },
     tables: { list, describeEndpoint: () => null, drop: async () => undefined },
   });
 }

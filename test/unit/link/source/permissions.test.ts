@@ -182,3 +182,16 @@ test("a plan names the tenants that only one side has", async () => {
   for (const name of ["both", "here"]) await drive(clock, addTenant(metadata, name));
   expect(await plan()).toEqual([["tenants-missing shop"], ["topics-without-tenant bank", "tenants-adopt-copies here"]]);
 });
+
+test("a link that follows adds no ACL that reaches another tenant, and no ALLOW while it lacks a DENY", async () => {
+  const { clock, metadata, source, poll, listUsers } = await setUp("follow");
+  const onAll = (user: string): Acl => ({ ...reads(user), resourceName: "*" });
+  source.acls = [onAll("early"), reads("gone")];
+  await poll();
+  await drive(clock, addTenant(metadata, "pay"));
+  source.acls = [onAll("early"), onAll("late"), reads("a"), reads("gone")];
+  expect([(await poll()).problems?.[0]?.code, listUsers()]).toEqual(["acls-reach-tenants", ["a", "early", "gone"]]);
+  source.acls = [reads("a"), reads("b"), { ...onAll("b"), permission: Permission.DENY }];
+  await poll();
+  expect(listUsers()).toEqual(["a"]);
+});

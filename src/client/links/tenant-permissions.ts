@@ -1,0 +1,51 @@
+/** Turns the ACLs of a team's own cluster into ACLs inside its tenant. A link stores the result, and `weir link verify` expects it. */
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
+import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
+import { AclResource, Operation } from "../../security/authorizer.ts";
+import { narrowToTenant, tryReadAclTenant } from "../../security/tenants/tenant-acls.ts";
+
+export interface MovedAcls {
+  /** Each is inside the tenant. */
+  readonly acls: readonly Acl[];
+  /** The source's ACLs that a member cannot have, or only in part. */
+  readonly leftOut: readonly Acl[];
+}
+
+const isOnCluster = ({ resourceType }: Acl): boolean => resourceType === AclResource.CLUSTER;
+const coversCreation = ({ operation }: Acl): boolean => operation === Operation.CREATE || operation === Operation.ALL;
+
+/** WRITE on a topic includes it, so it changes nothing here. */
+export const isIdempotentWrite = (acl: Acl): boolean => isOnCluster(acl) && acl.operation === Operation.IDEMPOTENT_WRITE;
+
+/**
+ * `*` becomes the tenant's prefix, and CREATE on the cluster becomes CREATE on that prefix. `User:*` would also mean the users outside the
+ * tenant, so it becomes each principal that the source's ACLs name.
+ */
+export function moveAclsIntoTenant(source: readonly Acl[], tenant: string): MovedAcls {
+  const prefix = toTenantPrefix(tenant);
+  const toMember = (principal: string): string => principal.replace(":", `:${prefix}`);
+  const named = [...new Set(source.map(({ principal }) => principal))].filter((principal) => principal !== EVERY_USER);
+  const listPrincipals = ({ principal }: Acl): readonly string[] => (principal === EVERY_USER ? named : [principal]);
+  const creations = source.filter((acl) => isOnCluster(acl) && coversCreation(acl));
+  const mayNotCreate = new Set(creations.filter(({ permission }) => permission === Permission.DENY).flatMap(listPrincipals));
+
+  const tryMove = (acl: Acl, principal: string): Acl | undefined => {
+    const moved = { ...acl, principal: toMember(principal) };
+    if (isOnCluster(acl)) {
+      const pattern = { resourceType: AclResource.TOPIC, patternType: PatternType.PREFIXED, resourceName: prefix };
+      return coversCreation(acl) && !mayNotCreate.has(principal) ? { ...moved, ...pattern, operation: Operation.CREATE } : undefined;
+    }
+    if (acl.resourceName === WILDCARD && acl.patternType === PatternType.LITERAL) return narrowToTenant(moved, tenant);
+    return { ...moved, resourceName: acl.resourceType === AclResource.USER ? toMember(acl.resourceName) : prefix + acl.resourceName };
+  };
+
+  const [acls, leftOut] = [new Map<string, Acl>(), [] as Acl[]];
+  for (const acl of source) {
+    const moved = listPrincipals(acl).flatMap((principal) => tryMove(acl, principal) ?? []);
+    const inside = moved.filter((each) => tryReadAclTenant(each) === tenant);
+    for (const each of inside) acls.set(JSON.stringify(each), each);
+    const isWhole = inside.length > 0 && (!isOnCluster(acl) || acl.operation === Operation.CREATE);
+    if (!isWhole && !isIdempotentWrite(acl)) leftOut.push(acl);
+  }
+  return { acls: [...acls.values()], leftOut };
+}

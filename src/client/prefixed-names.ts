@@ -1,0 +1,67 @@
+/**
+ * Lets a client see another cluster with a prefix before each topic, group and transactional id. So a link with a tenant uses stored names
+ * everywhere. ACLs and quotas are not renamed here, because they change their form too (`links/tenant-permissions.ts`).
+ */
+import { DecodeError } from "../protocol/codec-error.ts";
+import { ConfigResourceType } from "../protocol/config-resource.ts";
+import { renameAssignment } from "../protocol/consumer-protocol.ts";
+import { type DescribeConfigsRequest, type DescribeConfigsResponse, describeConfigsApi } from "../protocol/messages/describe-configs.ts";
+import { type DescribeGroupsResponse, describeGroupsApi } from "../protocol/messages/describe-groups.ts";
+import { MAX_STRING_BYTES, Reader } from "../protocol/reader.ts";
+import { addPrefix, removePrefix } from "../protocol/tenants/name-prefix.ts";
+import { Writer } from "../protocol/writer.ts";
+
+/** A broker's reader lets a name lead to another tenant's shared topic. No name of a source may do that. */
+class PrefixingReader extends Reader {
+  override toStoredName(name: string): string;
+  override toStoredName(name: string | null): string | null;
+  override toStoredName(name: string | null): string | null {
+    const stored = name && addPrefix(this.namePrefix, name);
+    if (stored === null || Buffer.byteLength(stored) <= MAX_STRING_BYTES) return stored;
+    throw new DecodeError(`a name has more than ${MAX_STRING_BYTES} bytes with the prefix ${this.namePrefix}`);
+  }
+}
+
+class ShorteningWriter extends Writer {
+  override toShortName(name: string): string;
+  override toShortName(name: string | null): string | null;
+  override toShortName(name: string | null): string | null {
+    return name && removePrefix(this.namePrefix, name);
+  }
+}
+
+export function openReader(frame: Uint8Array, namePrefix: string): Reader {
+  return namePrefix === "" ? new Reader(frame) : Object.assign(new PrefixingReader(frame), { namePrefix });
+}
+
+export function openWriter(namePrefix: string): Writer {
+  return namePrefix === "" ? new Writer() : Object.assign(new ShorteningWriter(), { namePrefix });
+}
+
+function renameTopics<Resource extends { readonly resourceType: number; readonly resourceName: string }>(
+  resources: readonly Resource[],
+  rename: (name: string) => string,
+): Resource[] {
+  return resources.map((each) =>
+    each.resourceType === ConfigResourceType.TOPIC ? { ...each, resourceName: rename(each.resourceName) } : each,
+  );
+}
+
+/** For the names that the codecs cannot tell from other strings, in the requests that links send. */
+export function shortenRequest<Request>(apiKey: number, request: Request, prefix: string): Request {
+  if (prefix === "" || apiKey !== describeConfigsApi.key) return request;
+  return { ...request, resources: renameTopics((request as DescribeConfigsRequest).resources, (name) => removePrefix(prefix, name)) };
+}
+
+/** The reverse of `shortenRequest`. */
+export function prefixResponse<Response>(apiKey: number, response: Response, prefix: string): Response {
+  if (prefix === "") return response;
+  const rename = (name: string): string => addPrefix(prefix, name);
+  if (apiKey === describeConfigsApi.key)
+    return { ...response, results: renameTopics((response as DescribeConfigsResponse).results, rename) };
+  for (const { protocolType, members } of apiKey === describeGroupsApi.key ? (response as DescribeGroupsResponse).groups : []) {
+    if (protocolType === "consumer")
+      for (const member of members) member.memberAssignment = renameAssignment(member.memberAssignment, rename);
+  }
+  return response;
+}

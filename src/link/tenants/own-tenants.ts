@@ -1,0 +1,51 @@
+/** Finds the tenants that a link without `--tenant` may change (`metadata/links/link-scope.ts`), and keeps them in its entry. */
+import { Trouble } from "../../base/trouble.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
+import type { LinkEditor } from "../../metadata/links/link-edits.ts";
+import { LINKS, type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
+import { listOtherTenants } from "../../metadata/links/link-scope.ts";
+import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import { EDIT_DEADLINE_MS } from "../link-ports.ts";
+import type { PlannedLink } from "../link-services.ts";
+import { readSourceTenants } from "../permissions/missing-tenants.ts";
+
+/** Those of `names` that the source has too, or that have topics of the link, as after an adoption. Rejects with a Trouble. */
+export async function findOwnTenants(
+  image: ImageView,
+  link: PlannedLink,
+  source: KafkaClient,
+  names: readonly string[],
+): Promise<string[]> {
+  if (link.tenant !== undefined || names.length === 0) return [];
+  const linked = new Set([...listLinkedTopics(image, link.name).keys()].map((id) => tryReadTenantName(image.getTopicById(id)?.name ?? "")));
+  const atSource = await readSourceTenants(
+    source,
+    names.filter((name) => !linked.has(name)),
+  );
+  return names.filter((name) => linked.has(name) || atSource.has(name));
+}
+
+/** Gives the link with the tenants of now. Rejects with a Trouble. */
+export async function updateOwnTenants(
+  metadata: Pick<ClusterMetadata, "image"> & LinkEditor,
+  link: Link,
+  source: KafkaClient,
+): Promise<Link> {
+  const found = await findOwnTenants(metadata.image, link, source, listOtherTenants(metadata.image, link));
+  if (found.length === 0) return link;
+  const tenants = [...new Set([...(LINKS.get(metadata.image, link.name)?.tenants ?? []), ...found])];
+  const refusal = await metadata.editLinks({ op: "update", name: link.name, set: { tenants } }, EDIT_DEADLINE_MS);
+  if (refusal !== undefined) throw new Trouble({ ...refusal, retryable: true });
+  return { ...link, tenants };
+}
+
+export function describeOtherTenantsTopic(topic: string): LinkProblem {
+  const tenant = tryReadTenantName(topic);
+  return {
+    code: "link-topic-of-tenant",
+    message: `${topic} would belong to the tenant ${tenant}, which the source lacks`,
+    remedy: `leave it out with --exclude, or create the link with --tenant. If it is that tenant's, add --topic '${tenant}.*'`,
+  };
+}
