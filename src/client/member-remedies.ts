@@ -4,6 +4,7 @@ import type { Need } from "./plain-errors.ts";
 
 export interface MemberRefusal {
   readonly code: string;
+  readonly message: string;
   readonly remedy?: string | undefined;
   /** The permissions that are missing, where they are known. */
   readonly missing?: readonly Need[] | undefined;
@@ -27,7 +28,7 @@ export const dependsOnMembership = (code: string): boolean => code.endsWith("-au
 
 export function findMemberRemedy(
   tenant: Pick<TenantReport, "name" | "admins">,
-  { code, remedy, missing = [] }: MemberRefusal,
+  { code, message, remedy, missing = [] }: MemberRefusal,
 ): string | undefined {
   if (!code.endsWith("-authorization-failed")) return Object.hasOwn(FOR_OPERATORS, code) ? FOR_OPERATORS[code] : remedy;
   const prefix = `${tenant.name}.`;
@@ -41,8 +42,11 @@ export function findMemberRemedy(
   if (remedy !== undefined && !remedy.startsWith("ask an administrator ")) return remedy;
   // Kafka rejects a producer id in the name of the cluster, although a permission on a topic is missing.
   if (code === "cluster-authorization-failed" && remedy?.includes(" on the topic") !== true) {
-    const inside = `The users and ACLs that begin with "${prefix}" are managed by ${admin}`;
-    return `ask an operator of the cluster to do it, because no ACL gives a member of a tenant a permission on the cluster. ${inside}`;
+    // The broker has named the rule.
+    if (message.includes("A tenant's administrator ")) return "choose such names, or ask an operator of the cluster";
+    if (/ (?:users?|ACLs?|permissions)\b/.test(message)) return `ask ${admin}. Only operators manage the users and ACLs outside the tenant`;
+    if (message.endsWith(" the costs")) return "`weir cluster cost --by tenant` shows those of your tenant";
+    return "ask an operator of the cluster to do it, because no ACL gives a member of a tenant a permission on the cluster";
   }
   const ask = (remedy ?? "ask an administrator for an ACL that allows it").replace("an administrator", () => admin);
   return missing.length > 0 ? ask : `check that the name begins with "${prefix}", and then ${ask}`;

@@ -2,11 +2,11 @@
 import type { Trouble } from "../../base/trouble.ts";
 import { lossNotAccepted, renderJson, renderLines } from "../output.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";
-import type { BrokerSession } from "./broker-session.ts";
+import { adviseMember, type BrokerSession } from "./broker-session.ts";
 
 /** Prints what was deleted, and a line on stderr for each failure. Gives the exit code. */
 export async function reportDeletions(
-  { output, print }: BrokerSession,
+  { client, output, print }: BrokerSession,
   noun: string,
   deleted: readonly string[],
   failures: ReadonlyMap<string, Trouble>,
@@ -16,7 +16,7 @@ export async function reportDeletions(
   const failed = [...failures].map(([name, { code, message }]) => ({ name, code, message }));
   if (output === "table") await print(renderLines(deleted.map((name) => `${verb} ${noun} ${name}`)));
   else await print(renderJson({ deleted, ...moreFields, ...(failed.length > 0 && { failed }) }));
-  for (const trouble of failures.values()) writeLine(2, renderTrouble(trouble));
+  for (const trouble of failures.values()) writeLine(2, renderTrouble(await adviseMember(client, trouble)));
   return failures.size === 0 ? 0 : 1;
 }
 

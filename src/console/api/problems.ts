@@ -60,6 +60,7 @@ export function toProblem(error: unknown, services: Pick<ConsoleServices, "logge
   // A member cannot see the cluster's health, to which the usual remedy refers.
   const remedy = findMemberRemedy(tenant, {
     code: code === "broker-unreachable" ? "request-timed-out" : code,
+    message,
     remedy: problem.remedy,
     missing,
   });

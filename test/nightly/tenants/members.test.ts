@@ -88,6 +88,8 @@ check("an administrator admits an assigned group, which sees only the tenant", a
 
 check("the commands and the HTTP API give a member remedies that it can follow", async () => {
   await expect(weir("shop.sam", "topic create events")).rejects.toThrow("as in shop.events");
+  await expect(weir("shop.sam", "topic delete orders")).rejects.toThrow("as in shop.orders");
+  await expect(weir("shop.sam", "user create app --generate")).rejects.toThrow("choose such names");
   await expect(weir("shop.sam", "tenant close bank")).rejects.toThrow("ask an operator");
   expect(await read("GET /api/v1/links", "shop.sam")).toContain("ask an operator");
   expect(await read("POST /api/v1/topics/shop.orders/records", BILLING, {})).toContain("administrator of the tenant shop (shop.sam)");
@@ -95,7 +97,7 @@ check("the commands and the HTTP API give a member remedies that it can follow",
 
 check("an empty tenant is deleted over HTTP, and its tokens stay rejected", async () => {
   expect(await read("DELETE /api/v1/tenants/bank", "root")).toContain("tenant-not-empty");
-  await weir("root", "topic delete bank.orders --purge --yes");
+  await weir("root", "topic delete bank.orders --purge");
   await ask("DELETE /api/v1/groups/bank.g", "root");
   expect((await ask("DELETE /api/v1/tenants/bank", "shop.sam")).status).toBe(403);
   expect(await read("DELETE /api/v1/tenants/bank", "root")).toBe("");

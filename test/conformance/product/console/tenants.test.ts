@@ -25,7 +25,7 @@ const RULES = {
   /** It needs a permission on the cluster, which no member has. */
   refused: `getTopicPrice listClusterEvents listBrokers drainBroker undrainBroker forgetBroker listLinks getLink listLinkedTopics
     listLinkedGroups listLinkProblems createLink promoteLink failOverLink deleteLink listQuotas setQuota removeQuota createTenant
-    changeTenant closeTenant reopenTenant listConnectors getConnector pauseConnector resumeConnector restartConnector restartConnectorTask`,
+    changeTenant closeTenant deleteTenant reopenTenant listConnectors getConnector pauseConnector resumeConnector restartConnector restartConnectorTask`,
 };
 type Rule = keyof typeof RULES;
 const RULE_OF = new Map(Object.entries(RULES).flatMap(([rule, ids]) => ids.split(/\s+/).map((id) => [id, rule as Rule] as const)));
@@ -256,9 +256,12 @@ check("a name that collides with a topic outside does not reveal that topic", as
   expect(await (await broker.fetch("POST", "/topics", { name: "shop.plans" }, basicLogin(ADMIN))).text()).not.toContain("shop_plans");
 });
 
-check("a member reads no metrics", async () => {
+check("a member reads only the metrics of its tenant", async () => {
   const read = (user: string) => fetch(`${broker.url}/metrics`, { headers: { authorization: basicLogin(user) } });
-  expect([(await read(ADMIN)).status, (await read(MEMBER)).status, (await read(ROOT)).status]).toEqual([403, 403, 200]);
+  const listOthers = async (user: string) => (await (await read(user)).text()).split("\n").filter((line) => !/^$|^#|="shop[."]/.test(line));
+  expect([await listOthers(ADMIN), await listOthers(MEMBER)]).toEqual([[], []]);
+  expect(await (await read(ADMIN)).text()).toContain('tenant="shop"');
+  expect(await listOthers(ROOT)).not.toEqual([]);
 });
 
 check("the session names the user's tenant and those that it administers", async () => {
