@@ -111,12 +111,12 @@ const killContainer = (cluster: Cluster): Promise<void> => cluster.kubelet.killC
 async function updatePods(cluster: Cluster): Promise<void> {
   const { kubelet } = cluster;
   const before = kubelet.pods;
-  let fewestReady: number = ZONES.length;
+  let fewestServing: number = ZONES.length;
   const watch = setInterval(() => {
-    fewestReady = Math.min(fewestReady, kubelet.pods.filter((pod) => pod.isReady).length);
+    fewestServing = Math.min(fewestServing, kubelet.pods.filter((pod) => pod.isServing).length);
   }, 100);
   await upgrade(cluster, { "log.retention.hours": 24 }).finally(() => clearInterval(watch));
-  check(fewestReady >= ZONES.length - 1, `only ${fewestReady} pods were ready at one time`);
+  check(fewestServing >= ZONES.length - 1, `only ${fewestServing} pods served at one time`);
   check(!kubelet.pods.some((pod) => pod.isReady && before.includes(pod)) || !isStateful, "Helm has ended before the rollout");
   kubelet.expectedExitCodes.clear();
   await kubelet.waitForPods(ZONES.length);

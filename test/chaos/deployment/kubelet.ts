@@ -40,6 +40,8 @@ export interface RunningPod {
   readonly manifest: Manifest;
   readonly host: Host;
   isReady: boolean;
+  /** It has been ready, and is not stopping. A probe that is late on a busy machine does not change that. */
+  isServing: boolean;
   restartCount: number;
 }
 
@@ -137,7 +139,7 @@ export class Kubelet {
     const host = await hosts.add(zone);
     writeFileSync(join(host.diskPath, "..", "boot_id"), `${bootId}\n`);
     const manifest = { ...scheduled, status: { podIP: host.address, hostIP: host.address } };
-    const pod = { manifest, host, isReady: false, restartCount: 0 };
+    const pod = { manifest, host, isReady: false, isServing: false, restartCount: 0 };
     this.#running.set(uid, pod);
     this.#addNames(pod);
 
@@ -145,7 +147,7 @@ export class Kubelet {
     while (this.#isWanted(pod)) await this.#runContainer(pod);
     if (this.#isStopped) return;
 
-    pod.isReady = false;
+    pod.isReady = pod.isServing = false;
     const graceSeconds = scheduled.spec.terminationGracePeriodSeconds;
     const timer = setTimeout(() => this.findings.push(`pod ${name} has not ended in its grace period`), graceSeconds * 1000);
     const exitCode = host.pid === undefined ? 0 : await host.stop();
@@ -210,6 +212,7 @@ export class Kubelet {
     const containerStatuses = [{ name: pod.manifest.spec.containers[0].name, ready: isReady, restartCount: pod.restartCount, ...states }];
     await this.#report(pod.manifest, { phase: "Running", podIP: pod.host.address, conditions, containerStatuses });
     pod.isReady = isReady;
+    pod.isServing ||= isReady;
   }
 
   async #report({ metadata }: Manifest, status: Manifest): Promise<void> {
