@@ -76,7 +76,7 @@ check("an operator creates a tenant, and its administrator creates a topic, a us
   await links("Main").getByText("Overview").click();
   await page.getByText("1 of 500").waitFor();
   await page.getByRole("heading", { name: "Throughput" }).waitFor();
-  expect(await links("Main").allInnerTexts()).toEqual(["Overview", "Topics", "Schemas", "Groups", "Access"]);
+  expect(await links("Main").allInnerTexts()).toEqual(["Overview", "Topics", "Schemas", "Groups", "Clients", "Access"]);
   expect(await page.locator("body").textContent()).not.toContain("secret");
   await inspect("overview");
 
@@ -99,7 +99,7 @@ check("an operator creates a tenant, and its administrator creates a topic, a us
   await visit("shop.bob", "/");
   await page.getByText("The tenant shop has no topic that your user may describe").waitFor();
   await page.getByText("Group:shop-admins").waitFor();
-  expect(await links("Main").allInnerTexts()).toEqual(["Overview", "Topics", "Schemas", "Groups"]);
+  expect(await links("Main").allInnerTexts()).toEqual(["Overview", "Topics", "Schemas", "Groups", "Clients"]);
   await inspect("no-rights");
 
   await page.route("**/api/v1/session", async (route) => {

@@ -105,3 +105,12 @@ test("the users of a deleted tenant stay locked out until its name is released",
   expect(findLoginObjection(api.metadata.image, true, "User:shop.alice")).toBeUndefined();
   expect(await create()).toBe("shop");
 });
+
+test("what release 0.2.0 would ignore needs cluster format 17", async () => {
+  const { api, set, remove } = await start();
+  api.metadata.formatLevel = 16;
+  for (const settings of [{ addGroups: ["a"] }, { addClients: ["a"] }, { limits: { connections: 1 } }])
+    expect(await set("shop", settings)).toBe("cluster-format-old");
+  expect(await remove("shop")).toBe("cluster-format-old");
+  expect(await set("shop", { limits: { partitions: 1, connections: null } })).toBe("shop");
+});

@@ -10,6 +10,7 @@ import { readOidcSettings } from "../../../../src/config/security/oidc-settings.
 import { ATTEMPT_MS, SingleSignOn } from "../../../../src/console/sso/single-sign-on.ts";
 import { SsoCookies } from "../../../../src/console/sso/sso-cookies.ts";
 import type { MapSource } from "../../../../src/metadata/maps/metadata-map.ts";
+import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
 import { ACLS, storedResourceName } from "../../../../src/security/acl-store.ts";
 import { UNKNOWN_GROUPS } from "../../../../src/security/sasl/token-groups.ts";
 import { type TokenClaims, TokenMint } from "../../../support/token-issuer.ts";
@@ -31,11 +32,14 @@ const SETTINGS = [
   `console.oidc.client.secret=${SECRET}`,
 ];
 
-/** It has one ACL, for the group "named". */
+const SHOP = JSON.stringify({ name: "shop", admins: [], limits: {}, isClosed: false, groups: ["/shop/*"] });
+
+/** It has one ACL, for the group "named", and one tenant. */
 const IMAGE: MapSource = {
   getConfigsToken: () => IMAGE,
-  getConfigs: () => new Map([[ACLS.layout.name(ACL), "1"]]),
-  configuredResources: (type) => (type === ACLS.layout.type ? [storedResourceName(ACL)] : []).values(),
+  getConfigs: (type) => new Map([type === TENANTS.layout.type ? ["entry", SHOP] : [ACLS.layout.name(ACL), "1"]]),
+  configuredResources: (type) =>
+    (type === ACLS.layout.type ? [storedResourceName(ACL)] : type === TENANTS.layout.type ? ["shop"] : []).values(),
 };
 
 async function makeMint(): Promise<TokenMint> {
@@ -335,6 +339,13 @@ test("of too many groups the cookie keeps those that the cluster names, and the 
 test("the groups of a session that an earlier release has begun are unknown", () => {
   const cookie = new SsoCookies(readOidcSettings(load())!, "one", { clock, random }).seal({ user: "alice", endsAtMs: clock.wallMs() + 1 });
   expect(newBroker().tryOpen(cookie)?.groups).toEqual([UNKNOWN_GROUPS]);
+});
+
+test("a group that an operator has assigned to a tenant counts as listed in console.oidc.users", async () => {
+  const setting = "console.oidc.users=bob";
+  expect(await whoLogsIn({ groups: ["/shop/dev"] }, setting)).toBe("alice");
+  await expect(logIn({ groups: ["/shopping"] }, setting)).rejects.toThrow("not among the users");
+  await expect(logIn({ sub: "root", groups: ["/shop/dev"] }, setting)).rejects.toThrow("has the same name");
 });
 
 test("console.oidc.users lets in a group, but nobody with a taken name or with the group's name", async () => {
