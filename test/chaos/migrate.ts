@@ -5,6 +5,7 @@
  *   bun test/chaos/migrate.ts forwarding [--partitions 60] [--burst 4]
  *   bun test/chaos/migrate.ts early-ids --brokers 1
  *   bun test/chaos/migrate.ts streams [--protocol classic|streams]
+ *   bun test/chaos/migrate.ts tenant      one broker on each side and a light load; it takes no options
  *
  * Each named scenario gets new clusters. All take [--brokers 3] (on each side) [--rate 2000] (records/s) [--seconds 20] (of each measurement)
  * [--logs]. See migrate/README.md.
@@ -12,6 +13,7 @@
 import { parseArgs } from "node:util";
 import { runEarlyIds } from "./migrate/early-ids.ts";
 import { measureForwarding } from "./migrate/forwarding.ts";
+import { moveIntoTenant } from "./migrate/into-tenant.ts";
 import { moveByMirrorMaker } from "./migrate/mirror-maker.ts";
 import { moveByLink } from "./migrate/rolling.ts";
 import { runOnSides, type Sides } from "./migrate/sides.ts";
@@ -47,12 +49,13 @@ const scenarios: Readonly<Record<string, (sides: Sides) => Promise<void>>> = {
   "early-ids": runEarlyIds,
   streams: (sides) => moveStreams(sides, { ...options, protocol: values.protocol }),
 };
-if (positionals.length === 0 || !positionals.every((name) => name in scenarios))
-  throw new Error(`name some of these scenarios: ${Object.keys(scenarios).join(", ")}`);
+if (positionals.length === 0 || !positionals.every((name) => name in scenarios || name === "tenant"))
+  throw new Error(`name some of these scenarios: ${Object.keys(scenarios).join(", ")}, tenant`);
 let isClean = true;
 for (const name of positionals) {
   console.log(`== ${name}`);
-  const findings = await runOnSides({ name, brokers: Number(values.brokers), keepsLogs: values.logs, say: console.log }, scenarios[name]!);
+  const sides = { name, brokers: Number(values.brokers), keepsLogs: values.logs, say: console.log };
+  const findings = await (name === "tenant" ? moveIntoTenant(console.log) : runOnSides(sides, scenarios[name]!));
   console.log(findings.length === 0 ? "no finding" : `${findings.length} findings:\n${findings.slice(0, 30).join("\n")}`);
   isClean &&= findings.length === 0;
 }

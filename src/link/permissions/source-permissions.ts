@@ -89,7 +89,7 @@ export function findAclObstacle(acls: Listing<Acl>, hasAuthorizer: boolean): Lin
 
 export function warnOfLeftPermissions(acls: Listing<Acl>, quotas: Listing<Quota>): LinkProblem[] {
   const unusable = [acls, quotas].flatMap((listing) => (typeof listing === "string" ? [] : listing.unusable));
-  const remedy = "allow the link DESCRIBE_CONFIGS on the source's cluster, or set them with weir quota";
+  const remedy = "allow the link DESCRIBE_CONFIGS on the source's cluster, or set them in the console";
   return [
     ...(quotas === "denied" ? [{ code: "source-quotas-unreadable", message: "the link may not read the source's quotas", remedy }] : []),
     ...(unusable.length === 0 ? [] : [{ code: "rights-dropped", message: `Weir cannot use these ACLs or quotas: ${listSome(unusable)}` }]),

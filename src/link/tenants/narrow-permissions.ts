@@ -46,7 +46,7 @@ function keepBesideTenants(source: Permissions, tenants: readonly string[]): Nar
     obstacles: note("acls-reach-tenants", `these ACLs ${why}`, names.map(describe), intoTenant),
     warnings: [
       ...note("acls-left-out", `these ACLs ${why}`, cluster.map(describe), "grant what the team needs with weir acl"),
-      ...note("quotas-left-out", `these quotas ${why}`, shared.map(describeQuota), "set quotas for the team's users with weir quota"),
+      ...note("quotas-left-out", `these quotas ${why}`, shared.map(describeQuota), "set quotas for the team's users in the console"),
     ],
   };
 }

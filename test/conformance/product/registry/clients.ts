@@ -105,13 +105,17 @@ export class Client<Order = Command> {
   }
 }
 
+export function startPythonClient(): Client {
+  return new Client([join(pythonHome, "bin", "python"), join(import.meta.dir, "client.py")]);
+}
+
 /** The Go program is built on first use. */
 export async function startClients(): Promise<Record<ClientName, Client>> {
   const executable = join(repositoryRoot, "build", "conformance", "registry-client");
   const cwd = join(import.meta.dir, "go");
   await mustRunTool(["go", "build", "-buildvcs=false", "-p", "2", "-o", executable, "."], { cwd, timeoutMs: 600_000 });
   return {
-    python: new Client([join(pythonHome, "bin", "python"), join(import.meta.dir, "client.py")]),
+    python: startPythonClient(),
     javascript: new Client(["node", join(import.meta.dir, "client.mjs"), nodeHome]),
     go: new Client([executable]),
   };
