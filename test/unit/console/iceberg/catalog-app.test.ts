@@ -8,6 +8,7 @@ import { HttpAuthenticator } from "../../../../src/console/http-authenticator.ts
 import { makeCatalogApp } from "../../../../src/console/iceberg/catalog-app.ts";
 import { answerRoute, ROUTES } from "../../../../src/console/iceberg/catalog-routes.ts";
 import { TABLE_POINTERS } from "../../../../src/metadata/maps/table-pointers.ts";
+import { PatternType } from "../../../../src/security/acl.ts";
 import { ALLOW_ALL, type Authorizer, nameOf, Operation } from "../../../../src/security/authorizer.ts";
 import { CredentialStore } from "../../../../src/security/credential-store.ts";
 import { OAuthExchange } from "../../../../src/security/sasl/oauth-exchange.ts";
@@ -321,6 +322,8 @@ test.each([...ROUTES.keys()])("%s answers a member of a tenant as if nobody else
     const { metadata } = api;
     await api.addAcls(topicAcl("*", Operation.ALL, "*"));
     for (const name of ["shop", "bank"]) await addTenant(metadata, name);
+    // The table of a shared topic is not shared.
+    await api.addAcls(topicAcl("shop.app", Operation.READ, "bank.", { patternType: PatternType.PREFIXED }));
     for (const topic of existing) {
       const name = topic.replace(".", "_");
       const pointer = { topicId: metadata.addTopic(topic).topicId, location: `s3://lake/t/${name}`, metadataFile: "1.json" };
