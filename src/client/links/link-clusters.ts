@@ -2,7 +2,6 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { escapeControls, nonRetryable, type Trouble } from "../../base/trouble.ts";
-import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkedGroupStatus, LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import type { Both, ClusterView } from "./cluster-view.ts";
@@ -49,10 +48,10 @@ export async function readCheckedStatus({ views, readStatus }: LinkClusters): Pr
 /** The ordinary topics of this cluster that the link chooses and its source lacks. */
 export async function findOwnTopics(clusters: LinkClusters, status: LinkStatus, patterns: readonly string[]): Promise<Finding[]> {
   const choice = { topics: status.topicPatterns, excludes: status.excludePatterns, tenant: status.tenant };
-  const others = new Set<string | undefined>(status.otherTenants);
+  const isOfOthers = (topic: string): boolean => status.otherTenants?.some((tenant) => topic.startsWith(`${tenant}.`)) === true;
   // In this order, so a topic that is created at the source and copied meanwhile is not among them.
   const here = (await clusters.views.copy.listTopics()).filter(
-    (topic) => isChosen(choice, topic) && !others.has(tryReadTenantName(topic)) && matchesAny(patterns, topic),
+    (topic) => isChosen(choice, topic) && !isOfOthers(topic) && matchesAny(patterns, topic),
   );
   const known = new Set([...(await clusters.views.source.listTopics()), ...(await clusters.listLinkedTopics())]);
   const message = "only this cluster has the topic, so the source lacks its records";

@@ -1,5 +1,4 @@
 /** Turns the ACLs of a team's own cluster into ACLs inside its tenant. A link stores the result, and `weir link verify` expects it. */
-import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
 import { narrowToTenant, tryReadAclTenant } from "../../security/tenants/tenant-acls.ts";
@@ -22,7 +21,7 @@ export const isIdempotentWrite = (acl: Acl): boolean => isOnCluster(acl) && acl.
  * tenant, so it becomes each principal that the source's ACLs name.
  */
 export function moveAclsIntoTenant(source: readonly Acl[], tenant: string): MovedAcls {
-  const prefix = toTenantPrefix(tenant);
+  const prefix = `${tenant}.`;
   const toMember = (principal: string): string => principal.replace(":", `:${prefix}`);
   const named = [...new Set(source.map(({ principal }) => principal))].filter((principal) => principal !== EVERY_USER);
   const listPrincipals = ({ principal }: Acl): readonly string[] => (principal === EVERY_USER ? named : [principal]);

@@ -158,3 +158,10 @@ test("a status without an answer is asked again, and a change is not", async () 
   expect(await call("GET /links")).toMatchObject({ status: 503 });
   expect(asked).toMatchObject([{ verb: "failover" }, { verb: "status" }, { verb: "status" }]);
 });
+
+test("a link's tenant is passed on only if it is given, and is shown", async () => {
+  const { asked, call } = serve({ kind: "plan", plan: PLAN, isApplied: true });
+  for (const more of [{}, { tenant: "shop" }]) await call("POST /links", { name: "old", ...more });
+  expect(asked.map((each) => (each as { wish: { tenant?: string } }).wish.tenant)).toEqual([undefined, "shop"]);
+  expect(await serve(makeStatus({ tenant: "shop" })).call("GET /links/old")).toMatchObject({ tenant: "shop" });
+});
