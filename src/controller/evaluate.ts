@@ -198,7 +198,7 @@ export class Evaluation implements DraftEditor {
     if (restored !== undefined) removeHidden(this, [restored.topicId]);
     const leaderEpoch = findRestoreMark(topic)?.leaderEpoch;
     if (leaderEpoch !== undefined) {
-      for (const [partition, { nodeId, walId }] of placements.entries())
+      for (const [partition, { ownerNodeId: nodeId, ownerWalId: walId }] of [...this.draft.getTopic(topicId)!.partitions.entries()])
         this.add({ type: "partition-owner", topicId, partition, nodeId, walId, leaderEpoch });
     }
     noteFirstRetention(this, topicId, retention);

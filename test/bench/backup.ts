@@ -6,6 +6,7 @@
  * - `copy-8`, `copy-64`: a first point, without and with S3's latency. A broker has written objects of up to 8 or 64 MiB, which are the
  *   least and the greatest default of `upload.size.bytes`.
  * - `producers`: the wait for an acknowledgement at 500 records a second, without and during a backup. Run it with `taskset -c 0`.
+ * - `topic`: `weir restore --topic` of a topic of `--megabytes` from a backup that is twenty times as large, beside a producer.
  * - `history`: the memory of create, verify, restore and pruning for a long history. `backup/history.ts` says what is real. It takes minutes.
  */
 import { parseArgs } from "node:util";
@@ -13,6 +14,7 @@ import { weirExecutable } from "../support/weir-process.ts";
 import type { Row } from "./backup/command.ts";
 import { measureCopies, measureProducers } from "./backup/copies.ts";
 import { measureHistory } from "./backup/history.ts";
+import { measureTopicRestore } from "./backup/one-topic.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -31,6 +33,7 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   "copy-8": () => measureCopies(values.executable, 8, megabytes),
   "copy-64": () => measureCopies(values.executable, 64, megabytes),
   producers: () => measureProducers(values.executable[0]!, Math.min(megabytes, 400)),
+  topic: () => measureTopicRestore(values.executable[0]!, megabytes),
   history: () => Array.fromAsync(measureHistory(values.executable, terabytes, pruneSeconds), showProgress),
 };
 

@@ -34,7 +34,7 @@ const WITHIN_MS = 20_000;
 const NOT_OWNER: ApiError = { code: ErrorCodes.NOT_LEADER_OR_FOLLOWER, message: null };
 const GONE: ApiError = {
   code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION,
-  message: "The topic was deleted meanwhile, or its restore was finished. See `weir topic describe`.",
+  message: "The topic was deleted meanwhile, or its restore is finished. See `weir topic list`.",
 };
 
 const invalid = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });

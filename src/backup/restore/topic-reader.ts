@@ -100,7 +100,7 @@ function groupByObject(ranges: readonly (readonly RangeEntry[])[]): readonly (re
   });
   const groups: Wanted[][] = [];
   for (const wanted of all.sort((left, right) => left.turn - right.turn)) {
-    if (groups.at(-1)?.[0]!.range.object.key === wanted.range.object.key) groups.at(-1)!.push(wanted);
+    if (groups.at(-1)?.[0]?.range.object.key === wanted.range.object.key) groups.at(-1)!.push(wanted);
     else groups.push([wanted]);
   }
   return groups;
@@ -119,7 +119,7 @@ async function planReads(source: TopicSource, group: readonly Wanted[]): Promise
   const reads: WantedBlock[][] = [];
   let rawBytes = 0;
   for (const block of blocks) {
-    const last = reads.at(-1)?.at(-1)!.entry;
+    const last = reads.at(-1)?.at(-1)?.entry;
     if (last === undefined || last.position + last.storedBytes !== block.entry.position || rawBytes >= READ_BYTES) {
       reads.push([]);
       rawBytes = 0;

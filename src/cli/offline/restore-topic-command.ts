@@ -1,4 +1,6 @@
 /** `weir restore --from URL --topic NAME`: brings one topic from a backup into a running cluster (`backup/restore/restore-topic.ts`). */
+
+import { isInternalTopicName } from "../../api/topics/topic-names.ts";
 import { Backup } from "../../backup/backup.ts";
 import type { Point } from "../../backup/point-format.ts";
 import { copyPartitions, hasOlderBatch, type PlannedPartition, planPartitions } from "../../backup/restore/restore-topic.ts";
@@ -11,7 +13,7 @@ import { TopicRestore } from "../../client/admin/topics/topic-restore.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
+import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { isRestoring } from "../../metadata/restoring-topics.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "../../objectstore/store-decorator.ts";
 import type { RestoreAnswer, RestoredSettings } from "../../protocol/restore-call.ts";
@@ -84,6 +86,9 @@ function parseSetting(text: string): readonly [string, string] {
 }
 
 function refuseTarget({ topicId, source }: RestoreAnswer, { name, isOffsetsOnly }: RestoreTopicArguments): void {
+  // The brokers refuse it too, but the remedy for a topic that exists would be to delete it.
+  if (isInternalTopicName(name) || name === SCHEMAS_TOPIC)
+    throw mistake("invalid-topic", `topic ${name} belongs to the whole cluster`, "choose another name with --as, or restore the cluster");
   const isWhole = topicId !== undefined && source === undefined;
   if (isOffsetsOnly && !isWhole) throw mistake("unknown-topic", `topic ${name} is not restored yet`, "leave out --offsets-only");
   if (isOffsetsOnly || !isWhole) return;

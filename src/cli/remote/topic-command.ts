@@ -1,7 +1,7 @@
 /** `weir topic list|create|describe|delete|add-partitions`. */
 
 import { showElapsed } from "../../base/text/elapsed.ts";
-import { ignoreTrouble, invalidValue, Trouble, unlessTrouble } from "../../base/trouble.ts";
+import { codeOf, ignoreTrouble, invalidValue, Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
 import { findUndo, type Undo } from "../../client/admin/deleted-topics.ts";
 import { keyOf } from "../../client/admin/groups/group-view.ts";
@@ -11,8 +11,10 @@ import { describeTableFates } from "../../client/admin/table-fates.ts";
 import { findDeletionLosses } from "../../client/admin/table-loss.ts";
 import * as changes from "../../client/admin/topic-changes.ts";
 import { findZoneWarning } from "../../client/admin/topic-zones.ts";
+import { listRestoring } from "../../client/admin/topics/topic-restore.ts";
 import { sumTopics } from "../../client/admin/topics/topic-summaries.ts";
 import { EARLIEST, LATEST } from "../../client/consumer.ts";
+import { describeRestoring } from "../../metadata/restoring-topics.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
@@ -79,10 +81,17 @@ export function parseTopicConfig(text: string): readonly [string, string] {
 
 export async function describeTopics(session: BrokerSession, names: readonly string[]): Promise<number> {
   const { client, output, print } = session;
+  let restoring: readonly string[] = [];
   const { found: described, exitCode } = await readKnown(session, async (onMissing) => {
     const all = await client.owners(names.length === 0 ? null : names);
     const topics = all.filter((topic) => names.length > 0 || !topic.isInternal);
-    const [starts, ends] = await Promise.all([EARLIEST, LATEST].map((place) => readPlaces(client, topics, place, onMissing)));
+    const whole = topics.filter(({ name }) => !restoring.includes(name));
+    const reading = Promise.all([EARLIEST, LATEST].map((place) => readPlaces(client, whole, place, onMissing)));
+    const [starts, ends] = await reading.catch(async (error: unknown) => {
+      // Such a topic has no offsets to show, so the next try leaves it out.
+      if (codeOf(error) === "not-leader-or-follower") restoring = await listRestoring(client, topics);
+      throw error;
+    });
     return topics.map((topic) => ({
       ...topic,
       partitions: topic.partitions.map((each) => {
@@ -91,6 +100,7 @@ export async function describeTopics(session: BrokerSession, names: readonly str
       }),
     }));
   });
+  for (const name of restoring) session.warn(describeRestoring(name));
   const getWriters = await readWriters(client, names);
   if (output === "json") {
     await print(renderJson(described.map((topic) => ({ ...topic, ...getWriters(topic.name) }))));

@@ -128,6 +128,7 @@ function readState({ log, bytes, endOffset }: RestoredPart, crc32c: Crc32c): Par
   const isOrdered = epochs
     .slice(1)
     .every(({ epoch, startOffset }, at) => epoch > epochs[at]!.epoch && startOffset >= epochs[at]!.startOffset);
-  if (state.endOffset !== endOffset || !isOrdered) throw refuse("A checkpoint does not fit its partition.");
+  if (state.endOffset !== endOffset || !isOrdered)
+    throw refuse(`The checkpoint of partition ${log.partition} does not fit its end or its leader epoch.`);
   return state;
 }

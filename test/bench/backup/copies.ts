@@ -11,7 +11,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { type WeirOptions, WeirProcess } from "../../support/weir-process.ts";
 import { type Row, runCommand, toUrl } from "./command.ts";
 
-const TOPIC = "records";
+export const TOPIC = "records";
 /** A busy partition gets objects of its own, so more partitions would make smaller objects. */
 const PARTITIONS = 1;
 const PHASE_MS = 3_000;
@@ -71,7 +71,7 @@ export async function measureCopies(executables: readonly string[], objectMiB: n
 }
 
 /** Gives the waits for the acknowledgements. No record waits for the one before it. */
-async function produceSteadily(connection: KafkaConnection): Promise<number[]> {
+export async function produceSteadily(connection: KafkaConnection): Promise<number[]> {
   const batch = encodeBatch({ values: [randomBytes(1_000)] });
   const waits: Promise<number>[] = [];
   for (const startMs = performance.now(); waits.length < PHASE_MS / PRODUCE_EVERY_MS; ) {

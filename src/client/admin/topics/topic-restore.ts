@@ -1,5 +1,7 @@
 /** The requests of `weir restore --topic` (`protocol/restore-call.ts`). Each method retries, and rejects with a Trouble. */
 import { nonRetryable } from "../../../base/trouble.ts";
+import { RESTORE_SETTING } from "../../../config/topic-settings.ts";
+import { ConfigResourceType } from "../../../protocol/config-resource.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import {
   newOffsetCommitRequest,
@@ -19,8 +21,17 @@ import { expectNone } from "../../client-troubles.ts";
 import { byLeader } from "../../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
+import { describeConfigs } from "../configs.ts";
 
 type Beginning = Omit<Extract<RestoreRequest, { readonly verb: "begin" }>, "verb" | "name">;
+
+/** The names of those that are being restored, as far as this user may describe their settings. It tries once. */
+export async function listRestoring(client: KafkaClient, topics: readonly TopicInfo[]): Promise<readonly string[]> {
+  const names = topics.map(({ name }) => name);
+  const results = await describeConfigs(await client.any(), ConfigResourceType.TOPIC, names, [RESTORE_SETTING]);
+  const marked = results.filter(({ configs }) => configs.some(({ name, value }) => name === RESTORE_SETTING && Boolean(value)));
+  return marked.map(({ resourceName }) => resourceName);
+}
 
 export class TopicRestore {
   readonly name: string;
