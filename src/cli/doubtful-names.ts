@@ -36,8 +36,17 @@ function warnOfDoubt(name: string, forList: string): void {
 function warnOfStar(name: string, option: string, command: Command): void {
   const isPrefix = option.endsWith("-prefix") || command.getOptionValue("resourcePatternType") === "prefixed";
   if (!name.includes("*") || (!isPrefix && /^(User:)?\*$/.test(name))) return;
+  if (/user|principal/.test(option) && namesReaders(name, command)) return;
   const offers = (long: string): boolean => command.options.some((each) => each.long === long);
   const prefixed = offers(`${option}-prefix`) ? `${option}-prefix` : "--resource-pattern-type prefixed";
   const remedy = isPrefix ? "; write the prefix without it" : /user|principal/.test(option) ? "" : `; use ${prefixed} without the star`;
   warn(`the star in ${spellName(name)} is taken as part of the name${remedy}`);
+}
+
+/** For a shared topic, `pay.*` stands for all members of the tenant pay. */
+function namesReaders(name: string, command: Command): boolean {
+  const prefix = /^(?:User:)?([a-z0-9]+\.)\*$/.exec(name)?.[1];
+  if (prefix === undefined) return false;
+  const topics = ["topic", "topicPrefix"].flatMap((option) => listNames(command.getOptionValue(option)));
+  return !["grant", "add"].includes(command.name()) || topics.some((topic) => topic.includes(".") && !topic.startsWith(prefix));
 }
