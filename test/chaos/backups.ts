@@ -59,11 +59,12 @@ class Stage {
     const command = [weirExecutable, "backup", "create", this.#backup, "--keep", "30s", ...original.options];
     const killsBroker = hasKill && this.kills.brokers <= this.kills.commands;
     if (hasKill && !killsBroker) await this.#killCommand(command);
+    const startMs = Date.now();
     const [created, killed] = await Promise.allSettled([mustRunTool(command), killsBroker && this.#killBroker()]);
     if (killed.status === "rejected") throw killed.reason;
     if (created.status === "rejected") throw created.reason;
     const point = JSON.parse(created.value) as ShownPoint;
-    const seconds = Math.round((Date.now() - Date.parse(point.time)) / 1000);
+    const seconds = Math.round((Date.now() - startMs) / 1000);
     say(`point of ${point.time}: ${seconds} s, kills ${JSON.stringify(this.kills)}, listed ${JSON.stringify(point.partialTransactions)}`);
     return { point, before: { ends, groups } };
   }
