@@ -62,6 +62,7 @@ export const TOPIC_MEANINGS: Readonly<Record<string, TopicMeaning>> = {
   "weir.zone.relay": acts(
     "Only in Weir. With `reads`, consumers read from a broker in their own zone. With `all`, producers write to one too.",
   ),
+  "weir.restore": acts("Only in Weir, and read-only. It marks a topic whose [restore](restore.md#restore-one-topic) is unfinished."),
   "weir.schema.registry": acts("Only in Weir, and only on `_schemas`. With `true`, Weir's registry writes the topic, and clients cannot."),
   "weir.schema.check": acts("Only in Weir. `refuse` rejects values that do not match their schema. `warn` stores, counts and logs them."),
   "weir.table": acts(

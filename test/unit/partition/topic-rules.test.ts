@@ -8,6 +8,7 @@ import { getHomeZone } from "../../../src/metadata/balance/home-zone.ts";
 import { isTopicPinned } from "../../../src/metadata/balance/pins.ts";
 import type { TopicView } from "../../../src/metadata/cluster-metadata.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../src/metadata/registry-notes.ts";
+import { findRestoreMark } from "../../../src/metadata/restoring-topics.ts";
 import { TopicRulesCache } from "../../../src/partition/topic-rules.ts";
 import { takesLetters } from "../../../src/share/dead-letters/letter-targets.ts";
 import { fakeConfig } from "../support/fake-config.ts";
@@ -28,7 +29,7 @@ class WatchedMap extends Map<string, string> {
   }
 }
 
-test("the configurations that are said to act are those that partitions, the balancer, dead letters, tables and the registry read", () => {
+test("the configurations that are said to act are those that partitions, the balancer, dead letters, tables, restores and the registry read", () => {
   const asked = new Set<string>();
   for (const codec of ["producer", "gzip", "lz4", "zstd"]) {
     const configs = new WatchedMap([
@@ -45,6 +46,7 @@ test("the configurations that are said to act are those that partitions, the bal
     readSchemaChoice(configs, "key");
     readSchemaChoice(configs, "value");
     isRegistryTopic({ name: SCHEMAS_TOPIC, configs });
+    findRestoreMark({ configs });
     for (const name of configs.asked) asked.add(name);
   }
   const acting = Object.entries(TOPIC_MEANINGS).filter(([, meaning]) => meaning.acts);

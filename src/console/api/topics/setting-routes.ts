@@ -4,7 +4,7 @@ import { changeConfigs, readConfigs, topicResource } from "../../../client/admin
 import { findRecordLoss, type RecordLoss } from "../../../client/admin/record-loss.ts";
 import { findRetentionLoss } from "../../../client/admin/table-loss.ts";
 import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
-import { getBrokerDefault, getTopicSetting, TOPIC_SETTINGS } from "../../../config/topic-settings.ts";
+import { getBrokerDefault, getTopicSetting, RESTORE_SETTING, TOPIC_SETTINGS } from "../../../config/topic-settings.ts";
 import { type ApiRouter, answers, body, PROBLEMS, TopicPath } from "../api-router.ts";
 import { describeSettingKind } from "./setting-kinds.ts";
 import { change, refuseRowLosses } from "./topic-problems.ts";
@@ -25,7 +25,7 @@ export function addSettingRoutes(api: ApiRouter): void {
       responses: { 200: answers(SettingKinds, "The topic settings, in order of name."), ...PROBLEMS },
     }),
     (context) => {
-      const names = TOPIC_SETTINGS.map(({ name }) => name).filter((name) => !name.startsWith("internal."));
+      const names = TOPIC_SETTINGS.map(({ name }) => name).filter((name) => !name.startsWith("internal.") && name !== RESTORE_SETTING);
       return context.json({ items: names.sort().map(describeSettingKind) }, 200);
     },
   );
