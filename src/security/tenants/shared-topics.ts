@@ -24,6 +24,7 @@ export interface Sharing {
 interface Shared {
   /** It also has the DENY entries. */
   readonly index: AclIndex;
+  readonly grants: readonly Acl[];
   readonly names: ReadonlySet<string>;
   readonly prefixes: readonly string[];
   readonly ownersByPrincipal: ReadonlyMap<string, ReadonlySet<string>>;
@@ -58,7 +59,7 @@ function indexShared(acls: readonly Acl[]): Shared {
   for (const { principal, resourceName } of grants)
     ownersByPrincipal.getOrInsert(principal, new Set()).add(tryReadTenantName(resourceName)!);
   const [names, prefixes] = [listNames(PatternType.LITERAL), [...listNames(PatternType.PREFIXED)]];
-  return { index: new AclIndex(acls), names, prefixes, ownersByPrincipal };
+  return { index: new AclIndex(acls), grants, names, prefixes, ownersByPrincipal };
 }
 
 function findShared(source: SharingSource, reader: string | undefined): Shared | undefined {
@@ -86,6 +87,13 @@ export function isSharedWith(source: SharingSource, reader: string | undefined, 
   const shared = findShared(source, reader);
   if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
   return shared.names.has(topic) || shared.prefixes.some((prefix) => topic.startsWith(prefix));
+}
+
+/** As `isSharedWith`, but DESCRIBE is not enough. */
+export function isSharedForReading(source: SharingSource, reader: string | undefined, topic: string): boolean {
+  const allowsReading = ({ operation, patternType, resourceName }: Acl): boolean =>
+    operation === Operation.READ && (patternType === PatternType.PREFIXED ? topic.startsWith(resourceName) : topic === resourceName);
+  return isSharedWith(source, reader, topic) && findShared(source, reader)!.grants.some(allowsReading);
 }
 
 /** The topics that exist, and for which `isSharedWith` is true. They are in order of name. */

@@ -8,10 +8,11 @@ import type { Config } from "../../config/config.ts";
 import type { SharePartitionKey } from "../../coordinator/share-state-port.ts";
 import type { ClusterMetadata, ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { DEAD_LETTERS_LEVEL, getShareLevel } from "../../metadata/features.ts";
-import { findNamePrefix } from "../../metadata/maps/tenants.ts";
+import { findNamePrefix, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import { findTopicRefusal } from "../../metadata/topic-refusals.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { addPrefix } from "../../protocol/tenants/name-prefix.ts";
+import { isSharedForReading } from "../../security/tenants/shared-topics.ts";
 
 export interface LetterTargetsOptions {
   readonly config: Config;
@@ -91,7 +92,9 @@ export class LetterTargets {
     const { image } = metadata;
     const own = findNamePrefix(image, groupId);
     if (findNamePrefix(image, name) !== own) return `topic ${name} belongs to a tenant, and the group does not`;
-    if (image.getTopicById(topicId)?.name.startsWith(own) === false) return "the source of these records is outside the group's tenant";
+    const source = image.getTopicById(topicId)?.name;
+    if (source?.startsWith(own) === false && !isSharedForReading(image, tryReadTenantName(groupId), source))
+      return "the source of these records is outside the group's tenant, and is not shared with it";
     if (name.startsWith(`${own}__`)) return `the name of topic ${name} begins with __`;
     const prefix = own + config.get(PREFIX_SETTING);
     if (!name.startsWith(prefix)) return `the name of topic ${name} does not begin with ${JSON.stringify(prefix)} (${PREFIX_SETTING})`;

@@ -9,6 +9,8 @@ import { DecodeError } from "../../../../src/protocol/codec-error.ts";
 import { ConfigResourceType } from "../../../../src/protocol/config-resource.ts";
 import { ATTRIBUTES_AT } from "../../../../src/protocol/record-batch.ts";
 import { iterateRecords } from "../../../../src/protocol/records.ts";
+import { ACLS } from "../../../../src/security/acl-store.ts";
+import { Operation } from "../../../../src/security/authorizer.ts";
 import type { DeadLetterCause } from "../../../../src/share/dead-letter-port.ts";
 import { DeadLetters, type DeadLettersOptions } from "../../../../src/share/dead-letters/dead-letters.ts";
 import { MAX_CONTENT_BYTES } from "../../../../src/share/dead-letters/source-copies.ts";
@@ -18,6 +20,7 @@ import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { FakeStorage } from "../../support/fake-storage.ts";
 import { onBug } from "../../support/on-bug.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
+import { topicAcl } from "../../support/registry-guards.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
 import { FakePeers } from "../fake-peers.ts";
 
@@ -153,6 +156,22 @@ test("the letters of a tenant's group go to the tenant's topic, and have short n
   expect(world.listLetters(world.api, 0).map(({ headers }) => headers)).toMatchObject([
     { "__dlq.errors.topic": "jobs", "__dlq.errors.group": "g" },
   ]);
+});
+
+test.each([
+  ["shop.bob", "READ", ["__tenant.bank.jobs a"]],
+  ["shop.bob", "DESCRIBE", []],
+  ["pay.bob", "READ", []],
+] as const)("another tenant's topic has letters only if the group's tenant may read it: %s %s", async (user, operation, letters) => {
+  const world = start({ ...IN_SHOP, source: "bank.jobs", group: COPY });
+  const { metadata } = world;
+  await metadata.alterConfigs([
+    TENANTS.change(metadata.image, "bank", [["bank", { name: "bank", admins: [], limits: {}, isClosed: false }]]),
+    ...ACLS.planChanges(metadata.image, [[topicAcl(user, Operation[operation], "bank.jobs"), true]]),
+  ]);
+  await world.produce(["a"]);
+  await world.send(0);
+  expect(world.listLetters().map(({ headers, value }) => `${headers["__dlq.errors.topic"]} ${value}`)).toEqual([...letters]);
 });
 
 test.each<[string, Setup]>([
