@@ -3,7 +3,7 @@
  * and the tenants that are its own: those in `Link.tenants`, and those whose prefix begins one of its patterns.
  */
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
-import { findTenantOfName, TENANTS, toTenantPrefix } from "../maps/tenants.ts";
+import { findTenantOfName, listLiveTenants, toTenantPrefix } from "../maps/tenants.ts";
 import type { Link } from "./link-maps.ts";
 
 export type LinkScope = Pick<Link, "tenant" | "tenants" | "topics">;
@@ -24,6 +24,7 @@ export function isInScope(source: ConfigSource, link: LinkScope, name: string): 
   return tenant === undefined ? link.tenant === undefined : isOwnTenant(link, tenant);
 }
 
+/** A deleted tenant has nothing that an ACL or a quota could reach. */
 export function listOtherTenants(source: ResourceSource, link: LinkScope): string[] {
-  return [...TENANTS.resources(source)].filter((tenant) => !isOwnTenant(link, tenant)).sort();
+  return listLiveTenants(source).flatMap(({ name }) => (isOwnTenant(link, name) ? [] : name));
 }

@@ -62,7 +62,8 @@ export class TenantQuotas {
 
   #makeUse(name: string): TenantUse {
     const none = () => ({ amount: 0, throttles: 0, throttleMs: 0 });
-    const pacer = new TenantPacer(this.#clock, () => this.#getUses().get(name)!.limits);
+    // A request may still wait when the tenant is deleted.
+    const pacer = new TenantPacer(this.#clock, () => this.#getUses().get(name)?.limits ?? {});
     return { limits: {}, pacer, counts: { produce: none(), fetch: none(), request: none() } };
   }
 

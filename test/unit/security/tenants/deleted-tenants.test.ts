@@ -1,0 +1,25 @@
+/** What a deleted tenant leaves behind. */
+import { expect, test } from "bun:test";
+import { listOtherTenants } from "../../../../src/metadata/links/link-scope.ts";
+import { TenantQuotas } from "../../../../src/security/tenants/tenant-quotas.ts";
+import { startTenants } from "../../api/tenants/tenant-harness.ts";
+
+const DELETED = { isClosed: true, isDeleted: true };
+
+test("a request that still waits for the rate of a deleted tenant has no limit", async () => {
+  const { api, setTenant } = await startTenants();
+  await setTenant("shop", { limits: { produceBytesPerSecond: 10 } });
+  const pacer = new TenantQuotas(api.services).findPacer("User:shop.bob")!;
+  let hasBegun = false;
+  expect([1, 2].map(() => pacer.tryAdmit("produce", 1_000, () => (hasBegun = true)))).toEqual([true, false]);
+  await setTenant("shop", DELETED);
+  await api.clock.advance(100);
+  expect(hasBegun).toBe(true);
+});
+
+test("a link need not keep its ACLs away from a deleted tenant, but from a closed one", async () => {
+  const { api, setTenant } = await startTenants();
+  await setTenant("shop", DELETED);
+  await setTenant("bank", { isClosed: true });
+  expect(listOtherTenants(api.metadata.image, { topics: [] })).toEqual(["bank"]);
+});
