@@ -1,14 +1,14 @@
 /** A link without a tenant copies `_schemas` as the whole registry. All tenants would then inherit its settings, and could register nothing. */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ResourceSource } from "../../metadata/maps/metadata-map.ts";
-import { TENANTS } from "../../metadata/maps/tenants.ts";
+import { listLiveTenants } from "../../metadata/maps/tenants.ts";
 import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { readSourceTenants } from "../permissions/missing-tenants.ts";
 
 /** Undefined: the source has all tenants of this cluster, so its registry is theirs. Rejects with a Trouble. */
 export async function findRegistryRefusal(source: KafkaClient, image: ResourceSource): Promise<LinkProblem | undefined> {
-  const tenants = [...TENANTS.resources(image)];
+  const tenants = listLiveTenants(image).map(({ name }) => name);
   const atSource = await readSourceTenants(source, tenants);
   const other = tenants.find((name) => !atSource.has(name));
   if (other === undefined) return undefined;

@@ -1,5 +1,7 @@
 /** What a deleted tenant leaves behind. */
 import { expect, test } from "bun:test";
+import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
+import { findRegistryRefusal } from "../../../../src/link/schemas/whole-registry.ts";
 import { listOtherTenants } from "../../../../src/metadata/links/link-scope.ts";
 import { TenantQuotas } from "../../../../src/security/tenants/tenant-quotas.ts";
 import { startTenants } from "../../api/tenants/tenant-harness.ts";
@@ -22,4 +24,11 @@ test("a link need not keep its ACLs away from a deleted tenant, but from a close
   await setTenant("shop", DELETED);
   await setTenant("bank", { isClosed: true });
   expect(listOtherTenants(api.metadata.image, { topics: [] })).toEqual(["bank"]);
+});
+
+test("deleted tenants do not keep a link from copying the whole registry", async () => {
+  const { api, setTenant } = await startTenants();
+  for (const name of ["shop", "bank"]) await setTenant(name, DELETED);
+  // Without a tenant here, the source is not asked.
+  expect(await findRegistryRefusal({} as KafkaClient, api.metadata.image)).toBeUndefined();
 });
