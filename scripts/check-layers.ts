@@ -97,7 +97,7 @@ export const isPage = (path: string): boolean => path.startsWith("src/console/pa
 
 /** They import nothing, and must read a value in the browser as the broker does. */
 const SHARED_WITH_PAGES = [
-  "src/base/offset-gaps.ts",
+  "src/base/collections/offset-gaps.ts",
   "src/base/units.ts",
   "src/base/text/elapsed.ts",
   "src/base/text/name-doubt.ts",

@@ -8,7 +8,6 @@
 import { UNDELETE_SOURCE } from "../config/fork-settings.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { MARK_ORDER } from "../protocol/balance-report.ts";
-import { PURGE } from "../protocol/deleted-topics.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import { addRaftVoterApi } from "../protocol/messages/add-raft-voter.ts";
 import { alterClientQuotasApi } from "../protocol/messages/alter-client-quotas.ts";
@@ -37,6 +36,7 @@ import { unregisterControllerApi } from "../protocol/messages/unregister-control
 import { updateFeaturesApi } from "../protocol/messages/update-features.ts";
 import { writeShareGroupStateApi } from "../protocol/messages/write-share-group-state.ts";
 import { writeTxnMarkersApi } from "../protocol/messages/write-txn-markers.ts";
+import { PURGE } from "../protocol/topics/deleted-topics.ts";
 import { Permission } from "../security/acl.ts";
 import { AclResource, nameOf, Operation } from "../security/authorizer.ts";
 import type { Logger } from "../telemetry/telemetry.ts";

@@ -16,7 +16,7 @@ import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
 import { nameLink } from "../metadata/links/copy-refusals.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
-import { describeRestoring, isRestoring } from "../metadata/restoring-topics.ts";
+import { describeRestoring, isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { type ApiError, errorFieldsOf } from "./answers.ts";

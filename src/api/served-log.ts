@@ -1,7 +1,7 @@
 /** Finds or opens the log of a partition that this broker leads, or returns the Kafka error code that says why it cannot. */
 import { messageOf } from "../base/trouble.ts";
 import type { ClusterMetadata, ImageView, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
-import { isRestoring } from "../metadata/restoring-topics.ts";
+import { isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { PartitionLog } from "../partition/partition-log.ts";
 import type { Unavailable } from "../partition/partition-registry.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";

@@ -6,7 +6,7 @@ import type { LagSources } from "../api/services.ts";
 import type { StatsSources } from "../api/stats/stats-sources.ts";
 import { readClientMetricsSubscription } from "../config/client-metrics-settings.ts";
 import type { LinkServices } from "../link/link-services.ts";
-import type { FetchWaiters } from "../partition/fetch-waiters.ts";
+import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { decompress as decompressBytes } from "../protocol/compression.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import type { RegistryPort } from "../registry/registry.ts";

@@ -24,7 +24,7 @@ import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../meta
 import type { MetadataRecord } from "../metadata/records.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../metadata/registry-notes.ts";
 import { ASSIGNMENTS, assignmentRecords } from "../metadata/replica-assignments.ts";
-import { describeRestoring, findRestoreMark, isRestoring } from "../metadata/restoring-topics.ts";
+import { describeRestoring, findRestoreMark, isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import { findKeptTable, keepTable, passTableOn } from "../metadata/undelete/kept-tables.ts";
 import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";

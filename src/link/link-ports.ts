@@ -1,5 +1,5 @@
 /** The interfaces between the parts of cluster linking. `broker/links/` connects them. */
-import type { Gap } from "../base/offset-gaps.ts";
+import type { Gap } from "../base/collections/offset-gaps.ts";
 import type { KafkaClient } from "../client/kafka-client.ts";
 import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../protocol/links/link-reports.ts";

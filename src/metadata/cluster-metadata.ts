@@ -3,7 +3,7 @@
  * whole when the log moves; a reader that awaits takes it again. Every change goes through the controller into the metadata log, and is
  * answered only when its slot is certain.
  */
-import type { Gap } from "../base/offset-gaps.ts";
+import type { Gap } from "../base/collections/offset-gaps.ts";
 export interface TopicView {
   readonly name: string;
   /** 22-character base64url UUID. */

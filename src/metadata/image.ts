@@ -25,8 +25,8 @@ import {
 } from "./entities.ts";
 import type { MemberInfo } from "./record-parts.ts";
 import type { ResourceConfigs } from "./resource-configs.ts";
-import { findStoredGaps } from "./stored-gaps.ts";
 import { NO_TAKEOVERS, type RemoteWal, type Suspicion, type TakeoverState } from "./takeovers/takeover-state.ts";
+import { findStoredGaps } from "./topics/stored-gaps.ts";
 import { findPurgedEnd } from "./uncleaned.ts";
 
 export interface ImageParts {

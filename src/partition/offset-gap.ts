@@ -4,11 +4,11 @@
  * under that epoch. A gap has no other trace in the bucket.
  */
 
-import { countRecords, GAP_STEP, type Gap, type Gaps } from "../base/offset-gaps.ts";
+import { countRecords, GAP_STEP, type Gap, type Gaps } from "../base/collections/offset-gaps.ts";
 import type { PartitionView } from "../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-maps.ts";
-import { isRestoring } from "../metadata/restoring-topics.ts";
+import { isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { SHORTEST_GAP } from "../protocol/lag/lag-report.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { CommittedRange } from "../storage/ports.ts";

@@ -24,7 +24,6 @@ import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } fro
 import { CHECKPOINT_BATCHES, CheckpointPace } from "./checkpoint-pace.ts";
 import type { CopiedBatch } from "./copies/copied-batch.ts";
 import { type CopyOutcome, LogCopy } from "./copies/log-copy.ts";
-import { WaiterList } from "./fetch-waiter.ts";
 import { Flow } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
@@ -43,6 +42,7 @@ import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } fro
 import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
 import { UnreleasedBatches } from "./unreleased-batches.ts";
 import { NO_GUARD, type VerificationStart, Verifications } from "./verification.ts";
+import { WaiterList } from "./waiters/fetch-waiter.ts";
 
 export type AppendOutcome =
   | { readonly kind: "appended"; readonly baseOffset: number }

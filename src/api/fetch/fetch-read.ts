@@ -12,7 +12,7 @@
 
 import { messageOf } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
-import { isRestoring } from "../../metadata/restoring-topics.ts";
+import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

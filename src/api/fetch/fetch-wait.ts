@@ -4,7 +4,7 @@
  * OFFSET_OUT_OF_RANGE and a diverging epoch make a consumer move its position, so they wait for a confirmation that this broker was not
  * taken over. A response without records needs the lease.
  */
-import type { Awaitable } from "../../partition/fetch-waiters.ts";
+import type { Awaitable } from "../../partition/waiters/fetch-waiters.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiServices, Fencing } from "../services.ts";
 import { coverGaps, GAP_DELAY_MS, PASSES_GAPS_FROM_VERSION } from "./fetch-gaps.ts";

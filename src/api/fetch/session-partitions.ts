@@ -7,8 +7,8 @@
  * Invariant: a partition that sleeps is among the waiters of its log.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import { type FetchWaiter, WaiterList, type WaiterPlace } from "../../partition/fetch-waiter.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
+import { type FetchWaiter, WaiterList, type WaiterPlace } from "../../partition/waiters/fetch-waiter.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { FetchTarget, TargetRead } from "./fetch-read.ts";
 

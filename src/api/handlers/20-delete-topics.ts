@@ -8,7 +8,6 @@
 
 import { messageOf } from "../../base/trouble.ts";
 import type { TopicOutcome, TopicView } from "../../metadata/cluster-metadata.ts";
-import { PURGE } from "../../protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DeletableTopicResult,
@@ -18,6 +17,7 @@ import {
   newDeleteTopicsResponse,
 } from "../../protocol/messages/delete-topics.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
+import { PURGE } from "../../protocol/topics/deleted-topics.ts";
 import { type ApiError, clampDeadline, errorFieldsOf, TIMED_OUT } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";

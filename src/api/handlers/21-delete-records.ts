@@ -11,7 +11,6 @@ import { messageOf } from "../../base/trouble.ts";
 import type { LogStart, TopicView } from "../../metadata/cluster-metadata.ts";
 import { isRegistryTopic } from "../../metadata/registry-notes.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
-import { EVEN_COMPACTED } from "../../protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DeleteRecordsPartition,
@@ -22,6 +21,7 @@ import {
   newDeleteRecordsPartitionResult,
   newDeleteRecordsResponse,
 } from "../../protocol/messages/delete-records.ts";
+import { EVEN_COMPACTED } from "../../protocol/topics/deleted-topics.ts";
 import { clampDeadline } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";

@@ -6,7 +6,7 @@
 import type { HiddenTopic } from "../../metadata/cluster-metadata.ts";
 import { listKeepingTables } from "../../metadata/undelete/kept-tables.ts";
 import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
-import { DELETED_TOPICS_CALL, type DeletedTopics } from "../../protocol/deleted-topics.ts";
+import { DELETED_TOPICS_CALL, type DeletedTopics } from "../../protocol/topics/deleted-topics.ts";
 import { DESCRIBE_UNSHARED } from "../permissions.ts";
 import { findUndeleteBlocker, listNewestFirst } from "../topics/topic-undelete.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";

@@ -1,7 +1,7 @@
 /**
  * Serves `weir restore --topic` (decision 0055). It needs ALTER on the cluster, and CREATE and WRITE on the topic.
  *
- * The topic is created with a mark (`metadata/restoring-topics.ts`), and its leaders append batches as those of a link do. The end of
+ * The topic is created with a mark (`metadata/topics/restoring-topics.ts`), and its leaders append batches as those of a link do. The end of
  * each log is the only record of progress. At last one slot replaces the topic by a fork of itself. So the restored topic knows no
  * producer, and aborts the transactions that were open (`partition/forking.ts`).
  */
@@ -11,11 +11,11 @@ import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
-import { findRestoreMark, isRestoring, toRestoringConfigs } from "../../metadata/restoring-topics.ts";
+import { findRestoreMark, isRestoring, toRestoringConfigs } from "../../metadata/topics/restoring-topics.ts";
 import { appendRestored, storeCheckpoints } from "../../partition/copies/restored-log.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
-import { RESTORE_CALL, type RestoreAnswer, type RestoredSettings, type RestoreRequest } from "../../protocol/restore-call.ts";
+import { RESTORE_CALL, type RestoreAnswer, type RestoredSettings, type RestoreRequest } from "../../protocol/topics/restore-call.ts";
 import { type ApiError, TIMED_OUT } from "../answers.ts";
 import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";

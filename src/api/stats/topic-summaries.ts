@@ -3,7 +3,7 @@
  * opens no partition.
  */
 
-import { countRecords } from "../../base/offset-gaps.ts";
+import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findGaps } from "../../partition/offset-gap.ts";

@@ -2,7 +2,7 @@
  * Counts produced and fetched records at the leader, for the balancer, the console's stats and the cross-zone costs. Only the load and the
  * flow of an append are counted by `PartitionLog.append`, because coordinators append too.
  */
-import { dropWholeGaps } from "../../base/offset-gaps.ts";
+import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";

@@ -10,7 +10,7 @@ import type { ClusterMetadata, ConfigChange, TopicView } from "../../metadata/cl
 import { type CopyOperation, findCopyRefusal } from "../../metadata/links/copy-refusals.ts";
 import { findCopy, LINKS } from "../../metadata/links/link-maps.ts";
 import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
-import { findTopicRefusal, type TopicOperation } from "../../metadata/topic-refusals.ts";
+import { findTopicRefusal, type TopicOperation } from "../../metadata/topics/topic-refusals.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import type { ApiError } from "../answers.ts";

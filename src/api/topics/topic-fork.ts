@@ -14,7 +14,7 @@ import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED, UNDELETE_PAST
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import type { ImageView, TopicFork, TopicView } from "../../metadata/cluster-metadata.ts";
 import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
-import { describeRestoring, isRestoring } from "../../metadata/restoring-topics.ts";
+import { describeRestoring, isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { findTopic } from "../served-log.ts";

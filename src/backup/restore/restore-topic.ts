@@ -10,7 +10,7 @@ import type { RangeEntry } from "../../metadata/range-run.ts";
 import { findPurgedEnd } from "../../metadata/uncleaned.ts";
 import { readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
-import type { RestorePiece } from "../../protocol/restore-call.ts";
+import type { RestorePiece } from "../../protocol/topics/restore-call.ts";
 import { listRanges, readCheckpoint, readFirstBatches, readTopic, type TopicSource } from "./topic-reader.ts";
 
 /** Sends the pieces to their leaders, and resolves with the end of each one's log. Rejects with a Trouble. */

@@ -14,9 +14,9 @@ import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/table
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
-import { isRestoring } from "../../metadata/restoring-topics.ts";
+import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "../../objectstore/store-decorator.ts";
-import type { RestoreAnswer, RestoredSettings } from "../../protocol/restore-call.ts";
+import type { RestoreAnswer, RestoredSettings } from "../../protocol/topics/restore-call.ts";
 import { counted, renderJson, renderLines, renderTable } from "../output.ts";
 import type { BrokerSession } from "../remote/broker-session.ts";
 import { type BackupPlace, choosePoint, describePartial, showTime, withBackup } from "./backup-session.ts";

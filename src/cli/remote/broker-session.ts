@@ -11,7 +11,7 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import { getSystemGssapi } from "../../broker/system-kerberos.ts";
 import { VERSION } from "../../broker/version.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
-import { findOwnTenant } from "../../client/admin/tenants.ts";
+import { findOwnTenant } from "../../client/admin/tenants/tenants.ts";
 import { KafkaTrouble } from "../../client/client-troubles.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../client/kafka-client.ts";
 import { dependsOnMembership, findMemberRemedy } from "../../client/member-remedies.ts";

@@ -14,7 +14,7 @@ import { findZoneWarning } from "../../client/admin/topic-zones.ts";
 import { listRestoring } from "../../client/admin/topics/topic-restore.ts";
 import { sumTopics } from "../../client/admin/topics/topic-summaries.ts";
 import { EARLIEST, LATEST } from "../../client/consumer.ts";
-import { describeRestoring } from "../../metadata/restoring-topics.ts";
+import { describeRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";

@@ -3,7 +3,7 @@
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../client/admin/deleted-topics.ts";
 import { findPurgeLoss } from "../../client/admin/table-loss.ts";
-import type { DeletedTopic } from "../../protocol/deleted-topics.ts";
+import type { DeletedTopic } from "../../protocol/topics/deleted-topics.ts";
 import { renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";

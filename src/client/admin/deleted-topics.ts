@@ -2,7 +2,7 @@
 
 import { nonRetryable, Trouble } from "../../base/trouble.ts";
 import { FORK_INHERITED, UNDELETE_ID, UNDELETE_PAST_RETENTION, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
-import { DELETED_TOPICS_CALL, type DeletedTopic, type DeletedTopics } from "../../protocol/deleted-topics.ts";
+import { DELETED_TOPICS_CALL, type DeletedTopic, type DeletedTopics } from "../../protocol/topics/deleted-topics.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";

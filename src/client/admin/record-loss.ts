@@ -3,7 +3,7 @@
  * transactions count too. Retention deletes whole ranges, so some of the records stay for a while.
  */
 
-import { countBigRecords } from "../../base/offset-gaps.ts";
+import { countBigRecords } from "../../base/collections/offset-gaps.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import type { TopicSetting } from "../../config/topic-setting.ts";
 import { convertSynonymValue, getSynonymName, getTopicSetting } from "../../config/topic-settings.ts";

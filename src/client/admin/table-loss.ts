@@ -4,7 +4,7 @@
  */
 import { Trouble } from "../../base/trouble.ts";
 import { TABLE_RETENTION_SETTING } from "../../config/tables/topic-table.ts";
-import type { DeletedTopic } from "../../protocol/deleted-topics.ts";
+import type { DeletedTopic } from "../../protocol/topics/deleted-topics.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { tryInTime } from "./ask-brokers.ts";
 import { readConfigs, type SettingChanges, topicResource } from "./configs.ts";

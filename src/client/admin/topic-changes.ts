@@ -1,7 +1,6 @@
 /** Creates, grows and deletes topics, and deletes their records. Each function tries once, and rejects with a Trouble. */
 
 import { Trouble } from "../../base/trouble.ts";
-import { EVEN_COMPACTED, PURGE } from "../../protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { createPartitionsApi, newCreatePartitionsRequest, newCreatePartitionsTopic } from "../../protocol/messages/create-partitions.ts";
 import {
@@ -18,6 +17,7 @@ import {
   newDeleteRecordsTopic,
 } from "../../protocol/messages/delete-records.ts";
 import { deleteTopicsApi, newDeleteTopicState, newDeleteTopicsRequest } from "../../protocol/messages/delete-topics.ts";
+import { EVEN_COMPACTED, PURGE } from "../../protocol/topics/deleted-topics.ts";
 import type { ClientConnection } from "../client-connection.ts";
 import { expectNone, kafkaTrouble } from "../client-troubles.ts";
 import { byLeader } from "../consumer.ts";

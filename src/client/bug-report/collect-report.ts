@@ -11,7 +11,7 @@ import { describeBalance, describeBrokers, unsupported } from "../admin/brokers.
 import { readClusterEvents } from "../admin/cluster-events.ts";
 import { readAttention } from "../admin/read-attention.ts";
 import { listTables } from "../admin/tables.ts";
-import { askTenants } from "../admin/tenants.ts";
+import { askTenants } from "../admin/tenants/tenants.ts";
 import { expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askLinks } from "../links/ask-links.ts";

@@ -1,6 +1,6 @@
 /** Accesses the source or the destination of a cluster link with ordinary Kafka requests, for `weir link verify` and `return`. */
 
-import type { Gap } from "../../base/offset-gaps.ts";
+import type { Gap } from "../../base/collections/offset-gaps.ts";
 import { escapeControls, keepTrouble, Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionData } from "../../protocol/messages/fetch.ts";

@@ -4,7 +4,7 @@
  */
 
 import { forEachAtOnce } from "../../base/collections/lists.ts";
-import { countRecords } from "../../base/offset-gaps.ts";
+import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { unlessTrouble } from "../../base/trouble.ts";
 import { type LinkedTopicStatus, type LinkStatus, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import type { Gap } from "../../base/offset-gaps.ts";
+import type { Gap } from "../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";

@@ -1,5 +1,5 @@
 /** The lag of one group in one partition. No IO. The result for an offset is cached, so a group that stands still causes no reads. */
-import { countRecords, subtractGaps } from "../../base/offset-gaps.ts";
+import { countRecords, subtractGaps } from "../../base/collections/offset-gaps.ts";
 import type { Search } from "./partition-probes.ts";
 import type { Unread } from "./unread-record.ts";
 import type { WatchedPartition } from "./watched-partition.ts";

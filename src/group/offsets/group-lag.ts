@@ -2,7 +2,7 @@
  * Computes consumer lag from the committed offsets and partition offsets that are in memory. Opens and reads nothing.
  * Neighbours: `group-metrics.ts` exposes it; bounds come from the partition module, and for logs that are not open from the metadata.
  */
-import { type Gap, subtractGaps } from "../../base/offset-gaps.ts";
+import { type Gap, subtractGaps } from "../../base/collections/offset-gaps.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
 import { findGaps } from "../../partition/offset-gap.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";

@@ -1,6 +1,6 @@
 /** Builds a cluster link's status from the metadata and the reports of the controller and the leaders, without asking the source. */
 
-import { countRecords } from "../../base/offset-gaps.ts";
+import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { isCopy, type Link } from "../../metadata/links/link-maps.ts";
 import { listOtherTenants } from "../../metadata/links/link-scope.ts";

@@ -2,7 +2,7 @@
  * Detects clients that still use a link's source cluster after a promotion or failover. The source is not fenced, so they can only be
  * reported.
  */
-import { dropWholeGaps } from "../../base/offset-gaps.ts";
+import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";

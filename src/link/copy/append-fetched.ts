@@ -1,5 +1,5 @@
 /** Validates and appends the batches that a cluster link has fetched for one partition. It reads headers and checksums, and no records. */
-import { dropWholeGaps } from "../../base/offset-gaps.ts";
+import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";
 import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";

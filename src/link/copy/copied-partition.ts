@@ -1,7 +1,7 @@
 /** The leader's state of a partition that a cluster link copies. None of it is stored, because the log's end is the progress. */
 
 import type { Clock, TimerHandle } from "../../base/clock.ts";
-import { countRecords, type Gaps } from "../../base/offset-gaps.ts";
+import { countRecords, type Gaps } from "../../base/collections/offset-gaps.ts";
 import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";

@@ -5,7 +5,7 @@
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
-import { countRecords } from "../../base/offset-gaps.ts";
+import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { EARLIEST, LATEST } from "../../client/consumer.ts";

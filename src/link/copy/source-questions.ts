@@ -1,7 +1,7 @@
 /** A link's short requests to its source cluster, such as ListOffsets. With their own connections, none waits behind a long poll. */
 
 import type { Clock } from "../../base/clock.ts";
-import { GAP_STEP } from "../../base/offset-gaps.ts";
+import { GAP_STEP } from "../../base/collections/offset-gaps.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { readGaps } from "../../client/admin/topics/read-gaps.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";

@@ -1,6 +1,6 @@
 /** Estimates how much a cluster link has to copy, and how long that takes. */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
-import { countBigRecords } from "../../base/offset-gaps.ts";
+import { countBigRecords } from "../../base/collections/offset-gaps.ts";
 import { keyOf } from "../../client/admin/groups/group-view.ts";
 import type { Bounds } from "../../client/admin/groups/partition-bounds.ts";
 import { readGaps } from "../../client/admin/topics/read-gaps.ts";

@@ -7,7 +7,7 @@ import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterMetadata, LogStart } from "../../metadata/cluster-metadata.ts";
 import { findCopy, isCopy, LINKED_TOPICS } from "../../metadata/links/link-maps.ts";
-import { findRestoreMark } from "../../metadata/restoring-topics.ts";
+import { findRestoreMark } from "../../metadata/topics/restoring-topics.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { PartitionLog } from "../partition-log.ts";

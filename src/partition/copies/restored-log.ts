@@ -12,7 +12,7 @@ import { messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
-import type { RestorePiece } from "../../protocol/restore-call.ts";
+import type { RestorePiece } from "../../protocol/topics/restore-call.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { decodeCheckpoint, type PartitionCheckpoint } from "../checkpoint-format.ts";

@@ -1,5 +1,5 @@
 /** Weir's own request for the gaps in the offsets of a topic's partitions. Brokers of earlier releases do not know it. */
-import type { Gap } from "../../base/offset-gaps.ts";
+import type { Gap } from "../../base/collections/offset-gaps.ts";
 import { checked, json, ownCall } from "../own-tags.ts";
 
 export interface GapsRequest {

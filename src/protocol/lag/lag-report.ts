@@ -1,5 +1,5 @@
 /** Weir's own requests for consumer lag and open transactions. Brokers of earlier releases do not know these calls. */
-import { countRecords, GAP_STEP, type Gap } from "../../base/offset-gaps.ts";
+import { countRecords, GAP_STEP, type Gap } from "../../base/collections/offset-gaps.ts";
 import { checked, EMPTY, json, ownCall, pickStrings } from "../own-tags.ts";
 
 /** An open transaction is reported as a finding from this age on. It is the default timeout of producers. */

@@ -9,7 +9,7 @@ import type { SharePartitionKey } from "../../coordinator/share-state-port.ts";
 import type { ClusterMetadata, ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { DEAD_LETTERS_LEVEL, getShareLevel } from "../../metadata/features.ts";
 import { findNamePrefix, tryReadTenantName } from "../../metadata/maps/tenants.ts";
-import { findTopicRefusal } from "../../metadata/topic-refusals.ts";
+import { findTopicRefusal } from "../../metadata/topics/topic-refusals.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { addPrefix } from "../../protocol/tenants/name-prefix.ts";
 import { isSharedForReading } from "../../security/tenants/shared-topics.ts";

@@ -2,7 +2,7 @@
  * The lag of share groups, from the stored state. So it is also known for a queue that no member fetches. As for consumer groups, a
  * partition whose log is not open here is measured to its committed end.
  */
-import { subtractGaps } from "../../base/offset-gaps.ts";
+import { subtractGaps } from "../../base/collections/offset-gaps.ts";
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { findGaps } from "../../partition/offset-gap.ts";

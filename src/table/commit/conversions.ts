@@ -5,7 +5,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
-import { countRecords } from "../../base/offset-gaps.ts";
+import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { PartitionView } from "../../metadata/cluster-metadata.ts";
 import type { ConvertJob, JobResult, PartitionProgress, PartitionStart } from "../jobs/table-job.ts";

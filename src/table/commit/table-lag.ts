@@ -5,7 +5,7 @@
  * It has not seen the offsets arrive that it inherits. They have waited since their timestamps, but not since before the time up to which the
  * table is known to be complete. A time in the future is wrong, and is ignored.
  */
-import { countRecords } from "../../base/offset-gaps.ts";
+import { countRecords } from "../../base/collections/offset-gaps.ts";
 import type { PartitionView } from "../../metadata/cluster-metadata.ts";
 import { CLOCK_TOLERANCE_MS } from "../../objectstore/checked-clock.ts";
 import { type CommitPorts, NEVER, readPartitions } from "./commit-ports.ts";

@@ -156,7 +156,7 @@ function mustSucceed<Answer extends { errorCode: number }>(what: string, answer:
 }
 
 /** As Kafka's consumer does it: a producer's batches are left out from the first offset of an aborted transaction to its marker. */
-function selectCommitted(bytes: Buffer, offset: number, aborted: readonly { producerId: bigint; firstOffset: bigint }[]) {
+export function selectCommitted(bytes: Buffer, offset: number, aborted: readonly { producerId: bigint; firstOffset: bigint }[]) {
   const coming = aborted.toSorted((left, right) => Number(left.firstOffset - right.firstOffset));
   const aborting = new Set<bigint>();
   const records: KeyedRecord[] = [];

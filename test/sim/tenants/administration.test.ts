@@ -5,7 +5,7 @@ import type { Trouble } from "../../../src/base/trouble.ts";
 import { findDeleted, undeleteTopic } from "../../../src/client/admin/deleted-topics.ts";
 import { createFork } from "../../../src/client/admin/fork.ts";
 import { commitOffsets } from "../../../src/client/admin/groups/committed-offsets.ts";
-import { askTenants } from "../../../src/client/admin/tenants.ts";
+import { askTenants } from "../../../src/client/admin/tenants/tenants.ts";
 import { createTopic, deleteTopic, growTopic } from "../../../src/client/admin/topic-changes.ts";
 import { LATEST } from "../../../src/client/consumer.ts";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";

@@ -1,5 +1,5 @@
 /** Logins in the simulated world. Listed users of PLAIN need no hashing, so no real thread takes part. Operators use PLAINTEXT. */
-import { askTenants } from "../../../src/client/admin/tenants.ts";
+import { askTenants } from "../../../src/client/admin/tenants/tenants.ts";
 import { passwordLogin } from "../../../src/client/client-mechanisms.ts";
 import { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { NewTopic } from "../../../src/metadata/cluster-metadata.ts";
 import { TENANTS } from "../../../src/metadata/maps/tenants.ts";
-import { isRestoring, toRestoringConfigs } from "../../../src/metadata/restoring-topics.ts";
+import { isRestoring, toRestoringConfigs } from "../../../src/metadata/topics/restoring-topics.ts";
 import { countSkippedOffsets } from "../../../src/partition/offset-gap.ts";
 import { AuditedWorld } from "../audit/audited-world.ts";
 import { DEADLINE_MS } from "./cluster-harness.ts";

@@ -1,10 +1,10 @@
 // Slow: `npm test` leaves this file to CI.
 /** Undoing a deletion or a shortened retention: a whole broker under the virtual clock, judged by its clients and its bucket. */
 import { expect, test } from "bun:test";
-import { DELETED_TOPICS_CALL, PURGE } from "../../../src/protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { deleteTopicsApi, newDeleteTopicState, newDeleteTopicsRequest } from "../../../src/protocol/messages/delete-topics.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../src/protocol/messages/describe-cluster.ts";
+import { DELETED_TOPICS_CALL, PURGE } from "../../../src/protocol/topics/deleted-topics.ts";
 import { AgingBroker, HOUR_MS, labelOf, MINUTE_MS } from "../../bench/storage-cost/aging-broker.ts";
 import { setConfigs } from "../../conformance/kafka/admin/config-requests.ts";
 import { createTopicRaw, deleteRecordsRaw, deleteTopicRaw, fetchAll, listOffset, produceBatch } from "../../support/raw-client.ts";

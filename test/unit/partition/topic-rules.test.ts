@@ -8,7 +8,7 @@ import { getHomeZone } from "../../../src/metadata/balance/home-zone.ts";
 import { isTopicPinned } from "../../../src/metadata/balance/pins.ts";
 import type { TopicView } from "../../../src/metadata/cluster-metadata.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../src/metadata/registry-notes.ts";
-import { findRestoreMark } from "../../../src/metadata/restoring-topics.ts";
+import { findRestoreMark } from "../../../src/metadata/topics/restoring-topics.ts";
 import { TopicRulesCache } from "../../../src/partition/topic-rules.ts";
 import { takesLetters } from "../../../src/share/dead-letters/letter-targets.ts";
 import { fakeConfig } from "../support/fake-config.ts";

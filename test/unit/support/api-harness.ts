@@ -11,11 +11,11 @@ import type { ShareOwnersPort } from "../../../src/coordinator/share-state-port.
 import { GROUPS_TOPIC, GroupCoordinator } from "../../../src/group/group-coordinator.ts";
 import type { MovePorts } from "../../../src/group/moves/group-moves.ts";
 import { StoreUsage } from "../../../src/objectstore/store-usage.ts";
-import { FetchWaiters } from "../../../src/partition/fetch-waiters.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
 import { PartitionRegistry } from "../../../src/partition/partition-registry.ts";
 import { TopicRulesCache } from "../../../src/partition/topic-rules.ts";
 import type { TransactionGate, TransactionMarker } from "../../../src/partition/transaction-ports.ts";
+import { FetchWaiters } from "../../../src/partition/waiters/fetch-waiters.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { ConfigResourceType } from "../../../src/protocol/config-resource.ts";
 import { Reader } from "../../../src/protocol/reader.ts";

@@ -1,6 +1,6 @@
 /**
  * Finds what a new tenant would adopt from the metadata log and the registry, and which stored names would change their meaning.
- * Groups, transactions and connections are spread over the brokers, so `client/admin/tenant-adoption.ts` adds those.
+ * Groups, transactions and connections are spread over the brokers, so `client/admin/tenants/tenant-adoption.ts` adds those.
  */
 import { readTableMode, readTableName, TABLE_NAME_SETTING } from "../../../config/tables/topic-table.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";

@@ -1,8 +1,8 @@
-/** `weir cluster cost`: the stats of `client/admin/costs.ts` or `client/admin/tenant-costs.ts` as tables. */
+/** `weir cluster cost`: the stats of `client/admin/costs.ts` or `client/admin/tenants/tenant-costs.ts` as tables. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";
-import { type Bill, readTenantCosts, type TenantCosts } from "../../../client/admin/tenant-costs.ts";
+import { type Bill, readTenantCosts, type TenantCosts } from "../../../client/admin/tenants/tenant-costs.ts";
 import type { Spent, ZoneBucketCosts } from "../../../client/admin/zones/zone-bucket-costs.ts";
 import { renderDollars, renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";

@@ -4,7 +4,7 @@
  * With --group it continues at the offsets of a group, and commits each round after it has printed it.
  */
 
-import { countBigRecords } from "../../../base/offset-gaps.ts";
+import { countBigRecords } from "../../../base/collections/offset-gaps.ts";
 import { usage } from "../../../base/trouble.ts";
 import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { readGaps, type TopicGaps } from "../../../client/admin/topics/read-gaps.ts";

@@ -1,6 +1,6 @@
 /** The oldest and the newest keys of a topic, from which `weir produce` learns where its other producers put a key. */
 
-import { stepBack } from "../../../base/offset-gaps.ts";
+import { stepBack } from "../../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";

@@ -3,7 +3,7 @@
  * gaps. So it reads windows that end where the last ones began, until no partition can have a newer record than those that it has.
  */
 
-import { stepBack } from "../../../base/offset-gaps.ts";
+import { stepBack } from "../../../base/collections/offset-gaps.ts";
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import type { TopicGaps } from "../../../client/admin/topics/read-gaps.ts";
 import type { ConsumedRecord } from "../../../client/consumer.ts";

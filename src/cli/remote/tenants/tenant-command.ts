@@ -2,7 +2,7 @@
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { invalidValue, mistake } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
-import { askTenants, planTenant } from "../../../client/admin/tenants.ts";
+import { askTenants, planTenant } from "../../../client/admin/tenants/tenants.ts";
 import { toTenantPrefix, tryReadUserName } from "../../../metadata/maps/tenants.ts";
 import { CONFLICTS_CODE } from "../../../protocol/tenants/adoption.ts";
 import type { TenantCreation, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";

@@ -1,6 +1,6 @@
 /** The committed offsets of groups that are no share groups, and their lag. */
 
-import { subtractGaps } from "../../../base/offset-gaps.ts";
+import { subtractGaps } from "../../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { SHORTEST_GAP } from "../../../protocol/lag/lag-report.ts";

@@ -3,7 +3,7 @@
  * A partition is emptied up to its last stable offset, so that an open transaction is not committed with only some of its records.
  */
 
-import { countBigRecords } from "../../../base/offset-gaps.ts";
+import { countBigRecords } from "../../../base/collections/offset-gaps.ts";
 import { mistake } from "../../../base/trouble.ts";
 import { EARLIEST, LATEST, readOffsets } from "../../consumer.ts";
 import type { KafkaClient } from "../../kafka-client.ts";

@@ -1,5 +1,5 @@
-/** Asks the leaders of a topic for the gaps in its offsets, which a count of records must leave out (`base/offset-gaps.ts`). */
-import { GAP_STEP, type Gap } from "../../../base/offset-gaps.ts";
+/** Asks the leaders of a topic for the gaps in its offsets, which a count of records must leave out (`base/collections/offset-gaps.ts`). */
+import { GAP_STEP, type Gap } from "../../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { GAPS_CALL } from "../../../protocol/lag/gaps-call.ts";
 import type { KafkaClient } from "../../kafka-client.ts";

@@ -1,4 +1,4 @@
-/** The requests of `weir restore --topic` (`protocol/restore-call.ts`). Each method retries, and rejects with a Trouble. */
+/** The requests of `weir restore --topic` (`protocol/topics/restore-call.ts`). Each method retries, and rejects with a Trouble. */
 import { nonRetryable } from "../../../base/trouble.ts";
 import { RESTORE_SETTING } from "../../../config/topic-settings.ts";
 import { ConfigResourceType } from "../../../protocol/config-resource.ts";
@@ -15,7 +15,7 @@ import {
   type RestoredSettings,
   type RestorePiece,
   type RestoreRequest,
-} from "../../../protocol/restore-call.ts";
+} from "../../../protocol/topics/restore-call.ts";
 import type { ClientConnection } from "../../client-connection.ts";
 import { expectNone } from "../../client-troubles.ts";
 import { byLeader } from "../../consumer.ts";

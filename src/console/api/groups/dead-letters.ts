@@ -4,7 +4,7 @@
  * Only a failure between a write and the commit does.
  */
 
-import { countBigRecords, type Gaps } from "../../../base/offset-gaps.ts";
+import { countBigRecords, type Gaps } from "../../../base/collections/offset-gaps.ts";
 import { readConfigs } from "../../../client/admin/configs.ts";
 import { commitOffsets, flattenCommitted, readCommitted } from "../../../client/admin/groups/committed-offsets.ts";
 import { keyOf, readGroup } from "../../../client/admin/groups/group-view.ts";

@@ -1,6 +1,6 @@
-/** How the HTTP API shows the gaps in a partition's offsets (`base/offset-gaps.ts`). */
+/** How the HTTP API shows the gaps in a partition's offsets (`base/collections/offset-gaps.ts`). */
 import { z } from "@hono/zod-openapi";
-import type { Gaps } from "../../../base/offset-gaps.ts";
+import type { Gaps } from "../../../base/collections/offset-gaps.ts";
 import { Int64 } from "../api-router.ts";
 
 export const GapList = z

@@ -6,8 +6,8 @@
  * does not cover is discarded, and a smaller one is fetched. A window of one offset always fits.
  */
 
+import { countBigRecords, type Gaps } from "../../../base/collections/offset-gaps.ts";
 import type { RunningJob } from "../../../base/jobs.ts";
-import { countBigRecords, type Gaps } from "../../../base/offset-gaps.ts";
 import type { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ConsumedRecord, FetchedBatch } from "../../../client/consumer.ts";

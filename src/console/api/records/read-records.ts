@@ -3,7 +3,7 @@
  * It keeps nothing for the next read. Every read sends at least one Fetch, so the permission to read is always checked.
  */
 
-import { stepBack } from "../../../base/offset-gaps.ts";
+import { stepBack } from "../../../base/collections/offset-gaps.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";

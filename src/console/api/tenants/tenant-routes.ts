@@ -3,8 +3,8 @@
 import { createRoute } from "@hono/zod-openapi";
 import { Trouble } from "../../../base/trouble.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
-import { readTenantCosts } from "../../../client/admin/tenant-costs.ts";
-import { askTenants, planTenant } from "../../../client/admin/tenants.ts";
+import { readTenantCosts } from "../../../client/admin/tenants/tenant-costs.ts";
+import { askTenants, planTenant } from "../../../client/admin/tenants/tenants.ts";
 import { CONFLICTS_CODE } from "../../../protocol/tenants/adoption.ts";
 import type { TenantCreation, TenantReport, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { Operation } from "../../../security/authorizer.ts";

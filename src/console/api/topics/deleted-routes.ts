@@ -5,7 +5,7 @@ import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../../
 import { findTableRisk } from "../../../client/admin/table-fates.ts";
 import { findPurgeLoss } from "../../../client/admin/table-loss.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import type { DeletedTopic } from "../../../protocol/deleted-topics.ts";
+import type { DeletedTopic } from "../../../protocol/topics/deleted-topics.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";

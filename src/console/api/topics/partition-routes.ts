@@ -1,7 +1,7 @@
 /** The HTTP routes for the partitions of a topic. */
 
 import { createRoute } from "@hono/zod-openapi";
-import { countBigRecords } from "../../../base/offset-gaps.ts";
+import { countBigRecords } from "../../../base/collections/offset-gaps.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { keyOf } from "../../../client/admin/groups/group-view.ts";
 import { readPlaces } from "../../../client/admin/groups/partition-bounds.ts";

@@ -1,6 +1,5 @@
 /** The requests of the archives' clients. Each is repeated until a broker answers it that has not been replaced. */
 import type { ApiDefinition } from "../../../../src/protocol/api-definition.ts";
-import { PURGE } from "../../../../src/protocol/deleted-topics.ts";
 import {
   type CreatableTopicResult,
   createTopicsApi,
@@ -30,6 +29,7 @@ import {
   newListOffsetsTopic,
 } from "../../../../src/protocol/messages/list-offsets.ts";
 import { produceApi } from "../../../../src/protocol/messages/produce.ts";
+import { PURGE } from "../../../../src/protocol/topics/deleted-topics.ts";
 import { produceRequest } from "../../../support/raw-client.ts";
 import type { ArchiveLog } from "../../checkers/archive-model.ts";
 import type { ClientPlace } from "../sim-clients.ts";

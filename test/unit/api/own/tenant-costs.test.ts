@@ -4,7 +4,7 @@ import type { RequestContext } from "../../../../src/api/handler.ts";
 import { reportCosts } from "../../../../src/api/own/cost-report.ts";
 import { RecordCounts } from "../../../../src/api/topics/record-counts.ts";
 import { sumCosts } from "../../../../src/client/admin/costs.ts";
-import { sumTenantCosts } from "../../../../src/client/admin/tenant-costs.ts";
+import { sumTenantCosts } from "../../../../src/client/admin/tenants/tenant-costs.ts";
 import { TABLE_BINDINGS } from "../../../../src/metadata/maps/table-bindings.ts";
 import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";

@@ -5,7 +5,6 @@ import { BROKERS_CALL, EVENTS_CALL, FORMAT_CALL } from "../../../../src/protocol
 import { REPORT_CALL } from "../../../../src/protocol/bug-report/report-call.ts";
 import { CLIENTS_CALL } from "../../../../src/protocol/clients/clients-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
-import { DELETED_TOPICS_CALL } from "../../../../src/protocol/deleted-topics.ts";
 import { GAPS_CALL } from "../../../../src/protocol/lag/gaps-call.ts";
 import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
 import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/lag/transaction-abort.ts";
@@ -13,11 +12,12 @@ import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
 import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
 import { PROFILE_CALL } from "../../../../src/protocol/profile/profile-call.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
-import { RESTORE_CALL } from "../../../../src/protocol/restore-call.ts";
 import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
 import { DROP_TABLE_CALL, RESUME_TABLE_CALL, TABLES_CALL } from "../../../../src/protocol/tables/table-calls.ts";
 import { TENANT_CALL } from "../../../../src/protocol/tenants/tenant-call.ts";
 import { TENANT_COSTS_CALL } from "../../../../src/protocol/tenants/tenant-costs.ts";
+import { DELETED_TOPICS_CALL } from "../../../../src/protocol/topics/deleted-topics.ts";
+import { RESTORE_CALL } from "../../../../src/protocol/topics/restore-call.ts";
 
 /**
  * Under every rule, a member's answer does not depend on what exists outside its tenant, and nothing changes there.

@@ -4,10 +4,10 @@ import { nonRetryable } from "../../../../src/base/trouble.ts";
 import { deleteTopics } from "../../../../src/cli/remote/topic-command.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../../../src/client/kafka-client.ts";
 import { FORMAT_CALL } from "../../../../src/protocol/broker-report.ts";
-import { DELETED_TOPICS_CALL, type DeletedTopics } from "../../../../src/protocol/deleted-topics.ts";
 import { deleteTopicsApi } from "../../../../src/protocol/messages/delete-topics.ts";
 import type { OwnCall, Tagged } from "../../../../src/protocol/own-tags.ts";
 import { DROP_TABLE_CALL, TABLES_CALL } from "../../../../src/protocol/tables/table-calls.ts";
+import { DELETED_TOPICS_CALL, type DeletedTopics } from "../../../../src/protocol/topics/deleted-topics.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 

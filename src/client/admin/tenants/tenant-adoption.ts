@@ -1,15 +1,15 @@
 /** The part of an adoption that no single broker knows: groups, transactional ids, and the users that are connected. */
-import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { consumerGroupDescribeApi, newConsumerGroupDescribeRequest } from "../../protocol/messages/consumer-group-describe.ts";
-import { listTransactionsApi, newListTransactionsRequest } from "../../protocol/messages/list-transactions.ts";
-import { type AdoptionFinding, type AdoptionPlan, joinPlans, nameSome } from "../../protocol/tenants/adoption.ts";
-import { expectNone } from "../client-troubles.ts";
-import type { KafkaClient } from "../kafka-client.ts";
-import { readApplications } from "./clients/read-applications.ts";
-import { readCommitted } from "./groups/committed-offsets.ts";
-import { type Listing, readListings } from "./groups/group-listing.ts";
-import { DESCRIBERS, type GroupType } from "./groups/group-view.ts";
-import { readShareStarts } from "./groups/share-offsets.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import { consumerGroupDescribeApi, newConsumerGroupDescribeRequest } from "../../../protocol/messages/consumer-group-describe.ts";
+import { listTransactionsApi, newListTransactionsRequest } from "../../../protocol/messages/list-transactions.ts";
+import { type AdoptionFinding, type AdoptionPlan, joinPlans, nameSome } from "../../../protocol/tenants/adoption.ts";
+import { expectNone } from "../../client-troubles.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { readApplications } from "../clients/read-applications.ts";
+import { readCommitted } from "../groups/committed-offsets.ts";
+import { type Listing, readListings } from "../groups/group-listing.ts";
+import { DESCRIBERS, type GroupType } from "../groups/group-view.ts";
+import { readShareStarts } from "../groups/share-offsets.ts";
 
 type Part = Partial<AdoptionPlan>;
 

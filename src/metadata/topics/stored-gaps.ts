@@ -3,9 +3,9 @@
  *
  * A range with more offsets than bytes has a gap. A page of more than 2 GiB can hide one, which then only the open log tells.
  */
-import { GAP_STEP, type Gap, type Gaps } from "../base/offset-gaps.ts";
-import type { PartitionState } from "./entities.ts";
-import type { RangeRun } from "./range-run.ts";
+import { GAP_STEP, type Gap, type Gaps } from "../../base/collections/offset-gaps.ts";
+import type { PartitionState } from "../entities.ts";
+import type { RangeRun } from "../range-run.ts";
 
 const KNOWN = new WeakMap<RangeRun, Gaps>();
 

@@ -1,10 +1,10 @@
 /** Lists and changes tenants. */
-import { keepTrouble, mistake, Trouble } from "../../base/trouble.ts";
-import { type AdoptionPlan, CONFLICTS_CODE, describeConflicts, joinPlans } from "../../protocol/tenants/adoption.ts";
-import { TENANT_CALL, type TenantCreation, type TenantReport, type TenantRequest } from "../../protocol/tenants/tenant-call.ts";
-import type { KafkaClient } from "../kafka-client.ts";
-import { askBroker } from "../own-calls.ts";
-import { readListings } from "./groups/group-listing.ts";
+import { keepTrouble, mistake, Trouble } from "../../../base/trouble.ts";
+import { type AdoptionPlan, CONFLICTS_CODE, describeConflicts, joinPlans } from "../../../protocol/tenants/adoption.ts";
+import { TENANT_CALL, type TenantCreation, type TenantReport, type TenantRequest } from "../../../protocol/tenants/tenant-call.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { askBroker } from "../../own-calls.ts";
+import { readListings } from "../groups/group-listing.ts";
 import { completePlan } from "./tenant-adoption.ts";
 
 const OLD_BROKER = "tenant-question-invalid";

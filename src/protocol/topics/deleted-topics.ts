@@ -1,5 +1,5 @@
 /** What Weir adds to Kafka's protocol for `weir topic undelete`. The undeletion itself is a CreateTopics (`config/fork-settings.ts`). */
-import { EMPTY, json, ownCall, ownField } from "./own-tags.ts";
+import { EMPTY, json, ownCall, ownField } from "../own-tags.ts";
 
 export interface DeletedTopic {
   readonly name: string;

@@ -2,7 +2,7 @@
  * The interface through which a `PartitionLog` wakes a waiting fetch. `fetch-waiters.ts` and the partitions of fetch sessions implement it.
  * A log has its waiters in a `WaiterList`.
  */
-import { assert } from "../base/assert.ts";
+import { assert } from "../../base/assert.ts";
 
 export interface FetchWaiter {
   /** It waits for what lies below the last stable offset. */

@@ -3,7 +3,7 @@
  *
  * A request is the length of its JSON as uint32, that JSON, and the bytes of its pieces. In the JSON, a piece has their size in their place.
  */
-import { json, ownCall } from "./own-tags.ts";
+import { json, ownCall } from "../own-tags.ts";
 
 export type RestoredSettings = Readonly<Record<string, string>>;
 

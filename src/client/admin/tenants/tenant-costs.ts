@@ -1,8 +1,8 @@
 /** Each tenant's bill, summed over the brokers. */
 
-import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
-import type { KafkaClient } from "../kafka-client.ts";
-import { readFromAllBrokers } from "./costs.ts";
+import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../../protocol/tenants/tenant-costs.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { readFromAllBrokers } from "../costs.ts";
 
 export interface Bill {
   readonly producedBytes: number;

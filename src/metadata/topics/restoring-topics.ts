@@ -4,8 +4,8 @@
  * The mark is the topic's setting `weir.restore`, as "LEADER-EPOCH SOURCE". The partitions begin with that leader epoch, which is above
  * those of the restored batches. The source names the backup, the point and the topic. Only the command interprets it.
  */
-import { RESTORE_SETTING } from "../config/topic-settings.ts";
-import type { TopicView } from "./cluster-metadata.ts";
+import { RESTORE_SETTING } from "../../config/topic-settings.ts";
+import type { TopicView } from "../cluster-metadata.ts";
 
 type Configured = Pick<TopicView, "configs">;
 

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { type FetchWaiter, WaiterList } from "../../../src/partition/fetch-waiter.ts";
+import { type FetchWaiter, WaiterList } from "../../../../src/partition/waiters/fetch-waiter.ts";
 
 function makeList(names: string) {
   const list = new WaiterList();

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
-import { FetchWaiters } from "../../../src/partition/fetch-waiters.ts";
-import { PartitionLog } from "../../../src/partition/partition-log.ts";
-import { ManualClock, settle } from "../support/manual-clock.ts";
-import { SeededRandom } from "../support/seeded-random.ts";
-import { tableCrc32c } from "../support/table-crc32c.ts";
+import { PartitionLog } from "../../../../src/partition/partition-log.ts";
+import { FetchWaiters } from "../../../../src/partition/waiters/fetch-waiters.ts";
+import { ManualClock, settle } from "../../support/manual-clock.ts";
+import { SeededRandom } from "../../support/seeded-random.ts";
+import { tableCrc32c } from "../../support/table-crc32c.ts";
 
 const NEVER = new AbortController().signal;
 

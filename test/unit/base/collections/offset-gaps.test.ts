@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import { measureRead } from "../../../src/api/topics/record-counts.ts";
-import { countBigRecords, countRecords, type Gap, stepBack, subtractGaps } from "../../../src/base/offset-gaps.ts";
-import type { PartitionState } from "../../../src/metadata/entities.ts";
-import { RangeRun } from "../../../src/metadata/range-run.ts";
-import { findStoredGaps } from "../../../src/metadata/stored-gaps.ts";
-import { findGaps } from "../../../src/partition/offset-gap.ts";
+import { measureRead } from "../../../../src/api/topics/record-counts.ts";
+import { countBigRecords, countRecords, type Gap, stepBack, subtractGaps } from "../../../../src/base/collections/offset-gaps.ts";
+import type { PartitionState } from "../../../../src/metadata/entities.ts";
+import { RangeRun } from "../../../../src/metadata/range-run.ts";
+import { findStoredGaps } from "../../../../src/metadata/topics/stored-gaps.ts";
+import { findGaps } from "../../../../src/partition/offset-gap.ts";
 
 const GAP = 2 ** 32;
 /** 100 records, a gap, and 50 records. */

@@ -5,10 +5,10 @@
  * Waking says "look again", not "there is enough": the handler repeats its read and may wait again.
  */
 
-import { assert } from "../base/assert.ts";
-import type { Clock, TimerHandle } from "../base/clock.ts";
+import { assert } from "../../base/assert.ts";
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { PartitionLog } from "../partition-log.ts";
 import type { FetchWaiter, WaiterPlace } from "./fetch-waiter.ts";
-import type { PartitionLog } from "./partition-log.ts";
 
 /** Deadlines are met up to this much late, so that one timer serves many. */
 const TICK_MS = 5;

@@ -1,6 +1,6 @@
 /** What clients may not do with a topic that a feature of the broker owns. That is the `_schemas` of Weir's registry, or one that is being restored. */
-import type { TopicView } from "./cluster-metadata.ts";
-import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "./registry-notes.ts";
+import type { TopicView } from "../cluster-metadata.ts";
+import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../registry-notes.ts";
 import { describeRestoring, isRestoring } from "./restoring-topics.ts";
 
 const HOLDS_SCHEMAS = `${SCHEMAS_TOPIC} holds the schemas of Weir's registry`;
