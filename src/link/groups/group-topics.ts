@@ -15,7 +15,8 @@ import {
   type LinkedState,
   listLinkedTopics,
 } from "../../metadata/links/link-maps.ts";
-import { isInScope } from "../../metadata/links/link-scope.ts";
+import { isInScope, listTopicPrefixes } from "../../metadata/links/link-scope.ts";
+import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkedGroupStatus } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { type ClusterCopies, isFollowing, type PartitionCopy } from "../link-ports.ts";
@@ -32,7 +33,9 @@ export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup 
 
 /** The link neither holds nor writes the groups of other tenants. A tenant can have adopted a group that the link was copying. */
 export function mayHaveGroup(image: ImageView, link: Link, groupId: string): boolean {
-  return isInScope(image, link, groupId) || LINKED_GROUPS.get(image, groupId)?.link === link.name;
+  if (isInScope(image, link, groupId) || LINKED_GROUPS.get(image, groupId)?.link === link.name) return true;
+  // A controller of release 0.2.0 copies the topics of tenants without noting them in `Link.tenants`.
+  return link.tenant === undefined && listTopicPrefixes(image, link.name).has(tryReadTenantName(groupId));
 }
 
 /** An entry belongs to one link. Another link may take it over when the first has nothing left to copy. */

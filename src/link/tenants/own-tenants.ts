@@ -3,8 +3,8 @@ import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
-import { LINKS, type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
-import { listOtherTenants } from "../../metadata/links/link-scope.ts";
+import { LINKS, type Link } from "../../metadata/links/link-maps.ts";
+import { listOtherTenants, listTopicPrefixes } from "../../metadata/links/link-scope.ts";
 import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
@@ -19,7 +19,7 @@ export async function findOwnTenants(
   names: readonly string[],
 ): Promise<string[]> {
   if (link.tenant !== undefined || names.length === 0) return [];
-  const linked = new Set([...listLinkedTopics(image, link.name).keys()].map((id) => tryReadTenantName(image.getTopicById(id)?.name ?? "")));
+  const linked = listTopicPrefixes(image, link.name);
   const atSource = await readSourceTenants(
     source,
     names.filter((name) => !linked.has(name)),
