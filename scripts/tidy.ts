@@ -12,7 +12,10 @@ const fileLineLimit = 600;
 const folderFileLimit = 26;
 
 /** Longer on purpose -> why. */
-export const longFiles: Readonly<Record<string, string>> = {};
+export const longFiles: Readonly<Record<string, string>> = {
+  "src/partition/partition-log.ts":
+    "an append changes offsets, producers and transactions in one synchronous section, so one class has them",
+};
 
 const isGenerated = (path: string): boolean => path.startsWith("src/protocol/messages/") || path.includes("/fixtures/");
 const isNumberedHandler = (path: string): boolean => /^src\/api\/handlers\/\d+-[^/]+$/.test(path);

@@ -54,6 +54,7 @@ const serve = (mayDescribe = (who: Who): boolean => who.principal === "User:vera
 
 const statusOf = async (caller: HttpCaller): Promise<number> => {
   const access = await authenticator.check(caller);
+  if (access.kind === "tenant") throw new Error("this cluster has no tenants");
   return access.kind === "allowed" ? 200 : access.status;
 };
 

@@ -402,7 +402,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
   asked(UPLOAD, { topicIds: [topicId], withinMs: 5_000 }, null),
   asked(
     REACH_CALL,
-    { name: "old", from: null, sourceClusterId: "c" },
+    { name: "old", from: null, tenant: "shop", sourceClusterId: "c" },
     { warnings: [], obstacles: [{ code: "source-slow", message: "m", remedy: "r", topic: "t", group: "g" }] },
   ),
   asked(LINK_DOUBTS, { partitions: [{ topicId, partition: 3 }], slot: 9 }, [15_000]),

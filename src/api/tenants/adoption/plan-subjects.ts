@@ -2,7 +2,6 @@
 import { readSchemaChoice, readTableMode, TABLE_PARTS, toSchemaSetting } from "../../../config/tables/topic-table.ts";
 import { findSubjectStrategy, SCHEMA_CHECK_SETTING } from "../../../config/topic-settings.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
-import type { ResourceSource } from "../../../metadata/maps/metadata-map.ts";
 import { TENANTS, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { OwnResourceType } from "../../../metadata/own-resources.ts";
 import { SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
@@ -12,6 +11,7 @@ import { qualify, trySplitVersion } from "../../../schema/subject-names.ts";
 import { PatternType } from "../../../security/acl.ts";
 import { readAcls } from "../../../security/acl-store.ts";
 import { AclResource } from "../../../security/authorizer.ts";
+import type { SharingSource } from "../../../security/tenants/shared-topics.ts";
 import type { ApiServices } from "../../services.ts";
 
 /** An entry of `GET /schemas`. */
@@ -55,11 +55,13 @@ export async function planSubjects(services: ApiServices, tenant: Tenant): Promi
 }
 
 /** The metadata as it would be after the creation. */
-function withTenant(image: ImageView, tenant: Tenant): ResourceSource {
+function withTenant(image: ImageView, tenant: Tenant): SharingSource {
   const entry = new Map([[TENANTS.layout.name(tenant.name), TENANTS.layout.codec.format(tenant)]]);
   return {
     getConfigs: (type, name) => (type === OwnResourceType.TENANT && name === tenant.name ? entry : image.getConfigs(type, name)),
     configuredResources: (type) => [...image.configuredResources(type), ...(type === OwnResourceType.TENANT ? [tenant.name] : [])],
+    getConfigsToken: (type) => (type === OwnResourceType.TENANT ? entry : image.getConfigsToken(type)),
+    formatLevel: image.formatLevel,
   };
 }
 

@@ -24,6 +24,7 @@ function start(settings: Record<string, string> = SECURED) {
   /** "REASON: MESSAGE REMEDY", or the names of the tenants. */
   const ask = async (question: unknown): Promise<string> => {
     const answer = TENANT_CALL.answer.read(await send(question))!;
+    if (answer.kind === "plan") throw new Error("no dry run was asked for");
     return answer.kind === "refused"
       ? `${answer.reason}: ${answer.message} ${answer.remedy}`
       : answer.tenants.map(({ name }) => name).join();
