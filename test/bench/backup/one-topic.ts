@@ -1,6 +1,7 @@
 /**
  * The row `topic` of `../backup.ts`. The backup is a folder whose objects are built directly, from random records. Each object of 16 MiB
- * has a twentieth of the wanted topic. The restored bytes are compared with those that were generated.
+ * belongs by a twentieth to the wanted topic. The restored bytes are compared with those that were generated. The objects have no
+ * checkpoints, so a command that continues reads the whole topic again.
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
