@@ -26,7 +26,7 @@ export class Trouble extends Error {
   readonly mayBeLate: boolean;
 
   constructor(options: TroubleOptions) {
-    super(options.message, options.cause === undefined ? undefined : { cause: options.cause });
+    super(withoutAdvice(options.message), options.cause === undefined ? undefined : { cause: options.cause });
     this.code = options.code;
     this.retryable = options.retryable;
     this.remedy = options.remedy;
@@ -88,14 +88,19 @@ export function codeOf(error: unknown): string | undefined {
   return typeof code === "string" ? code : undefined;
 }
 
+/** The runtime ends the errors of `fetch` with advice for programmers, which an operator cannot follow. */
+function withoutAdvice(text: string): string {
+  return text.replace(/\.? For more information, pass `verbose: true` in the second argument to fetch\(\)/g, "");
+}
+
 /** The text of a caught value, whatever was thrown. Never empty for an Error, which has at least a name. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message || error.name : String(error);
+  return error instanceof Error ? withoutAdvice(error.message) || error.name : String(error);
 }
 
 /** As `messageOf`, with the stack where there is one: for what nobody expected. */
 export function stackOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? messageOf(error)) : String(error);
+  return error instanceof Error ? withoutAdvice(error.stack ?? messageOf(error)) : String(error);
 }
 
 /** Text that others have chosen must not forge a line or command a terminal. */

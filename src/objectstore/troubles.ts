@@ -5,7 +5,7 @@
  * hear at all (credentials, clock) mean that the last request was *not applied*; "store-outcome-unknown" means it may have been. See
  * `ObjectStore.createOnce` for a request before it. For every other call all of them mean "try again".
  */
-import { Trouble } from "../base/trouble.ts";
+import { messageOf, Trouble } from "../base/trouble.ts";
 
 export interface StoreTroubleContext {
   /** "s3://bucket/prefix (endpoint)" or "file:DIR". */
@@ -134,6 +134,6 @@ export function storeTrouble(code: StoreTroubleCode, context: StoreTroubleContex
 
 /** `error` as a line of text, without a stack. */
 export function describeError(error: unknown): string {
-  if (error instanceof Error) return error.message === "" ? error.name : `${error.name}: ${error.message}`;
+  if (error instanceof Error) return error.message === "" ? error.name : `${error.name}: ${messageOf(error)}`;
   return String(error);
 }

@@ -64,7 +64,7 @@ function toTrouble(url: string, error: unknown): Trouble {
   const isUntrusted = isUntrustedCertificate(error);
   return new Trouble({
     code: "registry-unreachable",
-    message: `${url}: ${messageOf(error).replace(/\.?( For more information, pass `verbose.*)?$/, "")}`,
+    message: `${url}: ${messageOf(error).replace(/\.$/, "")}`,
     remedy: isUntrusted
       ? "set schema.registry.ssl.truststore.location in the client's properties to the authority that has signed its certificate"
       : "check the URL, and that the registry is running",

@@ -28,3 +28,12 @@ test("only troubles are caught, and only those with the code if one is named", a
   await expect(unlessTrouble(Promise.reject(trouble), "full")).rejects.toBe(trouble);
   await expect(unlessTrouble(Promise.reject(bug), "gone")).rejects.toBe(bug);
 });
+
+test("the runtime's advice about `verbose: true` appears in no message", async () => {
+  using server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: (socket) => void socket.end() } });
+  const error: unknown = await fetch(`http://127.0.0.1:${server.port}/`).catch((caught: unknown) => caught);
+  expect(String(error)).toContain("verbose");
+  const trouble = new Trouble({ code: "example", message: `${error}; more`, retryable: true });
+  for (const text of [messageOf(error), stackOf(error), trouble.message]) expect(text).not.toContain("verbose");
+  expect(trouble.message).toEndWith("closed unexpectedly; more");
+});
