@@ -7,11 +7,12 @@
  */
 import { constants as fsConstants } from "node:fs";
 import { type FileHandle, link, mkdir, open, readdir, rename, rmdir, stat, unlink } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { assert } from "../base/assert.ts";
 import { allocateUnfilled } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
+import { explainSandbox } from "../base/system/unit-sandbox.ts";
 import { codeOf, Trouble } from "../base/trouble.ts";
 import { listFiles } from "./directory-listing.ts";
 import { writeNewFile } from "./file-writer.ts";
@@ -218,7 +219,9 @@ export class DirectoryStore implements ObjectStore {
 
   #trouble(error: unknown, operation: string, key: string, code?: StoreTroubleCode): Trouble {
     if (error instanceof Trouble) return error;
-    const context = { store: this.description, operation, key, detail: describeError(error), cause: error };
+    const ofOwner = codeOf(error) === "EACCES" ? OWNER_REMEDY : undefined;
+    const remedy = explainSandbox(codeOf(error), resolve(this.#root)) ?? ofOwner;
+    const context = { store: this.description, operation, key, detail: describeError(error), remedy, cause: error };
     return storeTrouble(code ?? codeOfErrno(codeOf(error) ?? ""), context);
   }
 }
@@ -293,6 +296,9 @@ function exists(path: string): Promise<boolean> {
 function isAbsent(error: unknown): boolean {
   return ["ENOENT", "ENOTDIR", "EISDIR"].includes(codeOf(error) ?? "");
 }
+
+const OWNER_REMEDY =
+  "Let this user read and write the folder and everything in it. If root has run a command on it, `chown -R` gives it back.";
 
 function codeOfErrno(errno: string): StoreTroubleCode {
   if (errno === "EACCES" || errno === "EPERM" || errno === "EROFS") return "store-access-denied";

@@ -3,7 +3,9 @@
  * (logrotate). Brokers of one machine may share it. What cannot be written is not lost: it goes to the ordinary log.
  */
 import { appendFileSync } from "node:fs";
-import { mayBeLate, messageOf, mistake } from "../base/trouble.ts";
+import { dirname, resolve } from "node:path";
+import { explainSandbox } from "../base/system/unit-sandbox.ts";
+import { codeOf, mayBeLate, messageOf, mistake } from "../base/trouble.ts";
 
 /** Others than its owner and group learn nothing. */
 const MODE = 0o640;
@@ -22,7 +24,9 @@ export function openAuditFile({ path, writeElsewhere, onFailure }: AuditFileOpti
   try {
     append("");
   } catch (error) {
-    const remedy = "name a file in a folder that the broker may write to, or leave audit.log empty for the ordinary log";
+    const remedy =
+      explainSandbox(codeOf(error), dirname(resolve(path))) ??
+      "name a file in a folder that the broker may write to, or leave audit.log empty for the ordinary log";
     throw mayBeLate(mistake("config-bad-value", `audit.log=${path} cannot be written: ${messageOf(error)}`, remedy));
   }
   let hasFailed = false;

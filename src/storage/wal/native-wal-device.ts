@@ -4,8 +4,9 @@
  */
 import { constants, mkdirSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { assert } from "../../base/assert.ts";
+import { explainSandbox } from "../../base/system/unit-sandbox.ts";
 import { Trouble, type TroubleOptions } from "../../base/trouble.ts";
 import type { Addon, AddonError, DeviceInspection, NativeDevice, WriteMethod } from "../../native/addon.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
@@ -56,7 +57,7 @@ export function openNativeWalDevice(addon: Addon, options: OpenNativeWalOptions)
     const size = create ? { createSizeBytes } : {};
     return new NativeWalDevice(path, addon.openDevice({ path, ...size, writeDepth, writeMethod, exclusive: !readOnly, readOnly }));
   } catch (error) {
-    throw toTrouble(error, `${kind === undefined ? `WAL ${path}` : `wal=${kind}:${path}`} cannot be opened`);
+    throw toTrouble(error, `${kind === undefined ? `WAL ${path}` : `wal=${kind}:${path}`} cannot be opened`, path);
   }
 }
 
@@ -73,7 +74,7 @@ export function inspectWalDevice(addon: Addon, path: string): DeviceInspection {
   try {
     return addon.inspectDevice(path);
   } catch (error) {
-    throw toTrouble(error, `WAL ${path} cannot be inspected`);
+    throw toTrouble(error, `WAL ${path} cannot be inspected`, path);
   }
 }
 
@@ -195,11 +196,12 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   EFBIG: full,
 };
 
-/** Errors of the addon and of node:fs carry a `code`; anything else is a bug and passes as it is. */
-function toTrouble(error: unknown, what: string): unknown {
+/** Errors of the addon and of node:fs carry a `code`; anything else is a bug and passes as it is. `opened`: the path, if its opening has failed. */
+function toTrouble(error: unknown, what: string, opened?: string): unknown {
   if (error instanceof Trouble || !isCoded(error)) return error;
   const verdict = verdicts[error.code] ?? failed;
-  return new Trouble({ ...verdict, message: `${what}: ${error.message}`, cause: error });
+  const remedy = opened && explainSandbox(error.code, opened.startsWith("/dev/") ? opened : dirname(resolve(opened)));
+  return new Trouble({ ...verdict, ...(remedy ? { remedy } : {}), message: `${what}: ${error.message}`, cause: error });
 }
 
 function isCoded(error: unknown): error is AddonError {

@@ -1,0 +1,30 @@
+/** The sandbox of a systemd unit denies paths whose permissions are right. An error that blames the permissions would mislead. */
+import { readProcessEnvironment } from "./process-environment.ts";
+import { tryReadFile } from "./try-read-file.ts";
+
+/** A shell can be part of some unit too. The name of such a unit would be no help. */
+const OTHER_UNIT = "UNIT";
+const HOMES = /^\/(?:home|root|run\/user)(?:\/|$)/;
+
+/** Undefined: this process is not part of a unit. */
+function findUnit(): string | undefined {
+  if (readProcessEnvironment().INVOCATION_ID === undefined) return undefined;
+  return /\/(weir[^/\n]*)\.service$/m.exec(tryReadFile("/proc/self/cgroup") ?? "")?.[1] ?? OTHER_UNIT;
+}
+
+/** The remedy for the error `errno` at a device, or in a folder that must be writable. Undefined: no sandbox explains the error. */
+export function explainSandbox(errno: string | undefined, path: string, unit = findUnit()): string | undefined {
+  // Wrong permissions are the usual cause of EACCES, unless the unit is known to be ours.
+  if (unit === undefined || (errno === "EACCES" && unit === OTHER_UNIT)) return undefined;
+  const edit = `with \`systemctl edit ${unit}\``;
+  if (path.startsWith("/dev/")) {
+    if (errno === "EPERM")
+      return `the systemd unit may not allow this device: run \`weir wal setup\`, or add DeviceAllow=${path} rw ${edit}`;
+    return errno === "EACCES" ? "give the device to the user of the systemd unit with `weir wal setup`" : undefined;
+  }
+  if (errno === "EACCES" && HOMES.test(path)) {
+    return `the systemd unit may hide home folders: use another folder, or add ProtectHome=tmpfs and BindPaths=${path} ${edit}`;
+  }
+  if (errno !== "EROFS") return undefined;
+  return `the systemd unit makes other folders than its own read-only: create the folder and add ReadWritePaths=${path} ${edit}, or check its mount if the unit has that line`;
+}
