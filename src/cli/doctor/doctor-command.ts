@@ -40,13 +40,17 @@ import { checkSingleSignOn } from "./doctor-sso.ts";
 import { checkTables } from "./doctor-tables.ts";
 import { checkTlsListeners } from "./doctor-tls.ts";
 import { checkTokenKeys } from "./doctor-tokens.ts";
+import { becomeOwnerOfData, enterService, pinPath } from "./doctor-user.ts";
 import { checkZones } from "./doctor-zones.ts";
 
 const LONGEST_RUN_MS = 10 * 60_000;
 
 /** Resolves with the exit code; rejects with a Trouble for a configuration that is wrong. */
 export async function runDoctor(options: StartOptions, output: OutputForm): Promise<number> {
-  const loaded = readBrokerConfig(options);
+  const configFile = pinPath(options.configFile);
+  const ofService = enterService(configFile);
+  const loaded = readBrokerConfig({ ...options, configFile });
+  const ofUser = [...ofService, ...becomeOwnerOfData(loaded.config)];
   const resolved = await resolveRack(loaded).catch(keepTrouble);
   const { config, warnings } = resolved instanceof Trouble ? loaded : resolved;
   const clock = new SystemClock({ holdsProcess: true });
@@ -58,6 +62,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const rows: Check[] = warnings.map(({ message, names }) =>
     warning("configuration", `${message}: ${names.join(", ")}`, "check the names if they are meant for Weir"),
   );
+  rows.push(...ofUser);
   if (resolved instanceof Trouble) rows.push(failedBy("zone", resolved, "set broker.rack"));
   else if (config.rack !== undefined && config.rack !== loaded.config.rack) rows.push(ok("zone", `broker.rack=auto is ${config.rack}`));
   let step = "the object store";

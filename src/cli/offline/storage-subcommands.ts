@@ -21,6 +21,14 @@ Examples:
   weir wal bench /dev/nvme1n1           measure durable writes before the device is formatted
   weir wal abandon WAL-ID               show which records are lost with a write-ahead log`;
 
+const WAL_SETUP_EXAMPLES = `
+Examples:
+  weir wal setup /dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_vol0123456789abcdef0
+  weir wal setup /dev/disk/by-id/virtio-one /dev/disk/by-id/virtio-two --dry-run
+
+It formats blank devices, keeps existing WALs, and writes a udev rule and a drop-in for weir.service. It shows these steps first, and asks on a terminal.
+Name all devices of the machine's brokers at once, because each run replaces both files. It needs root, and does not start the service.`;
+
 const WAL_BENCH_EXAMPLES = `
 Examples:
   weir wal bench /dev/nvme1n1                       a blank device, which stays blank
@@ -63,7 +71,7 @@ const loadWorlds = () => import("./wal-worlds.ts");
 export function addWalSubcommands(program: Command, finish: Finish): void {
   const wal = program
     .command("wal")
-    .description("format, inspect, verify, benchmark, recover and abandon write-ahead logs")
+    .description("set up, format, inspect, verify, benchmark, recover and abandon write-ahead logs")
     .addHelpText("after", WAL_EXAMPLES);
   const report = ({ stdout, stderr, exitCode }: CommandResult): void => {
     if (stdout !== "") writeLine(1, stdout);
@@ -72,6 +80,17 @@ export function addWalSubcommands(program: Command, finish: Finish): void {
   };
   const runWal = async (args: WalCommandArguments): Promise<void> =>
     report(await (await import("./wal-command.ts")).runWalCommand(args, (await loadWorlds()).makeWalCommandWorld()));
+  wal
+    .command("setup <devices...>")
+    .description("format a volume, and give it to the systemd service")
+    .option("--dry-run", "only show what would be done", false)
+    .option("--yes", "do not ask", false)
+    .option("--force", "destroy data of no known kind, as a new encrypted volume has, but never a file system or a WAL", false)
+    .addHelpText("after", WAL_SETUP_EXAMPLES)
+    .action(async (devices: string[], { dryRun, yes, force }: { dryRun: boolean; yes: boolean; force: boolean }) => {
+      const world = (await import("../service/setup-world.ts")).makeSetupWorld(yes);
+      finish(await (await import("../service/volume-setup.ts")).setUpVolumes({ devices, dryRun, force }, world));
+    });
   withOutputOption(wal.command("format <device>"))
     .description("format a device as an empty WAL")
     .option("--force", "destroy the data on the device", false)

@@ -67,7 +67,7 @@ export async function runWalCommand(args: WalCommandArguments, world: WalCommand
   }
 }
 
-function inspectPresent(path: string, world: WalCommandWorld): DeviceInspection {
+export function inspectPresent(path: string, world: WalCommandWorld): DeviceInspection {
   const inspection = world.inspectDevice(path);
   if (inspection.exists && inspection.kind !== "other") return inspection;
   throw mistake(
@@ -93,8 +93,13 @@ async function format(args: WalCommandArguments, inspection: DeviceInspection, w
   }
 }
 
+/** As `weir wal format --if-blank`, without output. Rejects with a Trouble. */
+export async function formatIfBlank(device: string, force: boolean, world: WalCommandWorld): Promise<void> {
+  await format({ subcommand: "format", device, force, ifBlank: true }, inspectPresent(device, world), world);
+}
+
 /** Reads both copies of the header, because the inspection sees only the first. Rejects if the header is damaged or newer. */
-async function tryReadWal(path: string, inspection: DeviceInspection, world: WalCommandWorld): Promise<WalHeader | undefined> {
+export async function tryReadWal(path: string, inspection: DeviceInspection, world: WalCommandWorld): Promise<WalHeader | undefined> {
   if (inspection.content === "") return undefined;
   const device = world.openDevice(path, { readOnly: true });
   try {

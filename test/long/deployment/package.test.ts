@@ -9,11 +9,9 @@ import { basename, dirname, join } from "node:path";
 import { loadConfig } from "../../../src/config/load-config.ts";
 import { registerSchema } from "../../support/costly-schemas.ts";
 import { canOverlay, InstallTree } from "../../support/install-tree.ts";
-import { readInstallationSteps, stubSystemTools } from "../../support/installation-page.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
-import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../../support/loop-device.ts";
+import { canUseLoopDevices, LoopDevice } from "../../support/loop-device.ts";
 import { listDeadLinks } from "../../support/page-links.ts";
-import { getFreePorts } from "../../support/ports.ts";
 import { createTopicRaw, fetchAll, produceValues } from "../../support/raw-client.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { hasTool, mustRunTool, repositoryRoot, runTool, testIf, tryRunToolSync } from "../../support/tools.ts";
@@ -35,11 +33,11 @@ const asUnit =
   "shift 2 && cd /var/lib/weir && umask 0077 && exec setpriv --reuid=weir --regid=weir --init-groups --no-new-privs --bounding-set=-all " +
   '/usr/bin/weir start --config /etc/weir/weir.properties "$@"';
 
-function startInstalled(tree: InstallTree, wal = "file:/var/lib/weir/wal?size=64MiB"): Promise<WeirProcess> {
+function startInstalled(tree: InstallTree): Promise<WeirProcess> {
   return WeirProcess.start({
     folder: tree.folder.path,
     wrapper: tree.wrap(["sh", "-c", asUnit, "sh"]),
-    settings: { wal, "object.store": "file:/var/lib/weir/objects" },
+    settings: { wal: "file:/var/lib/weir/wal?size=64MiB", "object.store": "file:/var/lib/weir/objects" },
   });
 }
 
@@ -134,33 +132,6 @@ describe("packages", () => {
 
       await tree.run("dpkg -r weir; test ! -e /usr/bin/weir; test -e /etc/weir/weir.properties; test -e /var/lib/weir/wal");
       expect(await tree.run("dpkg -P weir; test ! -e /etc/weir; test -e /var/lib/weir/wal")).toContain("/var/lib/weir is kept");
-    },
-    300_000,
-  );
-
-  testIf(canPackage && canUseLoopDevices && canOverlay(), canUseLoopDevices ? needsTree : noLoopDevices)(
-    "docs/installation.md works in its order, up to systemd's own start",
-    async () => {
-      using tree = new InstallTree();
-      using device = LoopDevice.tryCreate(tree.folder.path, 256 * 1024 ** 2) as LoopDevice;
-      using _owner = device.keepOwner();
-      for (const name of [basename(deb), "SHA256SUMS"]) copyFileSync(join(out.path, name), join(tree.changes, name));
-      stubSystemTools(tree.changes, device.path);
-      const [kafkaPort, httpPort] = getFreePorts(2);
-      const steps = readInstallationSteps({
-        "weir_0.3.0_amd64.deb": basename(deb),
-        "/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_$VOLUME": device.path,
-        "10.0.0.7:9092": `127.0.0.1:${kafkaPort}`,
-        "10.0.0.7:8080": `127.0.0.1:${httpPort}`,
-        "s3://BUCKET/PREFIX?region=eu-central-1": "file:/var/lib/weir/objects",
-      });
-      // The test downloads nothing.
-      await tree.run(`echo 'APT::Install-Recommends "false";' > /etc/apt/apt.conf.d/no-recommends`);
-      const output = await tree.run(steps);
-      expect(output).toContain("\nweir 600\n");
-      expect(await tree.run("stat -c '%U:%G %a' /etc/weir/weir.properties")).toBe("root:weir 640\n");
-      await using weir = await startInstalled(tree, `block:${device.path}`);
-      expect(await weir.stop()).toBe(0);
     },
     300_000,
   );

@@ -1,0 +1,24 @@
+/** The names that `packaging/systemd/weir.service` gives its files, and the syntax of its `EnvironmentFile=`. */
+export const SERVICE = {
+  unit: "weir.service",
+  configFile: "/etc/weir/weir.properties",
+  environmentFile: "/etc/default/weir",
+  folder: "/var/lib/weir",
+  unsetVariables: ["BUN_BE_BUN", "BUN_OPTIONS", "NODE_OPTIONS"],
+} as const;
+
+/** A comment, or a name with its quoted parts and its unquoted rest. A quote is special only before that rest. */
+const ENTRY = /^[ \t]*(?:[#;].*|([^=\n]+)=((?:[ \t]*(?:'[^']*'|"(?:\\[\s\S]|[^"\\])*"))*)[ \t]*((?:\\[\s\S]|[^\\\n])*))/gm;
+const QUOTED = /'([^']*)'|"((?:\\[\s\S]|[^"\\])*)"/g;
+
+/** As systemd.exec(5) describes it. This is no shell: it expands nothing, and ignores a line that begins with `export`. */
+export function parseEnvironmentFile(text: string): Record<string, string> {
+  const resolveEscape = (_: string, character: string): string => (character === "\n" ? "" : character);
+  const variables: Record<string, string> = {};
+  for (const [, name = "", quoted = "", rest = ""] of text.replaceAll("\r\n", "\n").matchAll(ENTRY)) {
+    if (!/^[A-Za-z_]\w*$/.test(name.trimEnd())) continue;
+    const parts = [...quoted.matchAll(QUOTED)].map(([, single, double = ""]) => single ?? double.replace(/\\(["\\`$\n])/g, resolveEscape));
+    variables[name.trimEnd()] = parts.join("") + rest.replace(/(?<!\\)[ \t]+$/, "").replace(/\\([\s\S])/g, resolveEscape);
+  }
+  return variables;
+}

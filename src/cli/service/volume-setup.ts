@@ -1,0 +1,162 @@
+/**
+ * `weir wal setup DEVICE...` prepares volumes for the packaged service. It formats them, gives them to the service's user with a udev rule,
+ * and ties the unit to them with a drop-in. All checks come before the first change. A second run repeats only the reloads, so it also
+ * completes a run that was cut short.
+ */
+import { mistake, nonRetryable } from "../../base/trouble.ts";
+import { formatIfBlank, inspectPresent, refuseUsed, tryReadWal, type WalCommandWorld } from "../offline/wal-command.ts";
+import { SERVICE } from "./packaged-service.ts";
+
+export interface SetupArguments {
+  readonly devices: readonly string[];
+  /** Formats a device with data of no known kind, as a new encrypted volume has. */
+  readonly force: boolean;
+  readonly dryRun: boolean;
+}
+
+export interface SetupWorld extends WalCommandWorld {
+  readonly isRoot: boolean;
+  run(command: readonly string[]): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }>;
+  /** Undefined: the file does not exist. */
+  readFile(path: string): string | undefined;
+  /** Replaces the file atomically, and creates its folder. */
+  writeFile(path: string, text: string): void;
+  print(line: string): void;
+  /** Resolves with true if nobody is to be asked. */
+  confirm(question: string): Promise<boolean>;
+}
+
+interface Step {
+  readonly text: string;
+  /** Absent: it is done already. */
+  readonly act?: () => unknown;
+}
+
+/** It comes after all rules that create the device's names. */
+export const RULE_PATH = "/etc/udev/rules.d/99-weir.rules";
+export const DROP_IN_PATH = `/etc/systemd/system/${SERVICE.unit}.d/device.conf`;
+const HEADER = "# Written by `weir wal setup`, which replaces this file.\n";
+/** None of these characters is special in a rule or in a unit. */
+const PLAIN_PATH = /^\/dev\/[\w#+.:=@/-]+$/;
+/** These names change when a volume is attached again. */
+const PASSING_NAME = /^\/dev\/(?:block|disk\/by-diskseq)\//;
+
+/** Resolves with the exit code. Rejects with a Trouble. */
+export async function setUpVolumes({ devices: named, force, dryRun }: SetupArguments, world: SetupWorld): Promise<number> {
+  const devices = [...new Set(named)];
+  if (!world.isRoot) throw mistake("setup-not-root", "only root can set a volume up", "repeat the command with sudo");
+  const state = await mustRun(world, ["systemctl", "show", SERVICE.unit, "--property=LoadState,UnitFileState,User"]);
+  const user = /^User=(.+)$/m.exec(state)?.[1] ?? "root";
+  if (!/^LoadState=loaded$/m.test(state) || (await world.run(["id", user])).exitCode !== 0) {
+    throw mistake("setup-no-service", `${SERVICE.unit} or its user is not installed`, "install the package first");
+  }
+  const steps: Step[] = [];
+  const units: string[] = [];
+  for (const device of devices) {
+    steps.push(await planFormat(device, force, world));
+    units.push(await mustRun(world, ["systemd-escape", "--path", "--suffix=device", device]));
+  }
+  const commands = [
+    ["udevadm", "control", "--reload"],
+    ["udevadm", "trigger", "--settle", ...devices],
+    // The drop-in names further units that want the service, and only enabling links them.
+    ...(/^UnitFileState=enabled$/m.test(state) ? [["systemctl", "reenable", SERVICE.unit]] : []),
+    ["systemctl", "daemon-reload"],
+  ];
+  steps.push(planFile(RULE_PATH, renderRules(devices, user), world), planFile(DROP_IN_PATH, renderDropIn(devices, units), world));
+  const isChanging = steps.some(({ act }) => act !== undefined);
+  steps.push(...commands.map((command) => ({ text: `run ${command.join(" ")}`, act: () => mustRun(world, command) })));
+
+  for (const { text } of steps) world.print(text);
+  if (dryRun || (isChanging && !(await world.confirm("Continue?")))) {
+    world.print("Nothing was changed.");
+    return dryRun ? 0 : 1;
+  }
+  for (const { act } of steps) await act?.();
+  for (const device of devices) await checkOwner(device, user, world);
+  world.print(`Done. The setting for ${SERVICE.configFile} is wal=block:${devices.join(",")}`);
+  return 0;
+}
+
+async function mustRun(world: SetupWorld, command: readonly string[]): Promise<string> {
+  const { exitCode, stdout, stderr } = await world.run(command);
+  if (exitCode === 0) return stdout.trim();
+  const message = `\`${command.join(" ")}\` has failed with exit code ${exitCode}: ${stderr.trim()}`;
+  throw nonRetryable("setup-failed", message, "the command needs a running systemd and udev, and can be repeated");
+}
+
+async function planFormat(device: string, force: boolean, world: SetupWorld): Promise<Step> {
+  await world.awaitDevice(device);
+  const inspection = inspectPresent(device, world);
+  if (inspection.kind !== "block")
+    throw mistake("wal-device-unsuitable", `${device} is not a block device`, "a WAL in a file needs no set-up");
+  const properties = await mustRun(world, ["udevadm", "info", "--query=property", `--name=${device}`]);
+  const getProperty = (name: string): string | undefined => new RegExp(`^${name}=(.+)$`, "m").exec(properties)?.[1];
+  refusePassingName(device, getProperty("DEVLINKS")?.split(" ") ?? []);
+  if (inspection.usedBy.length > 0) await refuseUsed(device, inspection, world, "formats");
+  const header = await tryReadWal(device, inspection, world);
+  if (header !== undefined) {
+    const owner = header.claimedBy === undefined ? "" : ` of cluster ${header.claimedBy.clusterId} node ${header.claimedBy.nodeId}`;
+    return { text: `keep the WAL ${header.walId}${owner} on ${device}` };
+  }
+  // udev knows more kinds of content, and also looks at the end of the device.
+  const isUnknown = inspection.content === "" || inspection.content === "data";
+  const content = isUnknown ? (getProperty("ID_FS_TYPE") ?? getProperty("ID_PART_TABLE_TYPE")) : inspection.content;
+  if (content !== undefined) {
+    const remedy = "name another device, or destroy its data with `weir wal format --force` first";
+    throw mistake("wal-device-not-blank", `${device} is not blank: it holds ${content}`, remedy);
+  }
+  if (!force) await refuseUsed(device, inspection, world, "formats");
+  const what = inspection.content === "" ? "which is blank" : "and DESTROY the unknown data on it";
+  const size = `${(inspection.capacityBytes / 1024 ** 3).toFixed(1)} GiB`;
+  return { text: `format ${device} (${size}), ${what}`, act: () => formatIfBlank(device, force, world) };
+}
+
+function refusePassingName(device: string, links: readonly string[]): void {
+  const lasting = links.filter((link) => PLAIN_PATH.test(link) && !PASSING_NAME.test(link));
+  if (lasting.includes(device)) return;
+  const byId = lasting.filter((link) => link.startsWith("/dev/disk/by-id/"));
+  const remedy = lasting.length === 0 ? "give the volume a serial number" : `use ${(byId.length > 0 ? byId : lasting).sort().join(" or ")}`;
+  throw mistake("setup-unstable-name", `${device} is not a lasting name from udev, so it may be another volume after a reboot`, remedy);
+}
+
+function planFile(path: string, text: string, world: SetupWorld): Step {
+  const present = world.readFile(path);
+  if (present === text) return { text: `keep ${path}` };
+  const lines = text
+    .slice(HEADER.length)
+    .trimEnd()
+    .replace(/^(?=.)/gm, "    ");
+  // Neither udev nor systemd reads a file with this ending.
+  const copy = `${path}.old`;
+  return {
+    text: `${present === undefined ? `write ${path}` : `replace ${path}, and keep the present one as ${copy}`}\n${lines}`,
+    act: () => {
+      if (present !== undefined) world.writeFile(copy, present);
+      world.writeFile(path, text);
+    },
+  };
+}
+
+function renderRules(devices: readonly string[], user: string): string {
+  const rules = devices.map((device) => `SUBSYSTEM=="block", SYMLINK=="${device.slice("/dev/".length)}", OWNER="${user}", MODE="0600"\n`);
+  return HEADER + rules.join("");
+}
+
+/**
+ * One volume: the unit stops without it, and may open no other disk. Several volumes: the other brokers must go on when one is detached.
+ * It may then return under another device number, which only the unit's own list of disk types allows.
+ */
+function renderDropIn(devices: readonly string[], units: readonly string[]): string {
+  const allowed = devices.map((device) => `DeviceAllow=${device} rw\n`).join("");
+  const service =
+    devices.length === 1 ? `[Unit]\nBindsTo=${units[0]}\nAfter=${units[0]}\n[Service]\nDeviceAllow=\n${allowed}` : `[Service]\n${allowed}`;
+  return `${HEADER}${service}[Install]\nWantedBy=${units.join(" ")}\n`;
+}
+
+async function checkOwner(device: string, user: string, world: SetupWorld): Promise<void> {
+  const owner = await mustRun(world, ["stat", "--dereference", "--format=%U", device]);
+  if (owner === user) return;
+  const remedy = `look for another rule that sets its owner, with \`udevadm test ${device}\``;
+  throw nonRetryable("setup-failed", `udev has given ${device} to ${owner} instead of ${user}`, remedy);
+}
