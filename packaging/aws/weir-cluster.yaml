@@ -499,7 +499,8 @@ Resources:
                 END
 
                 systemctl daemon-reload
-                systemctl enable --now weir
+                # The loop below limits the wait, and allows for a start that systemd repeats.
+                systemctl enable --now --no-block weir
                 systemctl enable --now weir-publish-use.timer
                 until curl --silent --fail --max-time 5 --output /dev/null 127.0.0.1:8080/readyz; do
                   if systemctl is-failed --quiet weir || [ $SECONDS -gt 600 ]; then exit 1; fi

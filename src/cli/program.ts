@@ -60,6 +60,7 @@ Examples:
   weir doctor --config /etc/weir/weir.properties
   weir doctor --config /etc/weir/weir.properties --output json | jq '.[] | select(.verdict != "ok")'
 
+Root runs the checks as the user who owns the broker's data. With /etc/weir/weir.properties, the variables of /etc/default/weir are loaded too.
 The exit code is 1 if a check failed. Warnings do not change it.`;
 
 const COMPLETION_EXAMPLES = `
@@ -212,12 +213,12 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
       exitCode = error.exitCode === 0 ? 0 : 2;
     } else {
       const end = renderEnd(error);
-      writeLine(2, hideSecretArguments(end.line, argv));
+      writeLine(2, hideSecretArguments(end.line, argv), "error");
       exitCode = end.exitCode;
     }
   }
   eraseStatusLine();
   const unwritten = getOutputTrouble();
-  if (unwritten !== undefined) writeLine(2, renderTrouble(unwritten));
+  if (unwritten !== undefined) writeLine(2, renderTrouble(unwritten), "error");
   process.exit(exitCode || (unwritten?.exitCode ?? 0));
 }

@@ -23,6 +23,7 @@ import { resumeCompiling } from "../machine/compiler.ts";
 import { whenDeleted } from "../machine/deleted-file.ts";
 import { prepareToRunAgain, releaseSignals } from "../machine/run-again.ts";
 import { type BrokerProcess, Supervisor } from "../machine/supervisor.ts";
+import { BrokerStates } from "../machine/systemd/broker-states.ts";
 import { loadAddon } from "../native/load-addon.ts";
 import { makeFirstUser, readFirstUser } from "../security/first-users.ts";
 import { dieWithParent } from "../server/libc.ts";
@@ -30,9 +31,11 @@ import { openAuditFile } from "../telemetry/audit-file.ts";
 import { LOG_LEVELS, StructuredLogger } from "../telemetry/logger.ts";
 import { LoopPauses } from "../telemetry/loop-pauses.ts";
 import { RecentLog } from "../telemetry/recent-log.ts";
+import type { LogLevel } from "../telemetry/telemetry.ts";
 import { followKeyStores, type Inheritance, inherit } from "./inheritance.ts";
 import { buildConfig, describeRestore, listBrokers, readBrokerConfig, type StartOptions } from "./read-config.ts";
 import { resolveRack } from "./resolve-rack.ts";
+import { StartStatus } from "./service/start-status.ts";
 import { onStopSignal } from "./stop-signals.ts";
 import { renderEnd, renderTrouble, writeLine } from "./terminal.ts";
 
@@ -43,22 +46,26 @@ const SIGNALS_ARRIVE_MS = 100;
 
 /** Resolves with the exit code; rejects with a Trouble when the broker cannot start. */
 export async function runStart(options: StartOptions): Promise<number> {
+  const status = new StartStatus(options.parentId !== undefined);
   try {
-    return await runBrokers(options);
+    return await runBrokers(options, status);
   } catch (error) {
-    if (!(error instanceof Trouble) || !error.mayBeLate) throw error;
+    if (!(error instanceof Trouble)) throw error;
+    status.follow(() => ({ phase: "starting", status: `the start has failed: see ${error.code} in the journal` }));
+    if (!error.mayBeLate) throw error;
     // After exit code 2 no supervisor would try again.
-    writeLine(2, renderTrouble(error));
+    writeLine(2, renderTrouble(error), "error");
     return 1;
   }
 }
 
-async function runBrokers(options: StartOptions): Promise<number> {
+async function runBrokers(options: StartOptions, status: StartStatus): Promise<number> {
   const isChild = options.parentId !== undefined;
   if (isChild && !dieWithParent(options.parentId)) return 1;
   const { config, inheritance, warnings } =
     options.inherits === true ? { ...inherit(options.overrides), warnings: [] } : await readStart(options);
-  const writeOut = (line: string): void => writeLine(1, line);
+  status.drainMs = config.getNumber("drain.timeout.ms");
+  const writeOut = (line: string, level?: LogLevel): void => writeLine(1, line, level);
   const auditPath = config.get("audit.log");
   const onFailure = (reason: string): void =>
     logger.error("audit.log-failed", "the audit log cannot be written; audit entries go to this log until it is writable again", {
@@ -76,7 +83,10 @@ async function runBrokers(options: StartOptions): Promise<number> {
     format: config.get("logger.format") === "json" ? "json" : "text",
     ...(isChild ? { commonFields } : {}),
     write: writeOut,
-    onLine: recentLog.note,
+    onLine: (time, level, event, message, fields) => {
+      recentLog.note(time, level, event, message, fields);
+      status.noteLine(event, message);
+    },
     writeAudit: auditPath === "" ? undefined : openAuditFile({ path: auditPath, writeElsewhere: writeOut, onFailure }),
   });
   const endWithBug = (error: unknown): never => {
@@ -84,7 +94,7 @@ async function runBrokers(options: StartOptions): Promise<number> {
     logger.error("broker.crashed", "the process exits because of a bug", {
       error: stackOf(error),
     });
-    writeLine(2, renderEnd(error).line);
+    writeLine(2, renderEnd(error).line, "error");
     process.exit(1);
   };
   process.on("uncaughtException", endWithBug);
@@ -94,7 +104,7 @@ async function runBrokers(options: StartOptions): Promise<number> {
   if (brokers.length > 0) {
     const notices = shareNotices(config, logger);
     const shares = brokers.map((broker) => ({ ...broker, overrides: [...broker.overrides, ...notices.overrides] }));
-    return superviseBrokers(shares, inheritance, logger, config.getNumber("drain.timeout.ms")).finally(notices.close);
+    return superviseBrokers(shares, inheritance, logger, status).finally(notices.close);
   }
 
   let mayNeedDevice = false;
@@ -115,18 +125,23 @@ async function runBrokers(options: StartOptions): Promise<number> {
   resumeCompiling();
   loadAddon().favourThisThread();
   listenToWork(new LoopPauses({ ...world, readCpuMs: readThreadCpuMs }).noteWork);
-  signals.onFirst((signal) => life.stop(signal));
+  const stop = (reason: string): void => {
+    life.stop(reason);
+    status.followBroker(life, true);
+  };
+  signals.onFirst(stop);
+  status.followBroker(life, false);
   let isWalDeleted = false;
   const { filePath } = getWalKind(config.wal);
   if (filePath !== undefined) {
     void whenDeleted(filePath, world.clock).then(() => {
       isWalDeleted = true;
       logger.error("wal.deleted", "the WAL's file was deleted or replaced, so a crash would lose its records", { path: filePath });
-      life.stop("its WAL was deleted");
+      stop("its WAL was deleted");
     });
   }
   const end = await life.whenEnded;
-  if (end.kind === "fenced") writeLine(2, renderTrouble(end.trouble));
+  if (end.kind === "fenced") writeLine(2, renderTrouble(end.trouble), "error");
   logger.flush();
   if (end.kind !== "left") return end.kind === "fenced" ? 70 : Number(!end.isClean || (isWalDeleted && !signals.isDraining));
   const parent = isChild ? ["--child-of", String(options.parentId)] : [];
@@ -135,7 +150,7 @@ async function runBrokers(options: StartOptions): Promise<number> {
   if (signals.isDraining) return 0;
   logger.flush();
   runAgain();
-  writeLine(2, `weir: the broker stopped after a cloud termination notice, and could not be restarted`);
+  writeLine(2, `weir: the broker stopped after a cloud termination notice, and could not be restarted`, "error");
   return 1;
 }
 
@@ -172,36 +187,48 @@ async function superviseBrokers(
   brokers: readonly BrokerShare[],
   first: Inheritance,
   logger: StructuredLogger,
-  stopWithinMs: number,
+  status: StartStatus,
 ): Promise<number> {
   // While all brokers wait for their next start, nothing but a timer holds this process.
   const clock = new SystemClock({ holdsProcess: true });
-  const writeError = (line: string): void => writeLine(2, line);
+  const writeError = (line: string): void => writeLine(2, line, line.startsWith("weir: warning: ") ? "warn" : "error");
+  const nodeIds = brokers.map(({ nodeId }) => nodeId);
+  const states = new BrokerStates(nodeIds, { clock, logger, watchdogMs: status.watchdogMs });
   const started = new Set<number>();
   let inheritance = first;
   const start = (nodeId: number): BrokerProcess => {
     if (started.has(nodeId)) inheritance = followKeyStores(inheritance);
     started.add(nodeId);
     const config = buildConfig(inheritance.values, brokers.find((broker) => broker.nodeId === nodeId)!.overrides);
-    return startBrokerProcess(config.isSet("node.id") ? nodeId : undefined, { ...inheritance, values: config.values }, clock, writeError);
+    const own = { ...inheritance, values: config.values };
+    return states.watch(nodeId, (takeReport) =>
+      startBrokerProcess(config.isSet("node.id") ? nodeId : undefined, own, clock, (line) => {
+        if (!takeReport(line)) writeError(line);
+      }),
+    );
   };
   const supervisor = new Supervisor({
     clock,
     random: new SystemRandom(),
     logger,
-    nodeIds: brokers.map(({ nodeId }) => nodeId),
+    nodeIds,
     start,
     writeError,
     describeTrouble: renderTrouble,
-    stopWithinMs,
+    stopWithinMs: status.drainMs,
   });
+  // A supervisor that stops because of one broker's mistake must not report a start.
+  const report = (): void => status.follow(() => ({ ...states.getState(), ...(supervisor.isStopping && { phase: "stopping" as const }) }));
   let isStopping = false;
   onStopSignal(clock, () => {
     if (isStopping) supervisor.stopAtOnce();
     else void supervisor.stop();
     isStopping = true;
+    report();
   });
-  const exitCode = await supervisor.run();
+  const running = supervisor.run();
+  report();
+  const exitCode = await running;
   logger.flush();
   return exitCode;
 }

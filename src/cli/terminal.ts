@@ -1,7 +1,9 @@
 /** Writes lines to stdout and stderr synchronously, so that none is lost at exit, and formats an error as one line. */
 import { writeSync } from "node:fs";
 import { codeOf, escapeControls, stackOf, Trouble } from "../base/trouble.ts";
+import type { LogLevel } from "../telemetry/telemetry.ts";
 import { escapeOutput } from "./output.ts";
+import { withPriority } from "./service/journal.ts";
 import { eraseStatusLine } from "./status-line.ts";
 import { printNow } from "./stdout.ts";
 
@@ -15,8 +17,9 @@ export function useStdoutAsLog(): void {
   isStdoutLog = true;
 }
 
-export function writeLine(descriptor: 1 | 2, line: string): void {
-  const bytes = Buffer.from(escapeOutput(line.endsWith("\n") ? line : `${line}\n`));
+/** `level` matters only to the journal of systemd. */
+export function writeLine(descriptor: 1 | 2, line: string, level: LogLevel = "info"): void {
+  const bytes = Buffer.from(withPriority(descriptor, escapeOutput(line.endsWith("\n") ? line : `${line}\n`), level));
   if (descriptor === 1 && !isStdoutLog) {
     printNow(bytes);
     return;
@@ -32,7 +35,7 @@ export function writeLine(descriptor: 1 | 2, line: string): void {
   }
 }
 
-export const warn = (text: string): void => writeLine(2, `weir: warning: ${escapeControls(text)}`);
+export const warn = (text: string): void => writeLine(2, `weir: warning: ${escapeControls(text)}`, "warn");
 
 /** "weir: MESSAGE; REMEDY (CODE)", always one line. */
 export function renderTrouble(trouble: Trouble): string {
@@ -48,6 +51,6 @@ export function renderEnd(error: unknown): { readonly line: string; readonly exi
 }
 
 export function endWithBug(error: unknown): never {
-  writeLine(2, renderEnd(error).line);
+  writeLine(2, renderEnd(error).line, "error");
   process.exit(1);
 }

@@ -54,6 +54,10 @@ export class Supervisor {
     this.parts = parts;
   }
 
+  get isStopping(): boolean {
+    return this.stopping.signal.aborted;
+  }
+
   /** Resolves when all brokers have ended: 0 after a drain of all, 2 when one cannot start because of its configuration, else 1 or what the last one ended with. */
   async run(): Promise<number> {
     const { nodeIds, logger } = this.parts;

@@ -89,6 +89,8 @@ export const EVENTS = {
     "A broker could not be removed, because the metadata log could not be written in time. The client receives a retriable error.",
   "supervisor.started": "`weir start` runs several brokers (`brokers`). The field `broker` of their lines has the node id.",
   "supervisor.restarts": "One of several brokers has exited unexpectedly. It is restarted after the delay that the line names.",
+  "supervisor.watchdog":
+    "The event loop of one of several brokers has not turned for the `WatchdogSec=` of the systemd unit. Its process is killed and restarted.",
   "supervisor.stopped": "All of several brokers have ended. The process is about to exit.",
   "suspicion.opened":
     "Another broker is suspected of failure, because it is silent or cannot use the object store. It must respond through the metadata log.",

@@ -20,9 +20,9 @@ export interface LoggerOptions {
   /** In every line, before the line's own fields. */
   readonly commonFields?: LogFields;
   /** Gets whole lines with their newline. */
-  readonly write: (line: string) => void;
+  readonly write: (line: string, level: LogLevel) => void;
   /** The same for the events of `AUDIT_EVENTS`; without it they go to `write` too. */
-  readonly writeAudit?: ((line: string) => void) | undefined;
+  readonly writeAudit?: ((line: string, level: LogLevel) => void) | undefined;
   /** Gets the parts of each line that is written, except those of the audit log. */
   readonly onLine?: (time: string, level: LogLevel, event: string, message: string, fields: LogFields) => void;
 }
@@ -125,6 +125,7 @@ export class StructuredLogger implements Logger {
     if (!isAudit) this.#options.onLine?.(time, level, event, message, ownFields ?? {});
     (isAudit ? writeAudit : write)(
       this.#options.format === "json" ? renderJson(time, level, event, message, fields) : renderText(time, level, event, message, fields),
+      level,
     );
   }
 }

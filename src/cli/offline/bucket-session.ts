@@ -56,7 +56,7 @@ export async function withStores<T>(body: (stores: Stores) => Promise<T>): Promi
   const addon = loadAddon();
   // A pause between two tries must not be taken for the end of the program.
   const clock = new SystemClock({ holdsProcess: true });
-  const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line) => writeLine(2, line) });
+  const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line, level) => writeLine(2, line, level) });
   const world = { clock, random: new SystemRandom(), logger, crc32c: addon.crc32c, jobs: addon, blockCodecs: addon };
   const opened: ObjectStore[] = [];
   const open: OpenStore = async (place, parts) => {

@@ -48,8 +48,8 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
     level: LOG_LEVELS.find((level) => level === config.get("logger.level")) ?? "info",
     format: config.get("logger.format") === "json" ? "json" : "text",
     commonFields,
-    write: (line) => {
-      if (commonFields.broker !== undefined) writeLine(1, line);
+    write: (line, level) => {
+      if (commonFields.broker !== undefined) writeLine(1, line, level);
     },
   });
   const onBug = (error: unknown): never => {

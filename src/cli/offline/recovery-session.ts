@@ -22,7 +22,12 @@ export async function withRecoveryWorld(options: StartOptions, body: (config: Co
   const { config } = readConfig(options);
   // A wait must not be taken for the end of the program.
   const clock = new SystemClock({ holdsProcess: true });
-  const logger = new StructuredLogger({ clock: new SystemClock(), level: "warn", format: "text", write: (line) => writeLine(2, line) });
+  const logger = new StructuredLogger({
+    clock: new SystemClock(),
+    level: "warn",
+    format: "text",
+    write: (line, level) => writeLine(2, line, level),
+  });
   const world = makeSystemWorld(config, logger, (error) => {
     logger.flush();
     return endWithBug(error);

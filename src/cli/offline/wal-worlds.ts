@@ -16,7 +16,7 @@ import type { WalCommandWorld } from "./wal-command.ts";
 export function makeWalCommandWorld(): WalCommandWorld {
   const addon = loadAddon();
   const clock = new SystemClock();
-  const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line) => writeLine(2, line) });
+  const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line, level) => writeLine(2, line, level) });
   const hangs = new HangWatch({ clock, logger });
   return {
     awaitDevice: (path) => hangs.track("open", () => awaitWalDevice(addon, path)),

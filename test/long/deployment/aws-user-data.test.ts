@@ -33,7 +33,7 @@ const listStandIns = (host: Host): Record<string, string> => ({
   esac`,
   "cloud-init": `case $2 in v1.instance_id) echo i-0123 ;; v1.availability_zone) echo ${host.zone} ;;
     ds.meta_data.instance_type) echo m6i.xlarge ;; *) exit 1 ;; esac`,
-  systemctl: `case "$*" in "enable --now weir") exec /usr/bin/systemctl "$@" ;; is-failed*) exit 1 ;; esac`,
+  systemctl: `case "$*" in "enable --now --no-block weir") exec /usr/bin/systemctl enable --now weir ;; is-failed*) exit 1 ;; esac`,
   journalctl: "",
   udevadm: `[ "$1" != trigger ] || chown "$(sed -n 's/.*SYMLINK=="sdf", OWNER="\\([a-z]*\\)".*/\\1/p' /etc/udev/rules.d/*weir.rules)" "$3"`,
 });

@@ -1,0 +1,75 @@
+/** What `weir start` tells systemd about itself. Without NOTIFY_SOCKET it does nothing. */
+import { readProcessEnvironment } from "../../base/system/process-environment.ts";
+import { SystemClock } from "../../base/system/system-clock.ts";
+import type { Life } from "../../broker/life/life.ts";
+import { renderStateLine } from "../../machine/systemd/broker-states.ts";
+import { openNotifySocket } from "../../machine/systemd/notify-socket.ts";
+import { readWatchdogMs, type SendState, ServiceReporter, type ServiceState, toSystemd } from "../../machine/systemd/service-reporter.ts";
+import type { EventName } from "../../telemetry/events.ts";
+import { warn, writeLine } from "../terminal.ts";
+
+/** Their messages say what a start does or waits for. */
+const START_EVENTS: ReadonlySet<string> = new Set<EventName>([
+  "broker.held",
+  "broker.waiting",
+  "start.waiting",
+  "start.resumed",
+  "wal.device-hung",
+  "wal.device-responding",
+  "wal.recovering",
+  "wal.recovered",
+]);
+
+export class StartStatus {
+  /** Undefined: nobody watches this process. */
+  readonly watchdogMs: number | undefined;
+  /** The longest time that a stop takes. */
+  drainMs = 0;
+  readonly #reporter: ServiceReporter | undefined;
+  #isStarting = true;
+
+  /** `isChild`: this is one of several brokers, which reports to their supervisor. */
+  constructor(isChild: boolean) {
+    const environment = readProcessEnvironment();
+    const socket = environment.NOTIFY_SOCKET;
+    if (socket === undefined || socket === "") return;
+    this.watchdogMs = readWatchdogMs(environment);
+    const send = isChild ? sendToSupervisor : toSystemd(openOrWarn(socket), () => this.drainMs);
+    this.#reporter = new ServiceReporter(new SystemClock(), send, this.watchdogMs);
+  }
+
+  noteLine(event: string, message: string): void {
+    if (this.#isStarting && START_EVENTS.has(event)) this.#reporter?.follow(() => ({ phase: "starting", status: `starting: ${message}` }));
+  }
+
+  follow(getState: () => ServiceState): void {
+    this.#isStarting = false;
+    this.#reporter?.follow(getState);
+  }
+
+  /** The status has the reasons of /readyz. They do not delay the start, because some last until an operator acts. */
+  followBroker({ broker }: Life, isStopping: boolean): void {
+    this.follow(() => {
+      const problems = broker.getReadinessProblems().join("; ");
+      if (isStopping) return { phase: "stopping", status: `stopping: ${problems}` };
+      return { phase: "serving", status: problems === "" ? "serving" : `not ready: ${problems}` };
+    });
+  }
+}
+
+function sendToSupervisor(...[state]: Parameters<SendState>): boolean {
+  writeLine(2, renderStateLine(state));
+  return true;
+}
+
+function openOrWarn(socket: string): (message: string) => boolean {
+  const send = openNotifySocket(socket);
+  let isFirst = true;
+  return (message) => {
+    const isSent = send(message);
+    if (isFirst && !isSent)
+      warn(`NOTIFY_SOCKET=${socket} takes no message, so systemd may not learn of the start; allow AF_UNIX in the unit`);
+    isFirst = false;
+    return isSent;
+  };
+}

@@ -1,0 +1,87 @@
+/**
+ * `brokers=N` under systemd. Only the supervisor talks to systemd. Each broker reports to it with lines on stderr, which is the one pipe
+ * that outlives `run-again.ts`. The supervisor combines their states, and is their watchdog.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { BrokerProcess } from "../supervisor.ts";
+import { CHECK_EVERY_MS, type ServiceState } from "./service-reporter.ts";
+
+const STATE_LINE = /^weir-state (starting|serving|stopping) (.*)$/;
+
+export const renderStateLine = ({ phase, status }: ServiceState): string => `weir-state ${phase} ${status.replace(/\s+/g, " ")}`;
+
+interface Watched {
+  /** Undefined: the process has ended. */
+  state: ServiceState | undefined;
+  hasEverEnded: boolean;
+  silentChecks: number;
+}
+
+export interface BrokerStatesParts {
+  readonly clock: Pick<Clock, "schedule">;
+  readonly logger: Logger;
+  /** A broker that reports nothing for so long is killed. Undefined: none is. */
+  readonly watchdogMs: number | undefined;
+}
+
+export class BrokerStates {
+  readonly #parts: BrokerStatesParts;
+  readonly #brokers = new Map<number, Watched>();
+  #hasServed = false;
+
+  constructor(nodeIds: readonly number[], parts: BrokerStatesParts) {
+    this.#parts = parts;
+    for (const nodeId of nodeIds) this.#brokers.set(nodeId, { state: undefined, hasEverEnded: false, silentChecks: 0 });
+  }
+
+  /** `start` gets a function for each line of the broker's stderr, which returns true if the line was a report. */
+  watch(nodeId: number, start: (takeLine: (line: string) => boolean) => BrokerProcess): BrokerProcess {
+    const { clock, logger, watchdogMs = Number.POSITIVE_INFINITY } = this.#parts;
+    const former = this.#brokers.get(nodeId)!;
+    let broker: BrokerProcess;
+    const watched: Watched = { state: { phase: "starting", status: "starting" }, hasEverEnded: former.hasEverEnded, silentChecks: 0 };
+    try {
+      broker = start((line) => {
+        const [, phase, status = ""] = STATE_LINE.exec(line) ?? [];
+        if (phase === undefined) return false;
+        if (watched.state !== undefined) watched.state = { phase: phase as ServiceState["phase"], status };
+        watched.silentChecks = 0;
+        return true;
+      });
+    } catch (error) {
+      former.hasEverEnded = true;
+      throw error;
+    }
+    this.#brokers.set(nodeId, watched);
+    // Checks are counted instead of time, so a pause of the whole machine counts as one of them.
+    const check = (): void => {
+      if (watched.state === undefined) return;
+      if (++watched.silentChecks * CHECK_EVERY_MS <= watchdogMs) {
+        clock.schedule(CHECK_EVERY_MS, check);
+        return;
+      }
+      const fields = { broker: nodeId, processId: broker.processId, watchdogMs };
+      logger.error("supervisor.watchdog", "the event loop of a broker hangs, so the supervisor kills its process", fields);
+      broker.kill("SIGKILL");
+    };
+    clock.schedule(CHECK_EVERY_MS, check);
+    void broker.ended.then(() => {
+      watched.state = undefined;
+      watched.hasEverEnded = true;
+    });
+    return broker;
+  }
+
+  /** The start is over when a broker serves, and each other one serves or has failed. One missing volume must not hold the unit up. */
+  getState(): ServiceState {
+    const brokers = [...this.#brokers.values()];
+    const isServing = ({ state }: Watched): boolean => state?.phase === "serving";
+    this.#hasServed ||= brokers.some(isServing) && brokers.every((broker) => isServing(broker) || broker.hasEverEnded);
+    const byStatus = Map.groupBy(this.#brokers, ([, { state }]) => state?.status ?? "not running");
+    const parts = [...byStatus].map(
+      ([status, same]) => `${same.length === 1 ? "broker" : "brokers"} ${same.map(([nodeId]) => nodeId).join(", ")}: ${status}`,
+    );
+    return { phase: this.#hasServed ? "serving" : "starting", status: parts.join("; ") };
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Reports the state of `weir start` to whoever supervises it (decision 0058). A timer of the event loop sends the reports, so they also
+ * prove that the loop turns. They depend on nothing else, such as the bucket or the device, because a restart does not help against those.
+ */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { Environment } from "../../base/system/process-environment.ts";
+import { escapeControls } from "../../base/trouble.ts";
+
+export interface ServiceState {
+  /** "stopping" promises that the process ends. A drain after a cloud's notice is "serving", because the process goes on. */
+  readonly phase: "starting" | "serving" | "stopping";
+  /** One line for `systemctl status`. */
+  readonly status: string;
+}
+
+/** False: the report was not delivered, and is repeated. */
+export type SendState = (state: ServiceState) => boolean;
+
+export const CHECK_EVERY_MS = 1_000;
+/** An unchanged state is repeated after so many checks. */
+const REPEAT_AFTER_CHECKS = 5;
+/** systemd drops a message of more than 4096 bytes, and an escaped character takes up to four. */
+const STATUS_CHARACTERS = 500;
+const START_EXTENSION_MS = 90_000;
+/** For the end of the process after the deadline of its drain. */
+const EXIT_MS = 15_000;
+
+/** The unit's `WatchdogSec=`. Undefined: it has no watchdog. */
+export function readWatchdogMs(environment: Environment): number | undefined {
+  // WATCHDOG_PID is not compared, because it names the wrapper if `ExecStart=` has one. systemd still expects the reports then.
+  const watchdogMs = Number(environment.WATCHDOG_USEC) / 1_000;
+  return watchdogMs > 0 ? watchdogMs : undefined;
+}
+
+export class ServiceReporter {
+  readonly #clock: Pick<Clock, "schedule">;
+  readonly #send: SendState;
+  readonly #checkEveryMs: number;
+  readonly #repeatAfterChecks: number;
+  #getState = (): ServiceState => ({ phase: "starting", status: "starting" });
+  #sent: ServiceState | undefined;
+  #checks = 0;
+  #timer: TimerHandle | undefined;
+
+  constructor(clock: Pick<Clock, "schedule">, send: SendState, watchdogMs = Number.POSITIVE_INFINITY) {
+    this.#clock = clock;
+    this.#send = send;
+    this.#checkEveryMs = Math.min(CHECK_EVERY_MS, watchdogMs / 4);
+    this.#repeatAfterChecks = Math.min(REPEAT_AFTER_CHECKS, Math.floor(watchdogMs / 4 / this.#checkEveryMs));
+    this.#check();
+  }
+
+  /** Reports the result of `getState` now, and whenever it changes. */
+  follow(getState: () => ServiceState): void {
+    this.#getState = getState;
+    this.#check();
+  }
+
+  #check(): void {
+    const state = this.#getState();
+    const isNew = state.phase !== this.#sent?.phase || state.status !== this.#sent.status;
+    if ((isNew || ++this.#checks >= this.#repeatAfterChecks) && this.#send(state)) {
+      this.#sent = state;
+      this.#checks = 0;
+    }
+    this.#timer?.cancel();
+    this.#timer = this.#clock.schedule(this.#checkEveryMs, () => this.#check());
+  }
+}
+
+/** Turns states into the messages of sd_notify(3). `getDrainMs` returns the longest time that a stop takes. */
+export function toSystemd(send: (message: string) => boolean, getDrainMs: () => number): SendState {
+  let toldPhase: ServiceState["phase"] = "starting";
+  const extend = (ms: number): string => `EXTEND_TIMEOUT_USEC=${Math.round(ms) * 1_000}`;
+  return ({ phase, status }) => {
+    const lines = [`STATUS=${escapeControls(status.slice(0, STATUS_CHARACTERS))}`, "WATCHDOG=1"];
+    if (phase === "starting") lines.push(extend(START_EXTENSION_MS));
+    else if (phase === "serving" && toldPhase !== phase) lines.push("READY=1");
+    // A stop is extended only once, so systemd still ends a drain that misses its own deadline.
+    else if (phase === "stopping" && toldPhase !== phase) lines.push("STOPPING=1", extend(getDrainMs() + EXIT_MS));
+    if (!send(lines.join("\n"))) return false;
+    toldPhase = phase;
+    return true;
+  };
+}
