@@ -193,6 +193,9 @@ async function restoreTopic(flags: RestoreFlags, topic: string, finish: Finish):
   if (from === undefined) throw usage("--topic needs a backup", "name it with --from");
   if (allGroups && withGroup.length > 0) throw usage("--all-groups and --with-group exclude each other", "give one of them");
   if (isOffsetsOnly && !allGroups && withGroup.length === 0) throw usage("--offsets-only needs groups", "add --with-group or --all-groups");
+  // The offsets of a later point would skip records that the restored topic gets next.
+  if (isOffsetsOnly && at === undefined)
+    throw usage("--offsets-only needs the point from which the topic was restored", "give its number with --at");
   if (isOffsetsOnly && set.length > 0) throw usage("--offsets-only changes no setting", "leave out --set");
   const args = { topic, name: flags.as ?? topic, at, set, groups: allGroups ? undefined : withGroup, isOffsetsOnly };
   const { runRestoreTopic } = await import("./restore-topic-command.ts");

@@ -93,7 +93,7 @@ function refuseTarget({ topicId, source }: RestoreAnswer, { name, isOffsetsOnly 
   if (isOffsetsOnly && !isWhole) throw mistake("unknown-topic", `topic ${name} is not restored yet`, "leave out --offsets-only");
   if (isOffsetsOnly || !isWhole) return;
   const remedy =
-    "choose another name with --as, or delete the topic first; if an earlier command has restored it, --offsets-only adds the offsets of groups";
+    "choose another name with --as, or delete the topic first; if an earlier command has restored it, --offsets-only with --at adds the offsets of groups";
   throw mistake("topic-already-exists", `topic ${name} exists, and a restore overwrites nothing`, remedy);
 }
 

@@ -4,6 +4,7 @@ import { type Random, randomUuid } from "../../base/random.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { Config } from "../../config/config.ts";
+import { RESTORE_SETTING } from "../../config/topic-settings.ts";
 import type { ClusterMetadata, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import {
@@ -166,6 +167,11 @@ export class TopicTask implements LinkTask {
   async #create(link: Link, listed: SourceTopic, settings: readonly SourceSetting[]): Promise<LinkProblem | undefined> {
     const { metadata, clock, random, findTopicError } = this.#options;
     const { name, replicationFactor, highestEpoch, topicId: sourceTopicId } = listed;
+    // The topic gets another id at the end of its restore. That would stop a copy that was made before.
+    if (settings.some((setting) => setting.name === RESTORE_SETTING && setting.value)) {
+      const message = "the source is restoring the topic from a backup";
+      return { code: "link-topic-restoring", message, remedy: "wait, or repeat `weir restore --topic` there if it was interrupted" };
+    }
     const topic = { name, partitionCount: listed.partitions.length, replicationFactor, configs: this.#translate(name, settings) };
     const error = highestEpoch > MAX_SOURCE_EPOCH ? `its leader epoch ${highestEpoch} is too high` : findTopicError(topic);
     const remedy = "remove the cause, or leave the topic out with --exclude";

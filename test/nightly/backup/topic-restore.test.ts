@@ -168,7 +168,7 @@ testWeir("only the groups that are asked for get their offsets", async () => {
   expect(await listGroups()).toBeNull();
   expect(await restore("--topic trimmed --with-group billing")).toMatchObject({ exitCode: 0 });
   expect(await listGroups()).toEqual(["billing"]);
-  expect(await restore("--topic trimmed --all-groups --offsets-only")).toMatchObject({ exitCode: 0 });
+  expect(await restore("--topic trimmed --all-groups --offsets-only --at 1")).toMatchObject({ exitCode: 0 });
   expect((await run(target.get(1), "group describe audit")).stdout).toMatch(/trimmed\s+0\s+5\s+5\s/);
 });
 
@@ -187,6 +187,7 @@ testWeir("mistakes are refused before a topic is created", async () => {
     ["--topic runs --as wrong --set weir.table=append", "after the restore"],
     ["--topic runs --as wrong --set retention.ms=soon", "retention.ms"],
     ["--topic runs --as wrong --force", "not for --topic"],
+    ["--topic trimmed --all-groups --offsets-only", "give its number with --at"],
     ["--as wrong", "name it with --topic"],
   ] as const) {
     const { exitCode, stderr } = await restore(words);
@@ -205,7 +206,7 @@ testWeir("no client uses half a topic, and the command continues with its point 
   using own = new TemporaryFolder("topic-restore");
   const { weir: first, start } = await startRestartable({ folder: own.path }, async () => {});
   await using killed = first;
-  for (const name of ["wide", "given-up"])
+  for (const name of ["wide", "given-up", "linked"])
     expect(await restore(`--topic wide --as ${name}`, killed)).toMatchObject(ending(1, "backup-damaged"));
   writeFileSync(path, whole);
   await killed.kill();
@@ -224,6 +225,19 @@ testWeir("no client uses half a topic, and the command continues with its point 
   expect((await run(weir, "topic undelete given-up")).exitCode).not.toBe(0);
   const fetched = await connection.request(fetchApi, 12, fetchRequest("wide", 0, 0));
   expect(fetched.responses[0]!.partitions[0]!.errorCode).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
+
+  // A link waits for the whole topic, which has another id.
+  const untilStatus = (words: RegExp) =>
+    askUntil(
+      () => run(target.get(1), "link status half"),
+      ({ stdout, stderr }) => words.test(stdout + stderr),
+      60_000,
+    );
+  await run(target.get(1), `link create half --from ${weir.bootstrap} --topic linked --acls none`);
+  await untilStatus(/is restoring the topic/);
+  expect(await restore("--topic wide --as linked", weir)).toMatchObject({ exitCode: 0 });
+  await untilStatus(/linked\s.*following/);
+  expect(await readLog(target.get(1), "linked")).toEqual(await readLog(original, "wide"));
 
   await backUp();
   expect(await restore("--topic wide", weir)).toMatchObject({ exitCode: 0, stdout: expect.stringContaining("from point 1 ") });
