@@ -9,7 +9,7 @@ import { TemporaryFolder } from "../../../support/temporary.ts";
 import { mustRunTool, runTool, testIf } from "../../../support/tools.ts";
 import { cleanEnvironment, hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
 const KEYS = { AWS_ACCESS_KEY_ID: "reader", AWS_SECRET_ACCESS_KEY: "secret" };
 const folder = new TemporaryFolder("backup-commands");
 const s3 = new FakeS3();
@@ -18,11 +18,15 @@ const cluster = `--override object.store=${toUrl(s3, "weir")}`;
 const testWeir = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, TIMEOUT_MS);
 const weir = (line: string, environment = {}) =>
   runTool([weirExecutable, ...line.split(" ")], { cwd: folder.path, environment: { ...KEYS, ...environment }, timeoutMs: TIMEOUT_MS });
+/** A command that takes more than five seconds, as on a busy machine, writes its progress to stderr. */
+const ONLY_PROGRESS = expect.stringMatching(
+  /^(?:(?:.* done; \d+ objects copied|\d+ pages read|(?:waiting for|looking for|pruning:) .*)\n)*$/,
+);
 const ending = (exitCode: number, words: string) => ({ exitCode, stderr: expect.stringContaining(words) });
 
 async function ask(line: string) {
   const result = await weir(`${line} --output json`);
-  expect(result).toMatchObject({ exitCode: 0, stderr: "" });
+  expect(result).toMatchObject({ exitCode: 0, stderr: ONLY_PROGRESS });
   return JSON.parse(result.stdout);
 }
 
@@ -144,7 +148,7 @@ testIf(hasWeir && hasKubernetes, hasWeir ? noKubernetes : weirMissing, test.conc
     const [container] = manifests.find(({ kind }) => kind === "CronJob")!.spec.jobTemplate.spec.template.spec.containers;
     const environment = await resolveEnvironment({}, container, async () => KEYS);
     const result = await runTool([weirExecutable, ...container.args], { cwd: folder.path, environment, timeoutMs: TIMEOUT_MS });
-    expect(result).toMatchObject({ exitCode: 0, stderr: "", stdout: expect.stringMatching(/^point 1 of .*copied [1-9]/) });
+    expect(result).toMatchObject({ exitCode: 0, stderr: ONLY_PROGRESS, stdout: expect.stringMatching(/^point 1 of .*copied [1-9]/) });
     const listKeys = ({ requests }: FakeS3) =>
       new Set(requests.map(({ headers }) => /Credential=(\w+)/.exec(headers.get("authorization")!)![1]));
     expect([listKeys(s3), listKeys(vault)]).toEqual([new Set(["reader"]), new Set(["writer"])]);
