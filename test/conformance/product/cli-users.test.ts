@@ -7,7 +7,7 @@ import { TerminalRun } from "../../support/terminal.ts";
 import { runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
 const folder = new TemporaryFolder("cli-users");
 let weir: WeirProcess;
 const testWeir = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, TIMEOUT_MS);

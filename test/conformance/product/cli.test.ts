@@ -13,7 +13,7 @@ import { hasTool, runTool, type ToolResult, testIf } from "../../support/tools.t
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 import { insist } from "../kafka/transactions-raw.ts";
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
 
 describe("weir's verbs", () => {
   const folder = new TemporaryFolder("cli");

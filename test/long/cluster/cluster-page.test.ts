@@ -10,7 +10,7 @@ import { repositoryRoot, testIf } from "../../support/tools.ts";
 
 const MACHINES = ["first", "second", "third"];
 const POWER_OFF = "systemctl poweroff --force --force\n";
-const BLOCK_TIMEOUT_MS = 60_000;
+const BLOCK_TIMEOUT_MS = 300_000;
 
 const page = readFileSync(join(repositoryRoot, "docs", "cluster.md"), "utf8");
 

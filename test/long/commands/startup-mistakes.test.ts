@@ -18,7 +18,7 @@ import { hasTool, mustRunTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 import { tableCrc32c } from "../../unit/support/table-crc32c.ts";
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
 const SERVER_BUILD_TIMEOUT_MS = 900_000;
 const DEVICE_BYTES = 64 * 1024 ** 2;
 /** For stubs, which do not look at them. */

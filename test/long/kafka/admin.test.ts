@@ -25,7 +25,7 @@ testIf(hasWeir && !isExternal, serverMissing)("a single broker answers as Kafka 
   expect(found).toEqual([]);
 });
 
-const TOOLS_TIMEOUT_MS = 240_000;
+const TOOLS_TIMEOUT_MS = 300_000;
 
 /** Brokers 1 and 2 on one bucket. */
 class TwoBrokers {

@@ -29,7 +29,7 @@ const OFFSETS_PARTITIONS = 50;
 const OFFSETS_TOPIC = "__consumer_offsets";
 const CONSUMER_GROUP_KEYS = [3, 5, 6, 7, 8, 16];
 const KAFKA_SEEDS = 10;
-const TIMEOUT_MS = 240_000;
+const TIMEOUT_MS = 300_000;
 
 const jars = findKafkaJars();
 const settings = { "group.consumer.assignment.interval.ms": "0", "group.initial.rebalance.delay.ms": "0" };

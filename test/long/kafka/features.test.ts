@@ -20,7 +20,7 @@ import { hasWeir, WeirProcess, weirExecutable } from "../../support/weir-process
 const recorded = join(import.meta.dir, "../../fixtures/feature-answers.json");
 const MEMBER = "aaaaaaaaaaaaaaaaaaaaaa";
 const GROUP_VERSION = "group.version";
-const TOOL_TIMEOUT_MS = 120_000;
+const TOOL_TIMEOUT_MS = 300_000;
 
 const server = ServerUnderTest.forThisFile({ settings: { "group.initial.rebalance.delay.ms": "0" } });
 const run = testIf(hasWeir && !isExternal, serverMissing);

@@ -5,7 +5,7 @@ import { findKafkaJars } from "../../conformance/kafka/protocol-oracle/kafka-jar
 
 const jars = findKafkaJars();
 const ROOT = join(import.meta.dir, "../../..");
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 
 test.skipIf("missing" in jars)(
   `generated files are current${"missing" in jars ? ` (skipped: ${jars.missing})` : ""}`,

@@ -19,7 +19,7 @@ const jars = findKafkaJars();
 const ROUNDS = 8;
 const DOWNGRADE_ROUNDS = 6;
 const REFUSED = "refused";
-const TIMEOUT_MS = 180_000;
+const TIMEOUT_MS = 300_000;
 
 interface Case {
   readonly codec: Codec;

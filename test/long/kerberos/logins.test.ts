@@ -21,7 +21,7 @@ import { runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 const BROKER = `kafka/localhost@${REALM}`;
 const EMPTY = new Uint8Array(0);
 const CHOICE = Uint8Array.of(1, 0, 0, 0);

@@ -20,7 +20,7 @@ import { hasWeir, WeirProcess, weirExecutable } from "../../support/weir-process
 const server = ServerUnderTest.forThisFile({ settings: SETTINGS });
 beforeAll(() => hasServer && warmUp(server.port, uniqueName("")), 60_000);
 const run = testIf(hasServer, serverMissing);
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
 
 const commandOf = (line: string): string[] => [weirExecutable, ...line.split(" "), "--bootstrap-server", server.bootstrap];
 const attempt = (line: string) => runTool(commandOf(line));

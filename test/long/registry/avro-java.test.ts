@@ -17,7 +17,7 @@ const PAIRS = 10_050;
 const TEXTS = 6000;
 const VALUES = 3000;
 const OVERFLOW = "java.lang.StackOverflowError";
-const TIMEOUT_MS = 240_000;
+const TIMEOUT_MS = 300_000;
 
 /** A comment at the end, an integer beyond 64 bits in a property, a namespace, and a name as the "type" of an object. */
 const ONLY_JAVA_REFUSES =

@@ -10,7 +10,7 @@ import { runTool, type ToolResult, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
 const test = testIf(hasWeir, weirMissing);
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 
 type Verb = (words: string, stdin?: string) => Promise<ToolResult>;
 

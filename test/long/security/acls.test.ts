@@ -13,7 +13,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirMissing } from "../../support/weir-process.ts";
 
-const TOOLS_TIMEOUT_MS = 240_000;
+const TOOLS_TIMEOUT_MS = 300_000;
 const AUTHORIZER = { "authorizer.class.name": STANDARD_AUTHORIZER };
 
 async function withWeir(

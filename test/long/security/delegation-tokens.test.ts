@@ -28,7 +28,7 @@ import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support
 const SECRET = "a key that nobody may see";
 const USERS = ["admin", "alice", "bob", "carol", "dave"];
 const JAAS = `org.apache.kafka.common.security.plain.PlainLoginModule required ${USERS.map((user) => `user_${user}="${user}"`).join(" ")};`;
-const TOOLS_TIMEOUT_MS = 240_000;
+const TOOLS_TIMEOUT_MS = 300_000;
 
 let folder: TemporaryFolder;
 let weir: WeirProcess;

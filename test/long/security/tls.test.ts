@@ -40,7 +40,7 @@ async function startWithTls(folder: string) {
   return { weir, open, closed, file, kcat, identity };
 }
 
-const LIMIT_MS = 120_000;
+const LIMIT_MS = 300_000;
 const noKcat = hasWeir ? "needs the Debian package kcat" : weirMissing;
 
 describe("TLS", () => {

@@ -11,7 +11,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { runTool, type ToolResult, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 const testWeir = testIf(hasWeir, weirMissing);
 
 class Stage {

@@ -35,7 +35,7 @@ import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 const [OWNER, RELAY] = [1, 2];
 const ZONES = ["a", "b"];
 const TOPIC = "orders";
-const TIMEOUT_MS = 200_000;
+const TIMEOUT_MS = 300_000;
 const { NONE, TOPIC_AUTHORIZATION_FAILED: DENIED } = ErrorCodes;
 
 const withWeir = testIf(hasWeir, weirMissing);

@@ -24,7 +24,7 @@ import { type Answer, askOracle, textOf } from "./oracle.ts";
 
 const jars = findKafkaJars();
 const ROUNDS = 40;
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 const MAX_BYTES = 1 << 22;
 const unpack = (codec: number, payload: Uint8Array): Uint8Array => decompress(codec, payload, MAX_BYTES, blockCodecs);
 

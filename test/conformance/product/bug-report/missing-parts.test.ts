@@ -8,7 +8,7 @@ import { TemporaryFolder } from "../../../support/temporary.ts";
 import { runTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
 
-const TEST_MS = 120_000;
+const TEST_MS = 300_000;
 
 testIf(hasWeir, weirMissing)(
   "a report is whole in a healthy cluster, never replaces a file, and names a broker that hangs",

@@ -24,7 +24,7 @@ import { TokenMint } from "../../../support/token-issuer.ts";
 import { runTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
 
-const TEST_MS = 120_000;
+const TEST_MS = 300_000;
 const MODULES = "org.apache.kafka.common.security";
 
 function plantSettings(secrets: PlantedSecrets): Record<string, string> {

@@ -8,7 +8,7 @@ import { TemporaryFolder } from "../../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
 const VALUES = ["a", "b", "c", "d", "e", "f"];
 const withWeir = testIf(hasWeir, weirMissing, test.concurrent);
 

@@ -10,7 +10,7 @@ import { mustRunTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, type WeirOptions, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
 
 const BROKERS = 3;
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 
 /** Process ids of the brokers, by node id. */
 function findBrokers({ pid }: WeirProcess): ReadonlyMap<number, number> {

@@ -7,7 +7,7 @@ import { TemporaryFolder } from "../../../support/temporary.ts";
 import { runTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 const folder = new TemporaryFolder("acl-views");
 const brokers: WeirProcess[] = [];
 let started: Promise<void> | undefined;

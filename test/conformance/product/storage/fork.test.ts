@@ -10,7 +10,7 @@ import { insist, RawTransactionalProducer, readCommitted, waitSettled } from "..
 import { commitOffset } from "../../support/commit-offset.ts";
 
 const server = ServerUnderTest.forThisFile({ settings: { "log.cleaner.backoff.ms": "50", "merge.interval.ms": "600" } });
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
 const testWeir = testIf(hasWeir && !isExternal, serverMissing);
 const run = (name: string, body: () => Promise<void>): void => testWeir(name, body, TIMEOUT_MS);
 

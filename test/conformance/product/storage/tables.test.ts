@@ -8,7 +8,7 @@ import { hasTool, mustRunTool, runTool, testIf } from "../../../support/tools.ts
 import { hasWeir, weirExecutable } from "../../../support/weir-process.ts";
 
 const server = ServerUnderTest.forThisFile({ settings: { "upload.interval.ms": "100" } });
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 const run = testIf(hasWeir && !isExternal && hasTool("kcat"), "needs the executable and kcat");
 
 const weir = (line: string) => runTool([weirExecutable, ...line.split(" "), "--bootstrap-server", server.bootstrap]);

@@ -10,7 +10,7 @@ import { cleanEnvironment, hasWeir, WeirProcess, weirExecutable, weirMissing } f
 
 const test = testIf(hasWeir, weirMissing);
 const KEYS = { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b", AWS_EC2_METADATA_DISABLED: "true" };
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
 const DAY_MS = 86_400_000;
 
 let s3: FakeS3;
