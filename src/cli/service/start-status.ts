@@ -4,7 +4,7 @@ import { SystemClock } from "../../base/system/system-clock.ts";
 import type { Life } from "../../broker/life/life.ts";
 import { renderStateLine } from "../../machine/systemd/broker-states.ts";
 import { openNotifySocket } from "../../machine/systemd/notify-socket.ts";
-import { readWatchdogMs, type SendState, ServiceReporter, type ServiceState, toSystemd } from "../../machine/systemd/service-reporter.ts";
+import { readWatchdogMs, ServiceReporter, type ServiceState, toSystemd } from "../../machine/systemd/service-reporter.ts";
 import type { EventName } from "../../telemetry/events.ts";
 import { warn, writeLine } from "../terminal.ts";
 
@@ -57,7 +57,7 @@ export class StartStatus {
   }
 }
 
-function sendToSupervisor(...[state]: Parameters<SendState>): boolean {
+function sendToSupervisor(state: ServiceState): boolean {
   writeLine(2, renderStateLine(state));
   return true;
 }

@@ -12,7 +12,7 @@ test("the names are those of the packaged unit", () => {
   expect(lines).toContain(`UnsetEnvironment=${SERVICE.unsetVariables.join(" ")}`);
 });
 
-test.each([
+test.each<[string, Record<string, string>]>([
   ["A=1\n\n  B = two words  \r\nA=3", { A: "3", B: "two words" }],
   ["# A=1\n; B=2\nexport C=3\nD\nE=", { E: "" }],
   ["A=a=b#c $HOME it's", { A: "a=b#c $HOME it's" }],

@@ -45,7 +45,7 @@ test("a broker that keeps failing does not hold up the start of one that serves"
   expect(states.getState().phase).toBe("serving");
 });
 
-test.each([
+test.each<[number | undefined, number[]]>([
   [60_000, [2]],
   [undefined, []],
 ])("with a watchdog of %p ms, the silent brokers %p are killed, and never one that reports late", async (watchdogMs, expected) => {
