@@ -4,7 +4,7 @@
  *
  * The disks are served by this process. While it is blocked, for example in `spawnSync`, they do not answer.
  */
-import { statSync } from "node:fs";
+import { copyFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { LineProgram } from "../line-program.ts";
 import { getFreePortRun } from "../ports.ts";
@@ -29,7 +29,7 @@ const READY_LINE = "guest takes commands";
 const CPU = "max,-la57,-erms,-fsrm,-smap,-pku";
 const KERNEL_ARGUMENTS =
   "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet mitigations=off cryptomgr.notests no_timer_check init_on_alloc=0 audit=0 " +
-  "nowatchdog module_blacklist=kvm";
+  "nowatchdog tsc=reliable norandmaps nokaslr module_blacklist=kvm";
 
 export interface GuestDisk {
   /**
@@ -45,6 +45,8 @@ export interface GuestDisk {
   readonly serial: string;
   /** The default is 6 GiB. The file is sparse. */
   readonly sizeMiB?: number;
+  /** A file of the host with which the disk begins. For a large file this is much faster than `copy`. */
+  readonly content?: string;
 }
 
 export interface GuestOptions {
@@ -55,6 +57,11 @@ export interface GuestOptions {
   /** Ports of 127.0.0.1 that the guest reaches at `SERVER_ADDRESS`. */
   readonly servers?: readonly number[];
   readonly memoryMiB?: number;
+  /**
+   * While the guest computes, its clock advances by 4 ns for each instruction, and so falls behind the host's. Without it, a busy guest on a
+   * busy host can spend all its time on timers, and miss its deadlines.
+   */
+  readonly hasOwnClock?: boolean;
 }
 
 export interface RunOptions {
@@ -175,12 +182,14 @@ export class Guest implements AsyncDisposable {
 
   #provide(disk: GuestDisk): void {
     if (this.#disks.has(disk.serial)) return;
-    const server = new VolatileDisk(this.#path(`${disk.serial}.img`), (disk.sizeMiB ?? 6144) * 2 ** 20, disk.kind === "liar");
+    const path = this.#path(`${disk.serial}.img`);
+    if (disk.content !== undefined) copyFileSync(disk.content, path);
+    const server = new VolatileDisk(path, (disk.sizeMiB ?? 6144) * 2 ** 20, disk.kind === "liar");
     this.#disks.set(disk.serial, { disk, server });
   }
 
   #qemuCommand(): string[] {
-    const { ports = [], servers = [], memoryMiB = 2048 } = this.#options;
+    const { ports = [], servers = [], memoryMiB = 2048, hasOwnClock = false } = this.#options;
     const network = [
       `user,id=net,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:${this.#sshPort}-:22`,
       ...ports.map((port) => `hostfwd=tcp:127.0.0.1:${port}-:${port}`),
@@ -194,6 +203,7 @@ export class Guest implements AsyncDisposable {
       ["-kernel", this.#image.kernel, "-append", KERNEL_ARGUMENTS],
       ["-drive", `if=none,id=root,file=${this.#path("root.qcow2")},cache.no-flush=on`, "-device", "nvme,drive=root,serial=root"],
       ["-netdev", network.join(","), "-device", "virtio-net-pci,netdev=net,romfile=", "-device", "virtio-rng-pci"],
+      hasOwnClock ? ["-icount", "shift=2"] : [],
       hasScsi ? ["-device", "virtio-scsi-pci"] : [],
       ...[...this.#disks].map(([serial, { server }]) => [
         "-blockdev",

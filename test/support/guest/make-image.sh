@@ -6,7 +6,7 @@ folder=$2
 root=$folder/root
 mkdir "$folder"
 cp --archive --link "$1" "$root"
-# The other files are links to those of the tree, so only /etc is edited.
+# The other files are links to those of the tree, so only those of /etc are edited.
 rm -r "${root:?}/etc"
 cp --archive "$1/etc" "$root/etc"
 
@@ -58,6 +58,12 @@ put systemd/system/systemd-udev-trigger.service.d/guest.conf <<'END'
 ExecStart=
 ExecStart=udevadm trigger --action=add -s pci -s virtio -s scsi -s nvme -s block -s net
 END
+# The sandboxes of systemd's own services take seconds to set up. logind starts when it is asked for something.
+for unit in systemd-{journald,udevd,networkd,logind}.service; do
+  grep -Ev '^(SystemCall|Restrict|Protect|Private|MemoryDeny|LockPersonality|IPAddress|Device|ReadWrite|Watchdog)' \
+    "$root/usr/lib/systemd/system/$unit" | put "systemd/system/$unit"
+done
+rm "$root/usr/lib/systemd/system/multi-user.target.wants/systemd-logind.service"
 mkdir -p "$root/etc/systemd/system-generators"
 for generator in "$root"/usr/lib/systemd/system-generators/*; do
   [[ $generator = *fstab* ]] || ln -s /dev/null "$root/etc/systemd/system-generators/${generator##*/}"

@@ -2,7 +2,7 @@
  * A disk with a volatile write cache, which QEMU reaches by the NBD protocol. A written sector stays in memory until a flush, or a write with
  * FUA, stores it in the file. A power cut stores a random half of the cached sectors, so writes are lost, torn and reordered.
  */
-import { closeSync, ftruncateSync, openSync, readSync, writeSync } from "node:fs";
+import { closeSync, constants, ftruncateSync, openSync, readSync, writeSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 
 const SECTOR_BYTES = 512;
@@ -35,7 +35,7 @@ export class VolatileDisk implements Disposable {
 
   constructor(path: string, sizeBytes: number, ignoresFlushes: boolean) {
     this.socketPath = `${path}.sock`;
-    this.#file = openSync(path, "w+");
+    this.#file = openSync(path, constants.O_RDWR | constants.O_CREAT);
     ftruncateSync(this.#file, sizeBytes);
     this.#sizeBytes = sizeBytes;
     this.#ignoresFlushes = ignoresFlushes;
