@@ -110,7 +110,8 @@ describe.skipIf(noServer !== undefined)(`a drain while the store is away${noServ
 
   async function expectKept(where: WeirOptions): Promise<void> {
     await proxy.post("/outage?ms=0&mode=503");
-    await using weir = await WeirProcess.start(where);
+    // This drain must succeed, so it gets more than the short deadline of the first one.
+    await using weir = await WeirProcess.start({ ...where, settings: { ...where.settings, "drain.timeout.ms": "120000" } });
     using connection = await KafkaConnection.open(weir.kafkaPort);
     expect((await fetchAll(connection, "kept", 0)).map((record) => record.value.toString())).toEqual(["only in the WAL"]);
     expect(await weir.stop()).toBe(0);
