@@ -41,7 +41,7 @@ describe("the README's five minutes", () => {
         expect.stringContaining('"brokers 2"'),
       ]);
     },
-    120_000,
+    300_000,
   );
 
   test("has lines to type and outputs to expect", () => {

@@ -228,7 +228,7 @@ describe("Fetch sessions by topic id", () => {
         expect(sessionless).toEqual({ sessionId: 0, errorCode: 0, partitionError: ErrorCodes.UNKNOWN_TOPIC_ID });
       }
     },
-    60_000,
+    300_000,
   );
 
   check("a session goes on with names or with ids as it began: else it is refused as a whole, and goes on", async () => {

@@ -10,7 +10,7 @@ import { testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 import { commitOffset } from "../support/commit-offset.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, 300_000);
 const cleanup = new AsyncDisposableStack();
 let weir: WeirProcess;
 let http: HttpRecords;

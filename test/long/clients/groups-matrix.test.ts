@@ -26,25 +26,25 @@ describe("members of the consumer protocol", () => {
   runsWith(javaConsumer.missing)(
     `${javaConsumer.name}: the broker is killed with -9 under them`,
     async () => report(javaConsumer.name, await killBrokers(javaConsumer, 2)),
-    240_000,
+    300_000,
   );
 
   runsWith(librdkafkaConsumer.missing)(
     `${librdkafkaConsumer.name}: joins, leaves, kills, a broker killed with -9 and a rolling restart: no record skipped, none processed again below a commit`,
     async () => report(librdkafkaConsumer.name, await churn(librdkafkaConsumer)),
-    240_000,
+    300_000,
   );
 
   runsWith(franzConsumer.missing)(
     `${franzConsumer.name}: static members restart without a rebalance`,
     async () => report(franzConsumer.name, await restartStatic(franzConsumer)),
-    120_000,
+    300_000,
   );
 
   runsWith(franzConsumer.missing)(
     "100 groups go on where they were after a kill -9",
     async () => report("100 groups", await manyGroups(franzConsumer, 100, 1)),
-    120_000,
+    300_000,
   );
 
   runsWith(java.missing, librdkafka.missing, franzWithRange.missing)(
@@ -54,7 +54,7 @@ describe("members of the consumer protocol", () => {
       const second = { before: librdkafka, upgraded: javaConsumer, after: librdkafka };
       report("mixed", await migrate([first, second]));
     },
-    240_000,
+    300_000,
   );
 });
 

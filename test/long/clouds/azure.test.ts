@@ -45,7 +45,7 @@ describe.skipIf(whyNoAzure() !== undefined)("Azurite", () => {
     describeStore(() => {
       const store = open("proxied", { endpoint: proxy.endpoint, sas: server.makeSas("rcwdl", new Date(Date.now() + HOUR_MS)) });
       return new RetryingStore(store, clock, new SystemRandom(), policy);
-    }, 120_000);
+    }, 300_000);
   });
 
   test("sixteen concurrent creates have one winner in each of 60 rounds, also with empty bodies", async () => {

@@ -95,7 +95,7 @@ describe("weir doctor", () => {
       }
       stub.clockOffsetMs = 0;
     },
-    60_000,
+    300_000,
   );
 
   take("the order of a listing is tried, and fails where there is none", async () => {

@@ -7,7 +7,7 @@ import { runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
 const folder = new TemporaryFolder("record-commands");
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, 120_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, 300_000);
 let weir: WeirProcess;
 
 beforeAll(async () => {

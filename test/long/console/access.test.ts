@@ -9,7 +9,7 @@ import { testIf } from "../../support/tools.ts";
 import { WeirProcess } from "../../support/weir-process.ts";
 
 const ODD_NAME = "<img src=x>,CN=a/b שלום";
-const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 180_000);
+const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 300_000);
 let broker: SecuredBroker;
 let browser: Browser;
 

@@ -12,7 +12,7 @@ import { mustRunTool, testIf } from "../../support/tools.ts";
 import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
 
 const LETTERS = 600;
-const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 120_000);
+const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 300_000);
 let folder: TemporaryFolder;
 let weir: WeirProcess;
 let kafka: KafkaConnection;

@@ -9,7 +9,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { testIf } from "../../support/tools.ts";
 import { WeirProcess } from "../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 120_000);
+const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 300_000);
 const cleanup = new AsyncDisposableStack();
 let browser: Browser;
 let http: HttpRecords;

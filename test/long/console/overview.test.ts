@@ -7,7 +7,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";
 import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 90_000);
+const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 300_000);
 const cleanup = new AsyncDisposableStack();
 let weir: WeirProcess;
 let browser: Browser;

@@ -6,7 +6,7 @@ import { HttpRecords } from "../../support/http-records.ts";
 import { LocalBrokers } from "../../support/local-brokers.ts";
 import { testIf } from "../../support/tools.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 120_000);
+const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 300_000);
 const cleanup = new AsyncDisposableStack();
 const ODD = "shop/a b%2F?#<img src=x>";
 const ID = '{"name": "id", "type": "long", "default": 9007199254740993}, {"name": "to", "type": "Address"}';

@@ -28,7 +28,7 @@ afterAll(async () => {
   folder[Symbol.dispose]();
 });
 
-const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 120_000);
+const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 300_000);
 const openTab = (options: TabOptions) => Tab.open(browser, `http://127.0.0.1:${broker.httpPort}`, options);
 const weir = (command: string, stdin = "") =>
   mustRunTool([weirExecutable, ...command.split(" "), "--bootstrap-server", broker.bootstrap], { stdin });

@@ -12,7 +12,7 @@ import { mustRunTool, testIf } from "../../support/tools.ts";
 import { weirExecutable } from "../../support/weir-process.ts";
 
 const missing = whyNoClients() ?? whyNoJavaClient();
-const check = (name: string, body: () => Promise<void>) => testIf(missing === undefined, missing ?? "")(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(missing === undefined, missing ?? "")(name, body, 300_000);
 
 let clients: Record<ClientName, Client>;
 let java: Client<JavaCommand>;

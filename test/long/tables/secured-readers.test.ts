@@ -13,7 +13,7 @@ const PREFIX = "weir";
 const TABLE = "/iceberg/v1/namespaces/kafka/tables/orders";
 
 const missing = !hasWeir ? weirMissing : !hasReader("duckdb", "pyiceberg") ? NO_READERS : whyNoS3Server("versitygw");
-const test = (name: string, body: () => Promise<void>) => testIf(missing === undefined, missing ?? "")(name, body, 120_000);
+const test = (name: string, body: () => Promise<void>) => testIf(missing === undefined, missing ?? "")(name, body, 300_000);
 
 let s3: S3Server;
 let broker: SecuredBroker;

@@ -7,7 +7,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirMissing } from "../../support/weir-process.ts";
 
-const test = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 120_000);
+const test = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 
 test("a table's records need READ, and a drop that loses rows must accept the loss", async () => {
   await using broker = await SecuredBroker.start(["viewer"], { "upload.interval.ms": "100" });

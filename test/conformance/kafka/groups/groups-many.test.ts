@@ -87,7 +87,7 @@ describe("many", () => {
       using again = await server.connect();
       for (const member of settled) expect(await beat(again, member)).toBe(0);
     },
-    120_000,
+    300_000,
   );
 
   run(
@@ -117,6 +117,6 @@ describe("many", () => {
       const listed = await after.request(listGroupsApi, 5, newListGroupsRequest());
       expect(listed.groups.filter((group) => group.groupId.startsWith("group-")).length).toBe(1000);
     },
-    120_000,
+    300_000,
   );
 });

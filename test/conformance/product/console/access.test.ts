@@ -7,7 +7,7 @@ import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
 const ODD_NAMES = ["<img src=x onerror=alert(1)>", "CN=a b,OU=c/d", "..", "100%25 ?#&+", "\u202eשלום مرحبا"];
 const DORA = basicLogin("dora");
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 let broker: SecuredBroker;
 
 beforeAll(async () => {

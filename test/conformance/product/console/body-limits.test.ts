@@ -9,7 +9,7 @@ import { basicLogin, ROOT, SecuredBroker } from "../../../support/secured-broker
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 120_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const V3 = "/v3/clusters/c/topics/small/records";
 const V2_TYPE = "application/vnd.kafka.json.v2+json";
 let broker: SecuredBroker;

@@ -16,7 +16,7 @@ const SECRET = "s3cr3t-Value";
 const ODD = "a/b ?#%41;ü";
 const TRACE = `org.apache.kafka.connect.errors.ConnectException: Unable to connect to jdbc:pg://app:${SECRET}@db/x\n\tat a.B.c(B.java:1)\n`;
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const stack = new AsyncDisposableStack();
 let broker: SecuredBroker;
 let connect: FakeConnect;

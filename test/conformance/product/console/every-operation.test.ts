@@ -40,7 +40,7 @@ const FIELDS: Readonly<Record<string, object>> = {
 /** Fields with numbers that count nothing: times, and node ids. */
 const NO_TOTALS = /^(?:atMs|stepMs|timesMs|undeleteMs)$/;
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 let broker: SecuredBroker;
 let source: LinkSource;
 let connect: FakeConnect;

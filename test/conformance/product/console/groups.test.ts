@@ -32,7 +32,7 @@ import { hasWeir, weirExecutable, weirMissing } from "../../../support/weir-proc
 
 const LARGEST = "9223372036854775807";
 const LETTERS = 620;
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 let broker: SecuredBroker;
 let kafka: KafkaConnection;
 

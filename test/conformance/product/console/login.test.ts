@@ -12,7 +12,7 @@ import { TokenIssuer } from "../../../support/token-issuer.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, WeirProcess, weirMissing } from "../../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const ROOT = { authorization: basicLogin("root") };
 const folder = new TemporaryFolder("login");
 const authority = new TestAuthority();

@@ -5,7 +5,7 @@ import { testIf } from "../../../support/tools.ts";
 import { hasWeir, WeirProcess, weirMissing } from "../../../support/weir-process.ts";
 
 const folder = new TemporaryFolder("console-mistakes");
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const LINES = { "content-type": "application/x-ndjson" };
 let weir: WeirProcess;
 

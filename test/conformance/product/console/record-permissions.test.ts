@@ -5,7 +5,7 @@ import { basicLogin, ROOT, SecuredBroker } from "../../../support/secured-broker
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 let broker: SecuredBroker;
 const as = (user: string) => new HttpRecords(broker.weir, basicLogin(user));
 

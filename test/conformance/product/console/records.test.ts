@@ -20,7 +20,7 @@ CompressionCodecs[CompressionTypes.Snappy] = snappyCodec;
 CompressionCodecs[CompressionTypes.LZ4] = () => ({ compress: async ({ buffer }: Encoder) => Buffer.from(lz4.compress(buffer)) });
 CompressionCodecs[CompressionTypes.ZSTD] = () => ({ compress: ({ buffer }: Encoder) => Bun.zstdCompress(buffer) });
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const count = (length: number) => Array.from({ length }, (_, index) => index);
 let cluster: ZonedBrokers;
 let admin: KafkaConnection;

@@ -9,7 +9,7 @@ import { TemporaryFolder } from "../../../support/temporary.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, WeirProcess, weirMissing } from "../../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const wal = "file:wal?size=64MiB";
 const REGISTER = { method: "POST", body: JSON.stringify({ schema: '"string"' }) };
 

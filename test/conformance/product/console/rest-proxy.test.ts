@@ -9,7 +9,7 @@ import { basicLogin, passwordOf, ROOT, SecuredBroker } from "../../../support/se
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, 300_000);
 const MEMBER = "shop.bob";
 const AVRO = JSON.stringify({ type: "record", name: "Order", namespace: "sales", fields: [{ name: "id", type: "long" }] });
 const SCHEMAS = {

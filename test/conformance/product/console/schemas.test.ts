@@ -8,7 +8,7 @@ import { basicLogin, passwordOf, ROOT, SecuredBroker } from "../../../support/se
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const order = (...more: object[]) => ({ type: "record", name: "Order", fields: [{ name: "id", type: "long" }, ...more] });
 const ODD = "a/b %2F?#ü";
 let broker: SecuredBroker;

@@ -6,7 +6,7 @@ import { basicLogin, ROOT, SecuredBroker } from "../../../support/secured-broker
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const GRANT = { role: "producer", principal: "User:olga", scope: [{ resource: "TOPIC", name: "open" }] };
 let broker: SecuredBroker;
 

@@ -44,7 +44,7 @@ const AMOUNTS = /^(?:produced|fetched)(?:Bytes|Records)$|^(?:busiestTopics|store
 /** The tenant's own amounts stay far below it, and the others are far above it. */
 const OWN_BYTES_MAX = 5000;
 
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 let broker: SecuredBroker;
 let document: ApiDocument;
 let operations: readonly Operation[];

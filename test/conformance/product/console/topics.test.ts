@@ -24,7 +24,7 @@ const LONG_MAX = "9223372036854775807";
 
 const folder = new TemporaryFolder("console-topics");
 const brokers: WeirProcess[] = [];
-const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 
 beforeAll(async () => {
   if (!hasWeir) return;

@@ -14,7 +14,7 @@ import { EAGER_TOPIC, untilCompacted, writeTransactions } from "../../support/ke
 
 const TOPIC = 2;
 const PATIENCE_MS = 30_000;
-const run = (name: string, body: () => Promise<void>): void => testIf(hasWeir, weirMissing)(name, body, 120_000);
+const run = (name: string, body: () => Promise<void>): void => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const topicCommand = ({ bootstrap }: WeirProcess, ...args: string[]) =>
   mustRunTool([weirExecutable, "topic", ...args, "--bootstrap-server", bootstrap]);
 

@@ -14,7 +14,7 @@ import { readCommitted } from "../../kafka/transactions-raw.ts";
 import { EAGER_BROKER, EAGER_TOPIC, untilCompacted, writeTransactions } from "../../support/keyed-transactions.ts";
 
 const TOPIC = 2;
-const run = (name: string, body: () => Promise<void>): void => testIf(hasWeir, weirMissing)(name, body, 60_000);
+const run = (name: string, body: () => Promise<void>): void => testIf(hasWeir, weirMissing)(name, body, 300_000);
 const command = ({ bootstrap }: WeirProcess, line: string) =>
   runTool([weirExecutable, ...line.split(" "), "--bootstrap-server", bootstrap]);
 

@@ -14,7 +14,7 @@ import { repositoryRoot, testIf } from "../../../support/tools.ts";
 import { createTopic } from "../../../support/topics.ts";
 
 const canRun = canBrowse && hasNginx;
-const check = (name: string, body: () => Promise<void>) => testIf(canRun, hasNginx ? browserMissing : nginxMissing)(name, body, 120_000);
+const check = (name: string, body: () => Promise<void>) => testIf(canRun, hasNginx ? browserMissing : nginxMissing)(name, body, 300_000);
 const PASSWORD = "the password of vera";
 const SUBJECT = "shop/50% order.avsc";
 

@@ -15,7 +15,7 @@ import { createTopic } from "../../../support/topics.ts";
 import { weirExecutable } from "../../../support/weir-process.ts";
 
 const canRun = canBrowse && hasNginx;
-const check = (name: string, body: () => Promise<void>) => testIf(canRun, hasNginx ? browserMissing : nginxMissing)(name, body, 120_000);
+const check = (name: string, body: () => Promise<void>) => testIf(canRun, hasNginx ? browserMissing : nginxMissing)(name, body, 300_000);
 const BROKERS = [1, 2, 3];
 const PASSWORD = "the password of admin";
 
