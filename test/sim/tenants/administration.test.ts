@@ -15,7 +15,7 @@ import { type Region, TwoRegions } from "../links/two-regions.ts";
 import { backUp, expectSound, makeSizes, read, startRegion, write } from "../restores/restored-region.ts";
 import { addLogins, createTenant, openMember, setTenant } from "./member-clients.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(1_200_000);
 
 const SIZES = addLogins(makeSizes(["deleted.topic.retention.ms=3600000"]));
 

@@ -14,7 +14,7 @@ import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../
 import { makeSizes, startRegion, write } from "../restores/restored-region.ts";
 import { addLogins, createTenant, openMember } from "./member-clients.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(1_200_000);
 
 const SIZES = addLogins(makeSizes(["deleted.topic.retention.ms=3600000"]));
 

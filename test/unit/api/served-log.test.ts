@@ -6,7 +6,7 @@ import type { TopicView } from "../../../src/metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 
-const topic = { name: "orders", topicId: "id" } as TopicView;
+const topic = { name: "orders", topicId: "id", configs: new Map() } as unknown as TopicView;
 
 function look(open: () => Promise<string>, of?: TopicView) {
   const logger = new RecordingLogger();

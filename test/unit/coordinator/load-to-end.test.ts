@@ -17,7 +17,11 @@ test("a log that cannot be read is tried less and less often, and loaded when it
     if (!isReadable) throw new Trouble({ code: "damaged", message: "the object is damaged", retryable: true });
     return { bytes: batch, nextOffset: 1 };
   };
-  const log = { log: { logStartOffset: 0, logEndOffset: 1 }, read, sizes: { note: () => {} } } as unknown as ShardLog;
+  const log = {
+    log: { logStartOffset: 0, logEndOffset: 1, noteFailedRead: () => {} },
+    read,
+    sizes: { note: () => {} },
+  } as unknown as ShardLog;
   const replayed: number[] = [];
   const loaded = loadToEnd({
     log,

@@ -223,7 +223,15 @@ describe("fixtures of version 1", () => {
     expect([image.slot, image.hashText]).toEqual([4, FIXTURE_IMAGE_HASH]);
     expect(image.getTopic("t0")).toMatchObject({ topicId: uuid(0), partitionCount: 3, replicationFactor: 3 });
     expect(image.getTopic("t0")?.configs.get("cleanup.policy")).toBe("compact");
-    expect(image.getPartition(uuid(0), 0)).toEqual({ ownerNodeId: 1, leaderEpoch: 0, logStartOffset: 0, committedEndOffset: 2 ** 33 });
+    // Each of its two ranges has more offsets than bytes, so it counts as a gap.
+    const gaps = [0, 2 ** 32].map((start) => [start, start + 2 ** 32] as const);
+    expect(image.getPartition(uuid(0), 0)).toEqual({
+      ownerNodeId: 1,
+      leaderEpoch: 0,
+      logStartOffset: 0,
+      committedEndOffset: 2 ** 33,
+      gaps,
+    });
     expect(image.getWal("wal-1")?.committed.lsn).toBe(8);
     const manifest = decodeManifest((await store.get(manifestKey(2)))!, "manifest", tableCrc32c);
     expect([manifest.slot, manifest.chunks.length]).toEqual([2, 3]);

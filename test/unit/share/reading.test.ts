@@ -266,7 +266,7 @@ test("way 29: a right that is taken away during the wait is missed before anythi
   let mayRead = true;
   const isAllowed = (_who: unknown, operation: number, _type: number, name: string) =>
     mayRead || name !== "t" || operation !== Operation.READ;
-  Object.assign(world.api.services, { authorizer: { isEnabled: true, isAllowed } });
+  Object.assign(world.api.services, { authorizer: { isEnabled: true, isAllowed, findTenant: () => undefined } });
   const waiting = a.beginFetch(WAIT);
   await world.advance(0);
   mayRead = false;

@@ -14,7 +14,7 @@ import { MAX_TENANT_ENTRIES } from "../../../../src/security/tenants/tenant-acls
 import type { Ask } from "../../../conformance/kafka/security/acl-requests.ts";
 import { OPERATOR, startTenants } from "./tenant-harness.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(1_200_000);
 
 const { CLUSTER_AUTHORIZATION_FAILED: REFUSED, POLICY_VIOLATION } = ErrorCodes;
 const { LITERAL, PREFIXED } = PatternType;

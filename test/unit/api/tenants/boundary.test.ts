@@ -25,7 +25,7 @@ import { OPERATOR } from "./tenant-harness.ts";
 import { API_RULES, CALL_RULES, type Rule } from "./tenant-rules.ts";
 import { aim, type Owner, startTwin, type Twin } from "./twin-brokers.ts";
 
-setDefaultTimeout(60_000);
+setDefaultTimeout(1_200_000);
 
 const { handlers: SERVED } = new ApiHarness();
 

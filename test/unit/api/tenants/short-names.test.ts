@@ -83,7 +83,9 @@ test("the generator refuses a string that nobody has decided about", () => {
     return emitApiFile({ request, response: parseMessage({ ...shared, type: "response", name: "NewResponse" })! }, "");
   };
   expect(() => emit({ name: "Queue" })).toThrow("NewRequest.queue may hold a name of a tenant");
-  expect(emit({ name: "Queue", entityType: "topicName" }).match(/to(Stored|Short)Name/g)).toEqual(["toStoredName", "toShortName"]);
+  // Both messages are read and written: by a broker, and in the other direction by a link into a tenant.
+  const renamings = emit({ name: "Queue", entityType: "topicName" }).match(/to(Stored|Short)Name/g);
+  expect(renamings).toEqual(["toStoredName", "toShortName", "toStoredName", "toShortName"]);
 });
 
 describe("topics", () => {

@@ -18,6 +18,8 @@ test("a token service that is busy or down is waited for, and one that refuses t
     const { SystemClock } = await import(${toPath("base/system/system-clock.ts")});
     const { HttpStore } = await import(${toPath("objectstore/http/http-store.ts")});
     const { AzureDialect } = await import(${toPath("objectstore/azure/azure-dialect.ts")});
+    // On a busy machine, loading Azure's library would outlast the first request's time limit.
+    await import(${toPath("objectstore/azure/azure-tokens.ts")});
     const named = { account: "weir", container: "weir", prefix: "", endpoint: "${origin}" };
     const dialect = new AzureDialect(named, { kind: "managed", source: "the managed identity" });
     const store = new HttpStore(dialect, { prefix: "", clock: new SystemClock() });
