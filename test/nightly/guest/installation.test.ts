@@ -23,6 +23,8 @@ const DEB = `weir_${version}_amd64.deb`;
 const PAGE_BUCKET = "s3://BUCKET/PREFIX?region=eu-central-1";
 const DROP_INS = "/etc/systemd/system/weir.service.d";
 const CONFIG = "/etc/weir/weir.properties";
+/** With these options, kcat outlasts the pauses of an emulated machine. */
+const PATIENT = "-E -m 300 -X socket.timeout.ms=300000 -X api.version.request.timeout.ms=300000";
 
 const stack = new AsyncDisposableStack();
 afterAll(() => stack.disposeAsync(), GUEST_TEST_TIMEOUT_MS);
@@ -61,12 +63,12 @@ function setBucketAvailable(isAvailable: boolean): void {
 }
 
 async function produce(value: string): Promise<void> {
-  await type(`echo ${value} | kcat -P -b ${host}:9092 -t kept -p 0 -m 120 -X acks=all -X enable.idempotence=true`);
+  await type(`echo ${value} | kcat -P -b ${host}:9092 -t kept -p 0 ${PATIENT} -X acks=all -X enable.idempotence=true`);
   acknowledged.push(value);
 }
 
 async function expectAllRecords(): Promise<void> {
-  expect((await type(`kcat -C -b ${host}:9092 -t kept -p 0 -m 120 -e -q`)).split("\n")).toEqual([...acknowledged, ""]);
+  expect((await type(`kcat -C -b ${host}:9092 -t kept -p 0 ${PATIENT} -e -q`)).split("\n")).toEqual([...acknowledged, ""]);
 }
 
 /** `harm` gets the broker's process id. */
@@ -153,7 +155,7 @@ test("the watchdog leaves a busy broker alone, and restarts one that hangs", asy
   await produce("before-hang");
   const processId = await show("MainPID");
   expect(await show("WatchdogUSec")).toBe("1min");
-  const flood = `yes | kcat -P -b ${host}:9092 -t flood -m 120 -X acks=0 -X batch.num.messages=1 -X queue.buffering.max.messages=1000`;
+  const flood = `yes | kcat -P -b ${host}:9092 -t flood ${PATIENT} -X acks=0 -X batch.num.messages=1 -X queue.buffering.max.messages=1000`;
   expect((await guest.run(`timeout -k 5 75 sh -c '${flood}'`)).exitCode).toBe(124);
   expect(await show("MainPID")).toBe(processId);
   await expectReturnAfter(() => type(`kill -STOP ${processId}`));
@@ -218,4 +220,16 @@ test("the last release is upgraded as the page says, with an edited configuratio
   expect(readPage("upgrade.md")).toContain("`--allow-downgrades`");
   await type(upgrade.split("\n")[0]!.replace("./weir_VERSION_amd64.deb", `--allow-downgrades ./${basename(earlier)}`), "y\n");
   await expectServing(RELEASES.at(-1)!.version);
+});
+
+test("the last release's executable keeps serving under the new unit", async () => {
+  await guest.copy(join(repositoryRoot, "packaging/systemd/weir.service"), "/etc/systemd/system/weir.service");
+  const processId = await show("MainPID");
+  await type("systemctl daemon-reload; systemctl restart --no-block weir");
+  await awaitProperty("MainPID", new RegExp(`^(?!(?:0|${processId})$)`));
+  const restarted = await show("MainPID");
+  // That is longer than the watchdog's time, and than systemd's default limit for a start.
+  await type("sleep 95");
+  await expectAllRecords();
+  expect([await show("MainPID"), await show("SubState")]).toEqual([restarted, "start"]);
 });
