@@ -25,8 +25,6 @@ const DROP_INS = "/etc/systemd/system/weir.service.d";
 const CONFIG = "/etc/weir/weir.properties";
 /** With these options, kcat outlasts the pauses of an emulated machine. */
 const PATIENT = "-E -m 300 -X socket.timeout.ms=300000 -X api.version.request.timeout.ms=300000";
-/** The broker gives the record of its stop only seconds, which an emulated machine can miss. So only the upload is required. */
-const UPLOADED = /all records are in the object store(?: tookMs=|, but the stop is not recorded)/;
 
 const stack = new AsyncDisposableStack();
 afterAll(() => stack.disposeAsync(), GUEST_TEST_TIMEOUT_MS);
@@ -132,8 +130,7 @@ test("the status shows a drain and a start that wait for the bucket, and both ou
     await type("sleep 20");
     setBucketAvailable(true);
     await awaitProperty("ActiveState", /^(?:inactive|failed)$/);
-    expect(await show("Result")).not.toBe("timeout");
-    expect((await readJournal()).match(/ broker\.stopped .*/g)?.at(-1)).toMatch(UPLOADED);
+    expect(await show("Result")).toBe("success");
 
     setBucketAvailable(false);
     const started = guest.run("systemctl start weir");
@@ -186,14 +183,14 @@ test("poweroff drains while the network is there, and the broker starts by itsel
   await awaitProperty("ActiveState", /^active$/);
   expect(await type(`realpath ${pathOf(VOLUME)}`)).not.toBe(formerName);
   expect(await type(`stat -L -c '%U %a' ${pathOf(VOLUME)} ${pathOf(OTHER)}`)).toBe("weir 600\nroot 660\n");
-  expect((await readJournal("--boot -1")).match(/ broker\.stopped .*/g)?.at(-1)).toMatch(UPLOADED);
+  expect((await readJournal("--boot -1")).match(/ broker\.stopped .*/g)?.at(-1)).toContain("all records are in the object store tookMs=");
   await expectAllRecords();
 });
 
 test("a removal drains and keeps the configuration, and a purge keeps the data", async () => {
   expect(readPage("installation.md")).toMatch(/`apt-get remove weir`.*`apt-get purge weir`/);
   await type(`apt-get remove weir; test -e ${CONFIG}; ! pgrep -x weir`, "y\n");
-  expect((await readJournal()).match(/ broker\.(?:started|stopped) .*/g)?.at(-1)).toMatch(UPLOADED);
+  expect((await readJournal()).match(/ broker\.(?:started|stopped) .*/g)?.at(-1)).toContain("all records are in the object store tookMs=");
   expect(await type("find /etc/systemd/system -name weir.service")).toBe("");
   await type(`touch /var/lib/weir/data; apt-get purge weir; test ! -e /etc/weir; test -e /var/lib/weir/data`, "y\n");
 });
