@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { WITHOUT_FLUSH } from "../chaos/power-cuts/without-flush.ts";
 import { ALL_SCENARIOS } from "../sim/find-scenario.ts";
 import { MUTANTS, SIM_MUTANTS, UNIT_MUTANTS } from "./all.ts";
 import { editsOf } from "./mutant.ts";
@@ -9,7 +10,7 @@ import { editsOf } from "./mutant.ts";
 const ROOT = join(import.meta.dir, "../..");
 
 test("every planted bug has a place in the code", () => {
-  const lost = MUTANTS.flatMap((mutant) =>
+  const lost = [...MUTANTS, WITHOUT_FLUSH].flatMap((mutant) =>
     editsOf(mutant)
       .filter(({ file, find }) => readFileSync(join(ROOT, file), "utf8").split(find).length !== 2)
       .map(({ file, find }) => `${mutant.name}: ${file}: ${find}`),
