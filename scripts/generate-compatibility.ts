@@ -68,7 +68,11 @@ const evidence = `## What the tests run against
 | Amazon S3 and S3 Express | not run on the real service |
 | Google Cloud Storage, Azure Blob Storage and Alibaba Cloud OSS | not run on the real service; [emulators and stand-ins](clouds.md#what-was-tested) |
 | EBS volumes and regional disks | not run on the real service; block devices are loop devices with direct I/O |
-| Other kernels and architectures than Linux x64 | the executable can be built for linux-arm64; not run there |
+| The Debian package under systemd 252 and udev | an emulated Debian 12 with NVMe disks: installation, detaching the volume, poweroff, the OOM killer, the watchdog and removal (\`test/nightly/guest/installation.test.ts\`); other distributions and real machines are not run |
+| Power cuts | not run; tests kill processes, and the simulator tears writes |
+| Docker and Compose | not run; buildah builds the image, and its files run in Linux namespaces |
+| The Helm chart | Kubernetes' API server, controllers and scheduler, with a stand-in for the kubelet; not run on a real cluster |
+| Other kernels and architectures than Linux x64 | the build has a target for linux-arm64; not built and not run |
 `;
 
 function servedTable(handlers: readonly ApiHandler[]): string {
