@@ -57,7 +57,7 @@ export async function installServices(guest: Guest, services: readonly Service[]
     installExecutable(carrier),
     "useradd --system --user-group weir",
     "install -d -g weir -m 0750 /etc/weir",
-    `cat > /root/weir.service <<'END'\n${readFileSync(join(repositoryRoot, "packaging/systemd/weir.service"), "utf8")}END`,
+    `cat > /opt/weir.service <<'END'\n${readFileSync(join(repositoryRoot, "packaging/systemd/weir.service"), "utf8")}END`,
     ...services.flatMap((service) => [prepareDisks(service), configure(service)]),
     `systemctl enable ${unitsOf(services)}`,
     // Only what Weir writes is under test, so the installation is flushed.
@@ -136,7 +136,7 @@ ring.capacity.bytes=32MiB
 offsets.topic.num.partitions=2
 transaction.state.log.num.partitions=2
 END
-cp /root/weir.service /etc/systemd/system/weir-${name}.service
+cp /opt/weir.service /etc/systemd/system/weir-${name}.service
 mkdir /etc/systemd/system/weir-${name}.service.d
 cat > /etc/systemd/system/weir-${name}.service.d/own.conf <<END
 [Unit]
