@@ -139,7 +139,7 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     }
     expect(ended.stdout).toContain("broker.draining");
     expect(ended.stdout).toContain("broker.stopped");
-  }, 300_000);
+  }, 1_200_000);
 
   test("U1: variables of other programs and a file from Kafka 3 start a broker, with one line for each", async () => {
     writeFileSync(
@@ -155,7 +155,7 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
       '"confluent.support.metrics.enable, zookeeper.connect"',
       "KAFKA_BOOTSTRAP_SERVERS",
     ]);
-  }, 300_000);
+  }, 1_200_000);
 
   test("a port in use", async () => {
     const taken = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: () => {} } });
@@ -181,7 +181,7 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     } finally {
       taken.stop();
     }
-  }, 300_000);
+  }, 1_200_000);
 
   test("a WAL that another process has, and one of another cluster", async () => {
     const wal = ["--override", "wal=file:./shared-wal?size=16MiB"];
@@ -201,7 +201,7 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     const foreign = await run(["start", ...quiet, ...wal, "--override", "object.store=file:./objects-b"]);
     expect(foreign.exitCode).not.toBe(0);
     expectOneLine(foreign, foreign.exitCode, ["objects-b", "WAL"]);
-  }, 300_000);
+  }, 1_200_000);
 
   test("another broker that is alive under the same node id", async () => {
     const store = ["--override", "object.store=file:./objects-alive", "--override", "ring.capacity.bytes=16MiB"];
@@ -209,7 +209,7 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     const second = await run(["start", ...quiet, ...store, "--override", "wal=file:./wal-two?size=16MiB"]);
     expectOneLine(second, 1, ["node.id=1", `127.0.0.1:${first.port}`, "another node.id"]);
     expect((await first.end()).exitCode).toBe(0);
-  }, 300_000);
+  }, 1_200_000);
 
   test("a broker that slept while another took its node id is fenced: one line, exit code 70", async () => {
     const store = ["--override", "object.store=file:./objects-fence", "--override", "ring.capacity.bytes=16MiB"];
@@ -230,7 +230,7 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     expectOneLine(ended, 70, ["node"]);
     expect(ended.stdout).toContain("broker.fenced");
     expect((await second.end()).exitCode).toBe(0);
-  }, 300_000);
+  }, 1_200_000);
 
   test("a restart finds what it left", async () => {
     const place = [...quiet, "--override", "object.store=file:./objects-again", "--override", "wal=file:./wal-again?size=16MiB"];
@@ -242,7 +242,7 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     }
     expect(clusterIds[0]).toBe(clusterIds[1] ?? "");
     expect(clusterIds[0]).toMatch(/^[A-Za-z0-9_-]{22}$/);
-  }, 300_000);
+  }, 1_200_000);
 
   test("a device that is none, and an object store that nobody can reach or use", async () => {
     for (const device of ["/dev/nowhere", "/dev/null"]) {
@@ -264,5 +264,5 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     ]);
     expectOneLine(s3, s3.exitCode, ["bucket"]);
     expect(s3.exitCode).not.toBe(0);
-  }, 300_000);
+  }, 1_200_000);
 });

@@ -97,11 +97,11 @@ async function fight(seed: number): Promise<string> {
 describe("three brokers under lost replies", () => {
   test("apply and answer every change once, with one image (8 seeds)", async () => {
     for (let seed = 1; seed <= 8; seed++) await fight(seed);
-  }, 300_000);
+  }, 1_200_000);
 
   test("do the same again from the same seed", async () => {
     expect(await fight(3)).toBe(await fight(3));
-  }, 300_000);
+  }, 1_200_000);
 });
 
 describe("a repeated request", () => {

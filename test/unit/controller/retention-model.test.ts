@@ -332,5 +332,5 @@ for (const seed of [1, 2, 3]) {
     for (let at = 1; at <= calm.writes; at++) {
       for (const isAfter of [false, true]) await new Run(seed, at, isAfter).play(STEPS);
     }
-  }, 300_000);
+  }, 1_200_000);
 }

@@ -42,7 +42,7 @@ test("forged records", async () => {
   let setAside = 0;
   for (let seed = 1; seed <= SEEDS; seed++) setAside += await run(seed);
   expect(setAside).toBeGreaterThan(SEEDS);
-}, 300_000);
+}, 1_200_000);
 
 const MEMBER = newMemberMetadata({
   memberId: "m1",

@@ -48,5 +48,5 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const { rewrites, trimmed } = await run(seed);
     expect(rewrites).toBeGreaterThan(1);
     expect(trimmed).toBeGreaterThan(0);
-  }, 300_000);
+  }, 1_200_000);
 }

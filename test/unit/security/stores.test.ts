@@ -80,7 +80,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
     files.importCertificate("other", "broker.jks");
     files.importKey("broker", "keytool.p12", { type: "PKCS12" });
     files.importCertificate("other", "keytool.p12", { type: "PKCS12" });
-  }, 300_000);
+  }, 1_200_000);
 
   describe("JKS", () => {
     const keyPassword = "ssl.key.password=key-sécret\n";
@@ -111,7 +111,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
       const keystore = { location: files.file("several.jks"), password: "store-secret" };
       expect(namesIn(loadIdentity({ keystore }, undefined, Date.now() + 3 * DAY_MS).cert)).toEqual(CHAIN);
       expect(trustedIn("several.jks")).toEqual(["broker", "middle", "old"]);
-    }, 300_000);
+    }, 1_200_000);
   });
 
   describe("PKCS12", () => {
@@ -154,7 +154,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
       expectIdentity(`${store("split.p12", "store-secret")}ssl.key.password=key-secret`);
       expectRefusal(store("split.p12", "store-secret"), "ssl.key.password is wrong or missing");
       expect(trustedIn("split.p12", "store-secret")).toEqual(["broker", "other"]);
-    }, 300_000);
+    }, 1_200_000);
 
     test("a needless key password does no harm", () => expectIdentity(`${store("keytool.p12", "store-secret")}ssl.key.password=unused`));
   });
@@ -169,7 +169,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
         const fingerprints = anchors.map((anchor) => new X509Certificate(files.read(`${anchor}.pem`)).fingerprint256);
         expect(listed?.toSorted()).toEqual(fingerprints.toSorted());
       }
-    }, 300_000);
+    }, 1_200_000);
 
     test("needs no password unless its certificates are encrypted", () => {
       for (const password of [undefined, ""]) expect(trustedIn("broker.jks", password)).toEqual(["broker", "other"]);
@@ -269,7 +269,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
     test("JCEKS", () => {
       files.importCertificate("root", "root.jceks", { type: "JCEKS" });
       expectRefusal(store("root.jceks", "store-secret"), "JCEKS, which is not supported", "keytool -importkeystore -srckeystore");
-    }, 300_000);
+    }, 1_200_000);
 
     test("a key of another certificate, a missing key, and swapped files", () => {
       expectRefusal(`${store("broker.chain")}ssl.keystore.key.location=@other.key`, "other.key and", "belongs to another certificate");

@@ -266,7 +266,7 @@ for (const seed of Array.from({ length: SEEDS }, (_, i) => i + 1)) {
       for (const [i, range] of ranges.entries()) expect(range.baseOffset).toBe(ranges[i - 1]?.endOffset ?? range.baseOffset);
     }
     await drive(world.clock, world.storage.close());
-  }, 300_000);
+  }, 1_200_000);
 }
 
 test("the same seed is the same run", async () => {

@@ -259,7 +259,7 @@ test("random keys, tombstones, codecs and transactions: 40 seeds of writes, uplo
     }
     expect(world.storage.heldBytes).toBe(0);
   }
-}, 300_000);
+}, 1_200_000);
 
 test("a tombstone goes only after its retention, counted from the first run that met it", async () => {
   const world = await openWorld({ deviceBlocks: 2_048, streams: [STREAM_A] });

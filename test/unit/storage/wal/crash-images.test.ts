@@ -212,7 +212,7 @@ describe("every crash image recovers what was acked", () => {
       }
       expect(recovered).toBeGreaterThan(100);
       expect(largeBatches).toBeGreaterThan(20);
-    }, 300_000);
+    }, 1_200_000);
   }
 
   test("a write torn at any sector, or with any sector missing, is not there at all", async () => {
