@@ -5,6 +5,9 @@
  *
  * The linker is zig's, through cargo-zigbuild, both from PyPI and kept in build/toolchain: it links against an old glibc, whatever this
  * machine has, and for either architecture. Where Python or PyPI cannot be had, plain cargo builds for this machine alone, with a notice.
+ *
+ * Rust's standard library for another architecture fits only the compiler that built it. If the installed Rust lacks it, micromamba gets both
+ * from conda-forge, also into build/toolchain. Without micromamba, rustup adds the library to the installed Rust.
  */
 import { copyFileSync, existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
@@ -19,8 +22,10 @@ const triples: Readonly<Record<string, string>> = {
 /** Older than the promise (check-glibc.ts), and new enough for every call the addon makes (statx, pwritev2). */
 const linkedGlibc = "2.28";
 const zigPackages = ["ziglang==0.17.1", "cargo-zigbuild==0.24.0"];
+const condaRustVersion = "1.94.0";
 /** Without links, because cargo compiles everything again when the linker's path changes. */
-const zigHome = join(existsSync("build/toolchain") ? realpathSync("build/toolchain") : resolve("build/toolchain"), "zig");
+const toolchainHome = existsSync("build/toolchain") ? realpathSync("build/toolchain") : resolve("build/toolchain");
+const zigHome = join(toolchainHome, "zig");
 const zigBinary = join(zigHome, "ziglang", "zig");
 const zigbuildBinary = join(zigHome, "bin", "cargo-zigbuild");
 /** Written after zig's packages are in place; names their versions. */
@@ -61,22 +66,38 @@ function installZig(): boolean {
   return tryCapture(join(environment, "bin", "python"), pip) !== undefined && present();
 }
 
-/** Standard libraries for other architectures are a download of rustup's. */
-function ensureRustTarget(triple: string): void {
+/** Answers the folder of a Rust that can build for `triple`, or undefined if the installed one can. */
+function ensureRust(triple: string): string | undefined {
   const library = tryCapture("rustc", ["--print", "target-libdir", "--target", triple]);
-  if (library !== undefined && existsSync(library)) return;
-  const added = tryCapture("rustup", ["target", "add", triple]);
-  if (added === undefined) throw new ScriptFailure(`Rust has no standard library for ${triple}; run "rustup target add ${triple}"`);
+  if (library !== undefined && existsSync(library)) return undefined;
+  const home = join(toolchainHome, `rust-${condaRustVersion}`);
+  if (existsSync(join(home, "complete"))) return home;
+  if (tryCapture("micromamba", ["--version"]) !== undefined) return installCondaRust(home);
+  if (tryCapture("rustup", ["target", "add", triple]) !== undefined) return undefined;
+  throw new ScriptFailure(`Rust has no standard library for ${triple}; run "rustup target add ${triple}", or install micromamba`);
 }
 
-function build(triple: string, withZig: boolean): void {
+/** The packages' dependencies are left out. They are a C compiler and its libraries, which this machine has. */
+function installCondaRust(home: string): string {
+  console.error(`weir: getting Rust ${condaRustVersion} from conda-forge (once)`);
+  rmSync(home, { recursive: true, force: true });
+  const packages = ["rust", ...Object.values(triples).map((triple) => `rust-std-${triple}`)].map((name) => `${name}=${condaRustVersion}`);
+  const options = ["--yes", "--quiet", "--no-deps", "--prefix", home, "--override-channels", "--channel", "conda-forge"];
+  mustRun("micromamba", ["create", ...options, ...packages], { purpose: "getting Rust for another architecture" });
+  writeFileSync(join(home, "complete"), "");
+  return home;
+}
+
+function build(triple: string, withZig: boolean, rustHome: string | undefined): void {
+  const homes = [...(withZig ? [zigHome] : []), ...(rustHome === undefined ? [] : [rustHome])];
   const command = withZig ? ["zigbuild", "--target", `${triple}.${linkedGlibc}`] : ["build", "--target", triple];
   const options = ["--release", "--workspace", "--locked", "--manifest-path", "native/Cargo.toml", "--target-dir", "native/target"];
   mustRun("cargo", [...command, ...options], {
     purpose: "building the native addons",
     environment: {
       CARGO_BUILD_JOBS: process.env.CARGO_BUILD_JOBS ?? "2",
-      ...(withZig ? { CARGO_ZIGBUILD_ZIG_PATH: zigBinary, PATH: [join(zigHome, "bin"), process.env.PATH].join(delimiter) } : {}),
+      PATH: [...homes.map((home) => join(home, "bin")), process.env.PATH].join(delimiter),
+      ...(withZig ? { CARGO_ZIGBUILD_ZIG_PATH: zigBinary } : {}),
     },
   });
 }
@@ -99,8 +120,7 @@ await runMain(() => {
     if (triple !== triples[host]) throw new ScriptFailure(`${why}; without it the addon is built for ${host} alone`);
     console.error(`weir: ${why}; building with plain cargo for this machine's glibc`);
   }
-  ensureRustTarget(triple);
-  build(triple, withZig);
+  build(triple, withZig, ensureRust(triple));
   mkdirSync(outputFolder, { recursive: true });
   for (const [name, library] of Object.entries(libraries)) {
     const [built, output] = [`native/target/${triple}/release/${library}`, `${outputFolder}/${name}`];

@@ -7,11 +7,13 @@
  * The source maps are inside the executable; the copies that Bun writes beside it stay in build/executable/.
  */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { ensureBunRuntime } from "./lib/bun-runtime.ts";
 import { bundlePages } from "./lib/bundle-pages.ts";
 import { readCommit } from "./lib/commit.ts";
 import { localBinary, mustRun, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
 
-const targets: Readonly<Record<string, string>> = { "linux-x64": "bun-linux-x64", "linux-arm64": "bun-linux-arm64" };
+/** The npm package with Bun's runtime for each. */
+const targets: Readonly<Record<string, string>> = { "linux-x64": "@oven/bun-linux-x64", "linux-arm64": "@oven/bun-linux-aarch64" };
 
 /**
  * `--bytecode` alone would emit CommonJS, in which `import.meta.url` is the path at build time; the two autoload flags keep a `.env` or
@@ -33,17 +35,19 @@ const flags = [
 /** The first one is the program. The second one is its job thread. */
 const entryPoints = ["src/main.ts", "src/broker/jobs/thread-main.ts"];
 
-function readTarget(args: readonly string[]): string | undefined {
-  if (args.length === 0) return undefined;
-  const [flag, target] = args;
-  if (flag !== "--target" || target === undefined || args.length > 2 || targets[target] === undefined) {
+function readTargetFlags(args: readonly string[]): readonly string[] {
+  if (args.length === 0) return [];
+  const [flag, target = ""] = args;
+  const runtime = targets[target];
+  if (flag !== "--target" || args.length > 2 || runtime === undefined) {
     throw new ScriptFailure(`usage: npm run build [-- --target ${Object.keys(targets).join("|")}]`);
   }
-  return targets[target];
+  const isHost = target === `linux-${process.arch}`;
+  return [`--target=bun-${target}`, ...(isHost ? [] : [`--compile-executable-path=${ensureBunRuntime(runtime)}`])];
 }
 
 await runMain(async () => {
-  const target = readTarget(process.argv.slice(2));
+  const targetFlags = readTargetFlags(process.argv.slice(2));
   for (const input of ["src/main.ts", "build/native/weir.bin", "build/native/parquet.bin"]) {
     if (!existsSync(input)) throw new ScriptFailure(`${input} is missing; it is part of dist/weir`);
   }
@@ -52,7 +56,6 @@ await runMain(async () => {
   mkdirSync("dist", { recursive: true });
   rmSync("build/executable", { recursive: true, force: true });
   mkdirSync("build/executable", { recursive: true });
-  const targetFlags = target === undefined ? [] : [`--target=${target}`];
   const commit = `--define=BUILD_COMMIT=${JSON.stringify(await readCommit(repositoryRoot))}`;
   mustRun(localBinary("bun"), ["build", ...flags, commit, ...targetFlags, ...entryPoints, "--outfile", "build/executable/weir"], {
     purpose: "building dist/weir",
