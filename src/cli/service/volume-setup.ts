@@ -28,7 +28,7 @@ export interface SetupWorld extends WalCommandWorld {
 
 interface Step {
   readonly text: string;
-  /** Absent: it is done already. */
+  /** Absent: it is done already, or by another step. */
   readonly act?: () => unknown;
 }
 
@@ -50,10 +50,13 @@ export async function setUpVolumes({ devices: named, force, dryRun }: SetupArgum
   if (!/^LoadState=loaded$/m.test(state) || (await world.run(["id", user])).exitCode !== 0) {
     throw mistake("setup-no-service", `${SERVICE.unit} or its user is not installed`, "install the package first");
   }
+  // udev may still be reading a volume that was just attached or formatted. A queue that is stuck on another device is no reason to stop.
+  await world.run(["udevadm", "settle", "--timeout=30"]);
   const steps: Step[] = [];
   const units: string[] = [];
+  const namesByNode = new Map<string, string>();
   for (const device of devices) {
-    steps.push(await planFormat(device, force, world));
+    steps.push(await planFormat(device, force, namesByNode, world));
     units.push(await mustRun(world, ["systemd-escape", "--path", "--suffix=device", device]));
   }
   const commands = [
@@ -63,6 +66,7 @@ export async function setUpVolumes({ devices: named, force, dryRun }: SetupArgum
     ...(/^UnitFileState=enabled$/m.test(state) ? [["systemctl", "reenable", SERVICE.unit]] : []),
     ["systemctl", "daemon-reload"],
   ];
+  steps.push(...planLosses(devices, world));
   steps.push(planFile(RULE_PATH, renderRules(devices, user), world), planFile(DROP_IN_PATH, renderDropIn(devices, units), world));
   const isChanging = steps.some(({ act }) => act !== undefined);
   steps.push(...commands.map((command) => ({ text: `run ${command.join(" ")}`, act: () => mustRun(world, command) })));
@@ -74,7 +78,8 @@ export async function setUpVolumes({ devices: named, force, dryRun }: SetupArgum
   }
   for (const { act } of steps) await act?.();
   for (const device of devices) await checkOwner(device, user, world);
-  world.print(`Done. The setting for ${SERVICE.configFile} is wal=block:${devices.join(",")}`);
+  const brokers = devices.length > 1 ? ` with brokers=${devices.length}` : "";
+  world.print(`Done. The setting for ${SERVICE.configFile} is wal=block:${devices.join(",")}${brokers}`);
   return 0;
 }
 
@@ -85,7 +90,8 @@ async function mustRun(world: SetupWorld, command: readonly string[]): Promise<s
   throw nonRetryable("setup-failed", message, "the command needs a running systemd and udev, and can be repeated");
 }
 
-async function planFormat(device: string, force: boolean, world: SetupWorld): Promise<Step> {
+/** `namesByNode` has the devices that were planned before, by their names from the kernel. It gets this one too. */
+async function planFormat(device: string, force: boolean, namesByNode: Map<string, string>, world: SetupWorld): Promise<Step> {
   await world.awaitDevice(device);
   const inspection = inspectPresent(device, world);
   if (inspection.kind !== "block")
@@ -93,15 +99,22 @@ async function planFormat(device: string, force: boolean, world: SetupWorld): Pr
   const properties = await mustRun(world, ["udevadm", "info", "--query=property", `--name=${device}`]);
   const getProperty = (name: string): string | undefined => new RegExp(`^${name}=(.+)$`, "m").exec(properties)?.[1];
   refusePassingName(device, getProperty("DEVLINKS")?.split(" ") ?? []);
+  const first = namesByNode.getOrInsert(getProperty("DEVNAME") ?? device, device);
+  if (first !== device) throw mistake("setup-same-volume", `${first} and ${device} are the same volume`, "name each volume once");
   if (inspection.usedBy.length > 0) await refuseUsed(device, inspection, world, "formats");
+  // udev knows more kinds of content, and also looks at the end of the device.
+  const isUnknown = ["", "data", "weir"].includes(inspection.content);
+  const content = isUnknown ? (getProperty("ID_FS_TYPE") ?? getProperty("ID_PART_TABLE_TYPE")) : inspection.content;
   const header = await tryReadWal(device, inspection, world);
+  // A partition table or a RAID leaves one copy of a former WAL's header intact. A broker would write over their data.
+  if (header !== undefined && content !== undefined) {
+    const remedy = `name another device; if only the WAL is needed, remove the other signature with \`wipefs --all ${device}\``;
+    throw mistake("wal-device-not-blank", `${device} has the header of a WAL, but it also holds ${content}`, remedy);
+  }
   if (header !== undefined) {
     const owner = header.claimedBy === undefined ? "" : ` of cluster ${header.claimedBy.clusterId} node ${header.claimedBy.nodeId}`;
     return { text: `keep the WAL ${header.walId}${owner} on ${device}` };
   }
-  // udev knows more kinds of content, and also looks at the end of the device.
-  const isUnknown = inspection.content === "" || inspection.content === "data";
-  const content = isUnknown ? (getProperty("ID_FS_TYPE") ?? getProperty("ID_PART_TABLE_TYPE")) : inspection.content;
   if (content !== undefined) {
     const remedy = "name another device, or destroy its data with `weir wal format --force` first";
     throw mistake("wal-device-not-blank", `${device} is not blank: it holds ${content}`, remedy);
@@ -118,6 +131,13 @@ function refusePassingName(device: string, links: readonly string[]): void {
   const byId = lasting.filter((link) => link.startsWith("/dev/disk/by-id/"));
   const remedy = lasting.length === 0 ? "give the volume a serial number" : `use ${(byId.length > 0 ? byId : lasting).sort().join(" or ")}`;
   throw mistake("setup-unstable-name", `${device} is not a lasting name from udev, so it may be another volume after a reboot`, remedy);
+}
+
+/** A run replaces the volumes of the run before it. Whoever meant to add one would learn that only at the next start. */
+function planLosses(devices: readonly string[], world: SetupWorld): readonly Step[] {
+  const former = [...(world.readFile(RULE_PATH) ?? "").matchAll(/SYMLINK=="([^"]+)"/g)].map(([, link]) => `/dev/${link}`);
+  const lost = former.filter((device) => !devices.includes(device));
+  return lost.map((device) => ({ text: `TAKE ${device} from the service; if a broker still needs it, name it in this command too` }));
 }
 
 function planFile(path: string, text: string, world: SetupWorld): Step {

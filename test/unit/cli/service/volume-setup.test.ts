@@ -105,6 +105,34 @@ test.each([
   await machine.expectUnchanged();
 });
 
+test.each([
+  ["a partition table", { content: "partition table" }],
+  ["what only udev recognizes", { content: "weir", udev: `DEVLINKS=${ONE}\nID_FS_TYPE=linux_raid_member` }],
+])("a former WAL under %s is not given to the service, also with --force", async (_, state) => {
+  const machine = new Machine();
+  await machine.setUp();
+  machine.files.clear();
+  Object.assign(machine.one, state);
+  expect(await machine.setUp({ force: true })).toMatch(/^wal-device-not-blank: .*wipefs/);
+  expect(machine.files.size).toBe(0);
+});
+
+test("two names of one volume are rejected", async () => {
+  const machine = new Machine();
+  for (const volume of [machine.one, machine.two]) volume.udev += "\nDEVNAME=/dev/nvme1n1";
+  expect(await machine.setUp({ devices: [ONE, TWO] })).toStartWith("setup-same-volume");
+  await machine.expectUnchanged();
+});
+
+test("the steps name a volume that the service loses, and none that it keeps", async () => {
+  const machine = new Machine();
+  await machine.setUp();
+  await machine.setUp({ devices: [ONE, TWO], dryRun: true });
+  expect(machine.printed.join("\n")).not.toContain("TAKE");
+  await machine.setUp({ devices: [TWO], dryRun: true });
+  expect(machine.printed.join("\n")).toContain(`TAKE ${ONE} from the service`);
+});
+
 test("--force formats unknown data, and says so first", async () => {
   const machine = new Machine();
   machine.one.content = "data";
@@ -123,6 +151,7 @@ test("the loss of one of several volumes does not stop the unit", async () => {
   const machine = new Machine();
   expect(await machine.setUp({ devices: [ONE, TWO] })).toBe(0);
   expect(machine.files.get(DROP_IN_PATH)).not.toMatch(/BindsTo|DeviceAllow=\n/);
+  expect(machine.printed.at(-1)).toEndWith(`wal=block:${ONE},${TWO} with brokers=2`);
 });
 
 test("a drop-in that was there is kept as a copy, and an enabled unit is linked to its volume", async () => {
