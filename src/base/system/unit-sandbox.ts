@@ -17,14 +17,16 @@ export function explainSandbox(errno: string | undefined, path: string, unit = f
   // Wrong permissions are the usual cause of EACCES, unless the unit is known to be ours.
   if (unit === undefined || (errno === "EACCES" && unit === OTHER_UNIT)) return undefined;
   const edit = `with \`systemctl edit ${unit}\``;
+  // A unit splits a list at spaces, and replaces what follows a percent sign.
+  const word = (/[\s"'\\]/.test(path) ? JSON.stringify(path) : path).replaceAll("%", "%%");
   if (path.startsWith("/dev/")) {
     if (errno === "EPERM")
-      return `the systemd unit may not allow this device: run \`weir wal setup\`, or add DeviceAllow=${path} rw ${edit}`;
+      return `the systemd unit may not allow this device: run \`weir wal setup\`, or add DeviceAllow=${word} rw ${edit}`;
     return errno === "EACCES" ? "give the device to the user of the systemd unit with `weir wal setup`" : undefined;
   }
   if (errno === "EACCES" && HOMES.test(path)) {
-    return `the systemd unit may hide home folders: use another folder, or add ProtectHome=tmpfs and BindPaths=${path} ${edit}`;
+    return `the systemd unit may hide home folders: use another folder, or add ProtectHome=tmpfs and BindPaths=${word} ${edit}`;
   }
   if (errno !== "EROFS") return undefined;
-  return `the systemd unit makes other folders than its own read-only: create the folder and add ReadWritePaths=${path} ${edit}, or check its mount if the unit has that line`;
+  return `the systemd unit makes other folders than its own read-only: create the folder and add ReadWritePaths=${word} ${edit}, or check its mount if the unit has that line`;
 }

@@ -3,6 +3,7 @@ import { explainSandbox } from "../../../../src/base/system/unit-sandbox.ts";
 
 test.each([
   ["EROFS", "/data/weir", "ReadWritePaths=/data/weir with `systemctl edit weir`"],
+  ["EROFS", "/my data/50%", 'ReadWritePaths="/my data/50%%" with'],
   ["EACCES", "/home", "ProtectHome=tmpfs"],
   ["EPERM", "/dev/xvdf", "DeviceAllow=/dev/xvdf rw"],
   ["EACCES", "/dev/xvdf", "weir wal setup"],
