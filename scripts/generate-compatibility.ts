@@ -64,15 +64,8 @@ const evidence = `## What the tests run against
 | Share groups and streams groups | about 300 requests, valid and invalid; every field compared with recorded responses of Apache Kafka 4.4 (\`test/conformance/kafka/queue-answers.test.ts\`) |
 | Clients of the schema registry | Python, JavaScript and Go read each other's records on three brokers (\`test/nightly/registry/registry-clients.test.ts\`); Confluent's Java client 7.5.3 (\`test/long/registry/registry-java.test.ts\`); see [clients.md](clients.md#schema-registry) |
 | Apache Kafka 4.4.0 | the raw-connection tests of \`test/conformance/\` also pass against it (\`CONFORMANCE_PORT\`), except those that concern only Weir |
-| S3 servers minio and versitygw | real servers on loopback |
-| Amazon S3 and S3 Express | not run on the real service |
-| Google Cloud Storage, Azure Blob Storage and Alibaba Cloud OSS | not run on the real service; [emulators and stand-ins](clouds.md#what-was-tested) |
-| EBS volumes and regional disks | not run on the real service; block devices are loop devices with direct I/O |
-| The Debian package under systemd 252 and udev | an emulated Debian 12 with NVMe disks: installation, detaching the volume, poweroff, the OOM killer, the watchdog and removal (\`test/nightly/guest/installation.test.ts\`); other distributions and real machines are not run |
-| Power cuts | not run; tests kill processes, and the simulator tears writes |
-| Docker and Compose | not run; buildah builds the image, and its files run in Linux namespaces |
-| The Helm chart | Kubernetes' API server, controllers and scheduler, with a stand-in for the kubelet; not run on a real cluster |
-| Other kernels and architectures than Linux x64 | the build has a target for linux-arm64; not built and not run |
+
+[What has run where](what-was-tested.md) covers machines, containers, object stores and clouds.
 `;
 
 function servedTable(handlers: readonly ApiHandler[]): string {

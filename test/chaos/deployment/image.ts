@@ -11,13 +11,17 @@ import { whyNoHosts } from "../hosts/hosts.ts";
 export const DOCKER_FOLDER = join(repositoryRoot, "packaging", "docker");
 const CACHE = join(repositoryRoot, "build", "image");
 
-/** The arguments are a working folder and the place for the image's files. It prints the image's description. */
-const BUILD = `
-  base=$1/base
+/** Fills the folder `$base` with the stand-in for `debian:12-slim`. It runs in a checkout, on Debian 12. */
+export const MAKE_BASE_TREE = `
   mkdir -p $base/tmp
   programs=$(for name in sh bash sleep ldd grep mkdir dirname cp chmod ln; do echo /bin/$name; done; echo /lib/*-linux-gnu/libgssapi_krb5.so.2)
   libraries=$(ldd $programs dist/weir 2> /dev/null | grep -o '/[^ ]*\\.so[^ :]*' | sort -u)
-  cp -L --parents $programs $libraries /lib/*-linux-gnu/{libnss_dns,libnss_files,libresolv}.so.2 $base
+  cp -L --parents $programs $libraries /lib/*-linux-gnu/{libnss_dns,libnss_files,libresolv}.so.2 $base`;
+
+/** The arguments are a working folder and the place for the image's files. It prints the image's description. */
+const BUILD = `
+  base=$1/base
+  ${MAKE_BASE_TREE}
   buildah="buildah --root $1/storage --runroot $1/run --storage-driver vfs"
   container=$($buildah from scratch)
   $buildah add --quiet $container $base / >&2

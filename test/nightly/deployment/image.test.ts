@@ -1,12 +1,15 @@
-// Watches: packaging/docker test/chaos/deployment test/support/testcontainers docs/testing-with-weir.md docs/installation.md
-/** The container image and the compose files. `../chaos/deployment/container.ts` stands in for a container engine. */
+// Watches: packaging/docker test/chaos/deployment test/support/testcontainers docs/testing-with-weir.md
+/**
+ * The container image with certificates, devices and Testcontainers. `chaos/deployment/container.ts` stands in for a container engine.
+ * `nightly/guest/docker.test.ts` runs the manual's commands and the compose files under Docker.
+ */
 import { describe, expect } from "bun:test";
-import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { version } from "../../../package.json";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { type ContainerOptions, createContainer } from "../../chaos/deployment/container.ts";
-import { buildImage, DOCKER_FOLDER, whyNoImage } from "../../chaos/deployment/image.ts";
+import { buildImage, whyNoImage } from "../../chaos/deployment/image.ts";
 import { publishNames } from "../../chaos/deployment/names.ts";
 import type { Host } from "../../chaos/hosts/host.ts";
 import { Hosts } from "../../chaos/hosts/hosts.ts";
@@ -15,7 +18,7 @@ import { startService } from "../../chaos/hosts/service.ts";
 import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../../support/loop-device.ts";
 import { DockerEngine } from "../../support/testcontainers/docker-engine.ts";
 import { RECIPES, runRecipe } from "../../support/testcontainers/recipes.ts";
-import { mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
+import { mustRunTool, testIf } from "../../support/tools.ts";
 import { weirExecutable } from "../../support/weir-process.ts";
 
 const TIMEOUT_MS = 280_000;
@@ -172,79 +175,4 @@ describe("the manual", () => {
       whyNot ?? recipe.missing,
     );
   }
-
-  testOnHosts("the docker run command serves clients and the console on the published ports", async (hosts) => {
-    const page = readFileSync(join(repositoryRoot, "docs", "installation.md"), "utf8");
-    const command = /^docker run .*/m.exec(page.replaceAll("\\\n", ""))?.[0] ?? "";
-    const host = await hosts.add();
-    const published = [...command.matchAll(/ -p (\S+):(\d+)/g)].map(([, outside, port]) => `${outside}=${host.address}:${port}`);
-    await startService(hosts.clients, RELAY, published);
-    const environment = Object.fromEntries([...command.matchAll(/ -e (\w+)=(\S+)/g)].map((match) => match.slice(1)));
-    await host.start({ executable: createContainer(host, image, { environment }) });
-    await hosts.weir(["produce", "greetings", "--bootstrap-server", "127.0.0.1:9092"], "one\n");
-    expect((await runContainer(host, { args: ["topic", "list"] })).stdout).toContain("greetings");
-    expect((await hosts.clients.run(["curl", "-fsS", "--noproxy", "*", "http://127.0.0.1:8080/api/v1/topics"])).stdout).toContain(
-      "greetings",
-    );
-  });
-});
-
-interface Service {
-  readonly build?: { readonly context: string; readonly dockerfile: string };
-  readonly command?: readonly string[];
-  readonly environment: Readonly<Record<string, string>>;
-  readonly ports?: readonly string[];
-}
-
-/** Starts the brokers of the file. The hosts' bucket answers at the name and port of the S3 server. The clients' machine has the published ports. */
-async function composeUp(hosts: Hosts, file: string): Promise<Host[]> {
-  const { services } = Bun.YAML.parse(readFileSync(join(DOCKER_FOLDER, file), "utf8")) as { services: Record<string, Service> };
-  const { s3, ...brokers } = services;
-  const { machine, endpoint } = hosts.bucket;
-  await startService(machine, RELAY, [`${machine.address}${s3?.command?.[1]}=${new URL(endpoint).host}`]);
-  const placed = await Promise.all(Object.entries(brokers).map(async ([name, service]) => ({ name, service, host: await hosts.add() })));
-  const names = new Map([["s3", machine.address], ...placed.map(({ name, host }) => [name, host.address] as const)]);
-  publishNames([hosts.clients, ...hosts.present], names);
-  const published = placed.flatMap(
-    ({ service, host }) => service.ports?.map((ports) => ports.replace(/:(\d+)$/, `=${host.address}:$1`)) ?? [],
-  );
-  await startService(hosts.clients, RELAY, published);
-  const start = async ({ service: { build, environment, command }, host }: (typeof placed)[number]): Promise<Host> => {
-    expect(existsSync(join(DOCKER_FOLDER, build?.context ?? "", build?.dockerfile ?? "none"))).toBe(true);
-    expect(environment).toMatchObject({
-      AWS_ACCESS_KEY_ID: s3?.environment.ROOT_ACCESS_KEY,
-      AWS_SECRET_ACCESS_KEY: s3?.environment.ROOT_SECRET_KEY,
-    });
-    await host.start({ executable: createContainer(host, image, { environment, args: command }) });
-    return host;
-  };
-  return await Promise.all(placed.map(start));
-}
-
-describe("the compose files", () => {
-  testOnHosts("one broker serves the published port and other containers", async (hosts) => {
-    await composeUp(hosts, "docker-compose.yaml");
-    await hosts.weir(["produce", "greetings", "--bootstrap-server", "127.0.0.1:9092"], "one\n");
-    expect(await hosts.weir(["consume", "greetings", ...READ_ALL, "--bootstrap-server", "weir:9094"])).toBe("one\n");
-  });
-
-  testOnHosts("three brokers form a cluster that keeps its records when one is stopped", async (hosts) => {
-    const [, , third] = await composeUp(hosts, "docker-compose.cluster.yaml");
-    const outside = ["--bootstrap-server", "127.0.0.1:9092"];
-    const countBrokers = async (): Promise<number> =>
-      (await hosts.weir(["cluster", "brokers", ...outside])).match(/ zone-. /g)?.length ?? 0;
-    await waitUntil("three brokers are listed", async () => (await countBrokers()) === 3);
-    for (const server of ["weir-1:9094", "weir-2:9094", "weir-3:9094"]) {
-      const list = () => hosts.weir(["cluster", "brokers", "--bootstrap-server", server]);
-      await waitUntil(`${server} reaches the others`, async () => (await list()).match(/ serving /g)?.length === 3);
-    }
-    const lines = Array.from({ length: 60 }, (_, index) => `${index}`);
-    await hosts.weir(["produce", "orders", "--key-separator", ":", ...outside], lines.map((line) => `${line}:${line}\n`).join(""));
-    const read = async (...place: string[]) =>
-      (await hosts.weir(["consume", "orders", ...READ_ALL, ...place])).trimEnd().split("\n").sort();
-    expect(await read("--bootstrap-server", "weir-2:9094")).toEqual(lines.toSorted());
-    expect(await third?.stop()).toBe(0);
-    await waitUntil("two brokers are listed", async () => (await countBrokers()) === 2);
-    expect(await read(...outside)).toEqual(lines.toSorted());
-  });
 });

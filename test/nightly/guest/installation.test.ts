@@ -4,7 +4,6 @@
  * the one before has ended. The machine has the page's address and volume, so only the bucket's URL is replaced.
  */
 import { afterAll, expect } from "bun:test";
-import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { version } from "../../../package.json";
 import { RELEASES } from "../../../src/cluster/releases.ts";
@@ -12,6 +11,7 @@ import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { FakeS3, refusal } from "../../support/fake-s3.ts";
 import { GUEST_TEST_TIMEOUT_MS, Guest, type GuestDisk, guestMissing, hasGuest, SERVER_ADDRESS } from "../../support/guest/guest.ts";
 import { findLastRelease, makePackage } from "../../support/guest/packages.ts";
+import { findBlock, listBlocks, PATIENT, readPage } from "../../support/guest/pages.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { repositoryRoot, testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
@@ -23,8 +23,6 @@ const DEB = `weir_${version}_amd64.deb`;
 const PAGE_BUCKET = "s3://BUCKET/PREFIX?region=eu-central-1";
 const DROP_INS = "/etc/systemd/system/weir.service.d";
 const CONFIG = "/etc/weir/weir.properties";
-/** With these options, kcat outlasts the pauses of an emulated machine. */
-const PATIENT = "-E -m 300 -X socket.timeout.ms=300000 -X api.version.request.timeout.ms=300000";
 
 const stack = new AsyncDisposableStack();
 afterAll(() => stack.disposeAsync(), GUEST_TEST_TIMEOUT_MS);
@@ -44,10 +42,6 @@ const test = (title: string, body: () => Promise<void>): void =>
     GUEST_TEST_TIMEOUT_MS,
   );
 
-const readPage = (name: string): string => readFileSync(join(repositoryRoot, "docs", name), "utf8");
-const listBlocks = (page: string) =>
-  [...readPage(page).matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, kind, text = ""]) => ({ kind, text }));
-const findBlock = (page: string, word: string): string => listBlocks(page).find(({ text }) => text.includes(word))!.text;
 const getStoreUrl = (prefix: string): string =>
   `s3://bucket/${prefix}?region=eu-central-1&endpoint=http://${SERVER_ADDRESS}:${new URL(bucket.endpoint).port}&pathStyle=true`;
 

@@ -1,0 +1,130 @@
+// Watches: packaging/docker src/config/memory-limit.ts src/native/addon-file.ts
+/** The image and the compose files under Docker's engine. The tests share one machine, and the first one builds the image. */
+import { afterAll, expect } from "bun:test";
+import { waitUntil } from "../../chaos/cluster/stage.ts";
+import { createDockerGuest, dockerProgramsMissing, hasDockerPrograms } from "../../support/guest/docker.ts";
+import { GUEST_TEST_TIMEOUT_MS, type Guest, guestMissing, hasGuest } from "../../support/guest/guest.ts";
+import { findBlock, PATIENT, readPage } from "../../support/guest/pages.ts";
+import { testIf } from "../../support/tools.ts";
+import { hasWeir, weirMissing } from "../../support/weir-process.ts";
+
+/** The host has run it, and the guest has its result. */
+const BUILD = "npm run build && ";
+const DRAINED = / broker\.stopped .*all records are in the object store/;
+
+let guest: Guest;
+afterAll(() => guest?.[Symbol.asyncDispose](), GUEST_TEST_TIMEOUT_MS);
+
+/** Removes the test's containers and volumes, and shows their logs after a failure. */
+function test(title: string, body: () => Promise<void>): void {
+  const run = async (): Promise<void> => {
+    try {
+      await body();
+    } catch (error) {
+      console.error((await guest?.run("for id in $(docker ps -aq); do echo == $id; docker logs --tail 30 $id 2>&1; done"))?.stdout);
+      throw error;
+    } finally {
+      await guest?.run("docker ps -aq | xargs -r docker rm --force; docker volume prune --force");
+    }
+  };
+  const missing = !hasGuest ? guestMissing : !hasWeir ? weirMissing : dockerProgramsMissing;
+  testIf(hasGuest && hasWeir && hasDockerPrograms, missing)(title, run, GUEST_TEST_TIMEOUT_MS);
+}
+
+const type = (commands: string): Promise<string> => guest.mustRun(`set -e -o pipefail; cd /srv\n${commands}`);
+const readLog = (container: string): Promise<string> => type(`docker logs ${container} 2>&1`);
+const awaitTrue = (what: string, command: string): Promise<number> =>
+  waitUntil(what, async () => (await guest.run(command)).exitCode === 0, { limitMs: 900_000, everyMs: 10_000 });
+const awaitStarts = (container: string, count = 1): Promise<number> =>
+  awaitTrue(`${container} has started`, `[ $(docker logs ${container} 2>&1 | grep -c ' broker.started ') -ge ${count} ]`);
+const produce = (lines: string, options = ""): Promise<string> =>
+  type(`${lines} | kcat -P -b 127.0.0.1:9092 -t kept ${PATIENT} -X acks=all -X enable.idempotence=true ${options}`);
+const consume = (rest = ""): Promise<string> => type(`kcat -C -b 127.0.0.1:9092 -t kept ${PATIENT} -e -q ${rest}`);
+
+async function expectDrained(container: string): Promise<void> {
+  expect(await type(`docker inspect --format '{{.State.Status}} {{.State.ExitCode}}' ${container}`)).toBe("exited 0\n");
+  expect((await readLog(container)).match(/ broker\.(?:started|stopped) .*/g)?.at(-1)).toMatch(DRAINED);
+}
+
+test("the README's commands build the image and serve a client, and Ctrl-C drains the broker", async () => {
+  guest = await createDockerGuest();
+  const [build = "", run = ""] = findBlock("../README.md", "docker run").split("\n");
+  await type(build.replace(BUILD, ""));
+  const foreground = guest.run(`echo $$ > /run/client.pid; exec ${run}`, { timeoutMs: GUEST_TEST_TIMEOUT_MS });
+  await awaitTrue("a container runs", "docker ps -q | grep .");
+  const container = (await type("docker ps -q")).trim();
+  await awaitStarts(container);
+  await produce("echo one");
+  expect(await consume()).toBe("one\n");
+  await type("kill -INT $(cat /run/client.pid)");
+  expect((await foreground).exitCode).toBe(0);
+  await expectDrained(container);
+});
+
+test("the installation page's container drains at docker stop, and its volume outlives a stop and a kill", async () => {
+  const commands = findBlock("installation.md", "docker run").replace(BUILD, "").replaceAll("\\\n", "");
+  const run = /^docker run .*/m.exec(commands)![0];
+  await type(commands);
+  await produce("echo stopped");
+  expect(await type("curl -fsS 127.0.0.1:8080/api/v1/topics")).toContain("kept");
+  await type(`${/`(docker stop -t \d+)`/.exec(readPage("installation.md"))![1]} weir`);
+  await expectDrained("weir");
+
+  await type("docker start weir");
+  await awaitStarts("weir", 2);
+  await produce("echo killed");
+  // The next container has another host name.
+  await type(`docker rm --force weir; ${run}`);
+  await awaitStarts("weir");
+  expect(await consume()).toBe("stopped\nkilled\n");
+});
+
+test("with a read-only root, 512 MiB and one CPU, the broker takes more records than its memory holds", async () => {
+  const limits = "--read-only --cap-drop ALL --memory 512m --memory-swap 512m --cpus 1";
+  const run = /^docker run (.*)/m.exec(findBlock("../README.md", "docker run"))![1];
+  await type(`docker run --detach --name small ${limits} ${run}`);
+  await awaitStarts("small");
+  await produce("(yes $(head -c 100000 /dev/zero | tr '\\0' x) || true) | head -n 6000", "-X message.timeout.ms=0");
+  expect(await consume("-f '%S\\n' | uniq -c")).toMatch(/^ *6000 100000\n$/);
+  await type("docker stop -t 300 small");
+  await expectDrained("small");
+});
+
+const findComposeCommand = (file: string): Promise<string> => type(`grep -o 'docker compose .*' packaging/docker/${file} | tr -d '\\n'`);
+
+test("the compose file of one broker serves this machine and other containers, and keeps its records through down and up", async () => {
+  const up = `${await findComposeCommand("docker-compose.yaml")} --detach`;
+  const compose = up.replace(/ up .*/, "");
+  await type(up);
+  const container = (await type(`${compose} ps --all --quiet weir`)).trim();
+  await awaitStarts(container);
+  await produce("echo one");
+  expect(await type("curl -fsS 127.0.0.1:8080/api/v1/topics; curl -fsS 127.0.0.1:8081/subjects")).toMatch(/"kept".*\[\]$/s);
+  await type(`${compose} stop`);
+  await expectDrained(container);
+
+  await type(`${compose} down; ${up}`);
+  await awaitStarts((await type(`${compose} ps --all --quiet weir`)).trim());
+  const other = `${compose} run --rm --no-deps -T weir consume kept --from beginning --until-end --bootstrap-server weir:9094`;
+  expect(await type(other)).toBe("one\n");
+});
+
+test("the compose file of three brokers forms a cluster, which keeps its records when one broker is stopped", async () => {
+  const up = `${await findComposeCommand("docker-compose.cluster.yaml")} --detach`;
+  const awaitBrokers = (count: number) =>
+    awaitTrue(`${count} brokers are listed`, `kcat -L -b 127.0.0.1:9092 -m 30 | grep '^ ${count} brokers'`);
+  const expected = Array.from({ length: 60 }, (_, index) => `${index + 1}\n`).join("");
+  await type(up);
+  for (const broker of [1, 2, 3]) await awaitStarts(`weir-cluster-weir-${broker}-1`);
+  await awaitBrokers(3);
+  for (const port of [8081, 8082, 8083]) {
+    const states = `curl -fsS 127.0.0.1:${port}/api/v1/brokers | grep -o '"state":"serving"'`;
+    await awaitTrue(`the broker behind ${port} reaches the others`, `[ $(${states} | wc -l) = 3 ]`);
+  }
+  await produce("seq 60 | sed 's/.*/&:&/'", "-K :");
+  expect(await consume("-f '%p\\n' | sort -u | wc -l")).toBe("6\n");
+  await type(`${up.replace(/ up .*/, "")} stop weir-3`);
+  await expectDrained("weir-cluster-weir-3-1");
+  await awaitBrokers(2);
+  expect(await consume("| sort -n")).toBe(expected);
+});
