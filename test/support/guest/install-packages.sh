@@ -8,7 +8,7 @@ mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 'Identifier
 
 system=linux-image-cloud-amd64,systemd-sysv,udev,dbus,openssh-server,iproute2,procps,sudo,adduser,ca-certificates
 tools=curl,kcat,xfsprogs,e2fsprogs
-containers=docker.io,docker-compose,apparmor
+containers=docker.io,apparmor
 
 # The kernel has NVMe and ext4 built in, so no initrd is made. In a namespace, no mount outlives a failure.
 unshare --mount mmdebstrap --variant=apt --include="$system,$tools,$containers" \
