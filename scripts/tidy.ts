@@ -6,16 +6,13 @@ import { dirname } from "node:path/posix";
 import { runMain } from "./lib/process.ts";
 import { type Finding, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
 
-/** A TypeScript or Rust file is split before it is longer. Generated codecs are not counted. */
+/** A file is split before it has more lines of code. Comments and empty lines are free, and generated codecs are not counted. */
 const fileLineLimit = 600;
 /** A folder of src/ gets subfolders before it has more. Generated code and numbered handlers are not counted. */
 const folderFileLimit = 26;
 
 /** Longer on purpose -> why. */
-export const longFiles: Readonly<Record<string, string>> = {
-  "src/partition/partition-log.ts":
-    "an append changes offsets, producers and transactions in one synchronous section, so one class has them",
-};
+export const longFiles: Readonly<Record<string, string>> = {};
 
 const isGenerated = (path: string): boolean => path.startsWith("src/protocol/messages/") || path.includes("/fixtures/");
 const isNumberedHandler = (path: string): boolean => /^src\/api\/handlers\/\d+-[^/]+$/.test(path);
@@ -31,15 +28,18 @@ const unprefixedPath =
   /(?:\b(?:fetch|EventSource|URL|Worker|open|assign|route|location\.replace)\(|State\(.*, |\.href = |\b(?:src|action)=\{?)(?:withQuery\()?(?:["'`]\/|\w+(?<!api|Browser|Return|Object)Url\()|\burl\(["']?\/|location\.(?:origin|pathname)/;
 const isPage = (path: string): boolean => /^src\/console\/pages\/(?!kit\/(?:prefix|api|hooks)\.ts$).+\.(?:tsx?|css)$/.test(path);
 
-function lineCount(text: string): number {
-  return text === "" ? 0 : text.split("\n").length - (text.endsWith("\n") ? 1 : 0);
+function countCodeLines(text: string): number {
+  return text.split("\n").filter((line) => !/^\s*(?:$|\/\/|\/\*|\*(?:$|[ /]))/.test(line)).length;
 }
 
 function checkCode(file: SourceFile, exceptions: Readonly<Record<string, string>>): Finding[] {
   const findings: Finding[] = [];
-  const lines = lineCount(file.text);
+  const lines = countCodeLines(file.text);
   if (lines > fileLineLimit && exceptions[file.path] === undefined) {
-    findings.push({ path: file.path, message: `${lines} lines; split it by ${fileLineLimit} or name the reason in scripts/tidy.ts` });
+    findings.push({
+      path: file.path,
+      message: `${lines} lines of code; split it by ${fileLineLimit} or name the reason in scripts/tidy.ts`,
+    });
   }
   // A unit test mirrors a source file, whose header says what both are about.
   if (file.path.startsWith("test/unit/") && file.path.endsWith(".test.ts")) return findings;

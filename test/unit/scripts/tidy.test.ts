@@ -11,9 +11,14 @@ test("a clean module gives nothing", () => {
 });
 
 test("a file that is too long is found, unless its reason is named", () => {
-  const long = { path: "src/base/a.ts", text: `/** Header. */\n${"x();\n".repeat(600)}` };
-  expect(messages([readme, long])).toEqual(["601 lines; split it by 600 or name the reason in scripts/tidy.ts"]);
+  const long = { path: "src/base/a.ts", text: `/** Header. */\n${"x();\n".repeat(601)}` };
+  expect(messages([readme, long])).toEqual(["601 lines of code; split it by 600 or name the reason in scripts/tidy.ts"]);
   expect(messages([readme, long], { "src/base/a.ts": "a table" })).toEqual([]);
+});
+
+test("comments and empty lines never make a file too long", () => {
+  const explained = { path: "src/base/a.ts", text: "/**\n * Why.\n *\n */\n// How.\nx();\n\n".repeat(600) };
+  expect(messages([readme, explained])).toEqual([]);
 });
 
 test("generated codecs are not counted", () => {
